@@ -16,7 +16,6 @@ package enum Deletion: Hashable, Sendable {
 ///
 /// The condition applies to the version that is removed, or to the current one that is hidden.
 /// Source: docs/protocol/versions.md.
-/// hidden. Source: docs/protocol/versions.md.
 package struct DeleteChange: RegisterChange {
     package enum Outcome: Hashable, Sendable {
         case deleted

@@ -3,7 +3,7 @@ package import NIOCore
 import SimulatedRuntime
 import StoreModel
 
-/// Expected bytes of every body: a function of the seed and of the put that recordWrite it.
+/// Expected bytes of every body: a function of the seed and of the put that wrote it.
 ///
 /// A body repeats one random block; each repetition begins with the number of the put and its own
 /// number. So any slice identifies its put and its offset.

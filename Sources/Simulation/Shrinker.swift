@@ -175,7 +175,7 @@ extension Scenario {
             "scenario.searchesOrphans = \(self.searchesOrphans)",
             "scenario.formsUnderFaults = \(self.formsUnderFaults)",
             "scenario.erasesEarly = \(self.erasesEarly)",
-            "scenario.versionHolders = \(self.versionReferences)",
+            "scenario.versionReferences = \(self.versionReferences)",
             "scenario.detachedListBytes = \(self.detachedListBytes)",
             "scenario.skewsFromStart = \(self.skewsFromStart)",
             "scenario.registerTimeout = .milliseconds(\(self.registerTimeout.milliseconds))",

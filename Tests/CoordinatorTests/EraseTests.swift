@@ -47,11 +47,12 @@ struct EraseTests {
     @Test("While deletions are waiting, a pass follows the last one without a pause")
     func manyTombstones() throws {
         let change = Self.settings()
-        try TestCluster.run(settings: { settings in
+        let smallPasses: @Sendable (inout CoordinatorSettings) -> Void = { settings in
             change(&settings)
             settings.maintenance.collectionRows = 4
             settings.maintenance.collectionInterval = .seconds(300)
-        }) { cluster in
+        }
+        try TestCluster.run(settings: smallPasses) { cluster in
             for number in 0..<40 {
                 try await cluster[0].put(object("\(number)"), content(10))
                 try await cluster[0].delete(object("\(number)"))
