@@ -26,24 +26,37 @@ package struct DeleteChange: RegisterChange {
         /// There was nothing to delete, or the key is hidden already and has no room for another
         /// marker.
         case absent
+        /// An earlier try of the request has taken effect; nothing changes.
+        case repeated(RecentRequest)
         case refused(WriteRefusal)
     }
 
     package let deletion: Deletion
     package let condition: WriteCondition
     package let now: HybridTime
+    package let idempotencyKey: IdempotencyKey?
 
-    package init(_ deletion: Deletion = .null, condition: WriteCondition, now: HybridTime) {
+    package init(
+        _ deletion: Deletion = .null,
+        condition: WriteCondition,
+        now: HybridTime,
+        idempotencyKey: IdempotencyKey? = nil
+    ) {
         self.deletion = deletion
         self.condition = condition
         self.now = now
+        self.idempotencyKey = idempotencyKey
     }
 
     package func apply(
         to value: RegisterValue?,
         ballot: Ballot
     ) throws(RecordError) -> ChangeDecision<Outcome> {
+        if let first = try value.firstTry(of: self.idempotencyKey, at: self.now) {
+            return .keep(.repeated(first))
+        }
         var record = try ObjectRecord(value)
+        let request = self.request(on: record)
         let isHidden = record.isHidden
         let decision: ChangeDecision<Outcome> =
             switch self.apply(to: &record, at: ballot) {
@@ -59,6 +72,21 @@ package struct DeleteChange: RegisterChange {
                 )
             }
         return decision.checked(after: value, at: ballot)
+            .recording(request, after: value, at: self.now)
+    }
+
+    /// What the key remembers if the deletion changes this record.
+    private func request(on record: ObjectRecord) -> RecentRequest? {
+        guard let key = self.idempotencyKey else { return nil }
+        let removed: Version?
+        switch self.deletion {
+        case .hide(let marker): return RecentRequest(key, .hidden, marker, at: self.now)
+        case .null: removed = record[.null]
+        case .version(let id): removed = record[.id(id)]
+        }
+        return removed.map {
+            RecentRequest(key, $0.isMarker ? .markerDeleted : .deleted, $0, at: self.now)
+        }
     }
 
     /// The effect of a deletion on a record.

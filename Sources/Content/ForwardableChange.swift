@@ -80,15 +80,34 @@ extension WriteRefusal: BinaryRecord {
     }
 }
 
+extension PutChange.Request: BinaryRecord {
+    package init(from reader: inout ByteReader) throws(RecordError) {
+        let key = try IdempotencyKey(from: &reader)
+        switch try reader.readOptional(RecentRequest.Effect.init(from:)) {
+        case nil: self = .put(key)
+        case .stored(let source)?: self = .copy(key, source: source)
+        default: throw .invalid("effect of a copy")
+        }
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        self.key.encode(into: &writer)
+        writer.writeOptional(self == .put(self.key) ? nil : self.effect) { $1.encode(into: &$0) }
+    }
+}
+
 extension PutChange: ForwardableChange {
     package init(from reader: inout ByteReader) throws(RecordError) {
         let condition = try WriteCondition(from: &reader)
-        self.init(try Version(from: &reader), condition: condition)
+        let version = try Version(from: &reader)
+        let request = reader.left > 0 ? try Request(from: &reader) : nil
+        self.init(version, condition: condition, request: request)
     }
 
     package func encode(into writer: inout ByteWriter) {
         self.condition.encode(into: &writer)
         self.version.encode(into: &writer)
+        self.request?.encode(into: &writer)
     }
 }
 
@@ -97,6 +116,7 @@ extension PutChange.Outcome: BinaryRecord {
         switch try reader.read(UInt8.self) {
         case 1: self = .stored(try Version(from: &reader))
         case 2: self = .refused(try WriteRefusal(from: &reader))
+        case 3: self = .repeated(try RecentRequest(from: &reader))
         case let tag: throw .unknownTag(tag)
         }
     }
@@ -109,6 +129,9 @@ extension PutChange.Outcome: BinaryRecord {
         case .refused(let refusal):
             writer.write(UInt8(2))
             refusal.encode(into: &writer)
+        case .repeated(let first):
+            writer.write(UInt8(3))
+            first.encode(into: &writer)
         }
     }
 }
@@ -143,13 +166,16 @@ extension DeleteChange: ForwardableChange {
     package init(from reader: inout ByteReader) throws(RecordError) {
         let condition = try WriteCondition(from: &reader)
         let deletion = try Deletion(from: &reader)
-        self.init(deletion, condition: condition, now: try HybridTime(from: &reader))
+        let now = try HybridTime(from: &reader)
+        let key = reader.left > 0 ? try IdempotencyKey(from: &reader) : nil
+        self.init(deletion, condition: condition, now: now, idempotencyKey: key)
     }
 
     package func encode(into writer: inout ByteWriter) {
         self.condition.encode(into: &writer)
         self.deletion.encode(into: &writer)
         self.now.encode(into: &writer)
+        self.idempotencyKey?.encode(into: &writer)
     }
 }
 
@@ -161,6 +187,7 @@ extension DeleteChange.Outcome: BinaryRecord {
         case 3: self = .absent
         case 4: self = .markerDeleted
         case 5: self = .hidden(isNull: try reader.readBool())
+        case 6: self = .repeated(try RecentRequest(from: &reader))
         case let tag: throw .unknownTag(tag)
         }
     }
@@ -176,6 +203,9 @@ extension DeleteChange.Outcome: BinaryRecord {
         case .hidden(let isNull):
             writer.write(UInt8(5))
             writer.write(isNull)
+        case .repeated(let first):
+            writer.write(UInt8(6))
+            first.encode(into: &writer)
         }
     }
 }

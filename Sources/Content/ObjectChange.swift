@@ -9,7 +9,30 @@ package import StoreModel
 package struct PutChange: RegisterChange {
     package enum Outcome: Hashable, Sendable {
         case stored(Version)
+        /// An earlier try of the request has taken effect; nothing changes.
+        case repeated(RecentRequest)
         case refused(WriteRefusal)
+    }
+
+    /// The request of a client that may be repeated.
+    package enum Request: Hashable, Sendable {
+        /// With other content it is another request.
+        case put(IdempotencyKey)
+        /// The same request even if its source has changed between two tries.
+        case copy(IdempotencyKey, source: VersionName?)
+
+        var key: IdempotencyKey {
+            switch self {
+            case .put(let key), .copy(let key, _): key
+            }
+        }
+
+        var effect: RecentRequest.Effect {
+            switch self {
+            case .put: .stored(source: nil)
+            case .copy(_, let source): .stored(source: source)
+            }
+        }
     }
 
     /// The version with its minimum time and, if it names a manifest, its minimum ceiling.
@@ -17,16 +40,23 @@ package struct PutChange: RegisterChange {
     /// It is null exactly if the bucket is not versioned in the generation that the change carries.
     package var version: Version
     package let condition: WriteCondition
+    package let request: Request?
 
-    package init(_ version: Version, condition: WriteCondition) {
+    package init(_ version: Version, condition: WriteCondition, request: Request? = nil) {
         self.version = version
         self.condition = condition
+        self.request = request
     }
 
     package func apply(
         to value: RegisterValue?,
         ballot: Ballot
     ) throws(RecordError) -> ChangeDecision<Outcome> {
+        let now = self.version.modified
+        let etag: String? = if case .put? = self.request { self.version.etag } else { nil }
+        if let first = try value.firstTry(of: self.request?.key, etag: etag, at: now) {
+            return .keep(.repeated(first))
+        }
         var record = try ObjectRecord(value)
         if let refusal = self.condition.refusal(on: record.current) {
             return .keep(.refused(refusal))
@@ -37,10 +67,13 @@ package struct PutChange: RegisterChange {
         case .refused(let refusal): return .keep(.refused(refusal))
         }
         let version = record.add(self.version, at: ballot)
+        let request = self.request.map {
+            RecentRequest($0.key, $0.effect, version, at: version.modified)
+        }
         return record.decision(
             Outcome.stored(version),
             orIfTooLong: .refused(.tooManyVersions)
-        ).checked(after: value, at: ballot)
+        ).checked(after: value, at: ballot).recording(request, after: value, at: now)
     }
 }
 

@@ -14,7 +14,7 @@ extension ChangeDecision {
     /// Stored records and forwarded changes may be damaged, so the invariants compare the record
     /// with the one before: no change makes it worse.
     func keepsObjectRules(after value: RegisterValue?, at ballot: Ballot) -> Bool {
-        guard case .write(let body, let hasGarbage, _, _) = self,
+        guard case .write(let body, let hasGarbage, _, _, _) = self,
             let old = try? ObjectRecord(value)
         else { return true }
         guard let body else {

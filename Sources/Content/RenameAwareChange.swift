@@ -25,11 +25,12 @@ package struct RenameAwareChange<Base: RegisterChange>: RegisterChange {
             return .keep(.pending(pending))
         }
         switch try self.base.apply(to: value, ballot: ballot) {
-        case .write(let body, let hasGarbage, let nextAbove, let outcome):
+        case .write(let body, let hasGarbage, let nextAbove, let requests, let outcome):
             return .write(
                 body: body,
                 hasGarbage: hasGarbage,
                 nextAbove: nextAbove,
+                requests: requests,
                 .executed(outcome)
             )
         case .keep(let outcome): return .keep(.executed(outcome))

@@ -66,6 +66,8 @@ package struct PrepareRenameChange: RegisterChange {
 package struct CommitRenameChange: RegisterChange {
     package enum Outcome: Hashable, Sendable {
         case moved
+        /// An earlier try of the request has taken effect; nothing changes.
+        case repeated(RecentRequest)
         /// The source has another version, this one was changed, or the rename was cancelled.
         case changed
         case refused(WriteRefusal)
@@ -83,6 +85,8 @@ package struct CommitRenameChange: RegisterChange {
     package let now: HybridTime
     /// Whether the bucket was never versioned, in the generation that the change carries.
     package var isAllowed = true
+    /// Names the request, with a hash of its target and conditions.
+    package var request: (key: IdempotencyKey, parameters: UInt64)?
 
     package init(
         _ version: Version,
@@ -103,6 +107,9 @@ package struct CommitRenameChange: RegisterChange {
         to value: RegisterValue?,
         ballot: Ballot
     ) throws(RecordError) -> ChangeDecision<Outcome> {
+        if let first = try value.firstTry(of: self.request?.key, at: self.now) {
+            return .keep(.repeated(first))
+        }
         guard self.isAllowed else { return .keep(.versioned) }
         var record = try ObjectRecord(value)
         guard record.current == self.version, record.fence == self.fence else {
@@ -115,7 +122,13 @@ package struct CommitRenameChange: RegisterChange {
         }
         record.advance(to: self.now)
         record.pending = .moved(self.arrival, to: self.target)
+        var moved = self.version
+        moved.id = self.arrival
+        let request = self.request.map {
+            RecentRequest($0.key, .renamed(parameters: $0.parameters), moved, at: self.now)
+        }
         return record.decision(Outcome.moved).checked(after: value, at: ballot)
+            .recording(request, after: value, at: self.now)
     }
 }
 

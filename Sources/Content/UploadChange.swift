@@ -8,6 +8,8 @@ package import StoreModel
 package struct OpenUploadChange: RegisterChange {
     package enum Outcome: Hashable, Sendable {
         case opened(Upload)
+        /// An earlier try of the request has opened this upload; nothing changes.
+        case repeated(Upload)
         /// The key has the most open uploads, or its record has no room for another.
         ///
         /// Nothing changes.
@@ -24,6 +26,11 @@ package struct OpenUploadChange: RegisterChange {
         ballot: Ballot
     ) throws(RecordError) -> ChangeDecision<Outcome> {
         var record = try ObjectRecord(value)
+        if let key = self.upload.idempotencyKey,
+            let first = record.uploads.first(where: { $0.idempotencyKey == key })
+        {
+            return .keep(.repeated(first))
+        }
         guard record.uploads.count < Limit.uploads else { return .keep(.full) }
         var upload = self.upload
         upload.ceiling = ballot.ceiling(atLeast: upload.ceiling)
@@ -44,6 +51,8 @@ package struct CompleteUploadChange: RegisterChange {
     package enum Outcome: Hashable, Sendable {
         /// The version exists now, or did before.
         case completed(Version)
+        /// An earlier try of the request has taken effect; nothing changes.
+        case repeated(RecentRequest)
         /// The upload is not open, and was not completed to this version; nothing changes.
         case notOpen
         case refused(WriteRefusal)
@@ -55,6 +64,7 @@ package struct CompleteUploadChange: RegisterChange {
     /// It is null if ``PutChange/version`` would be.
     package var version: Version
     package let condition: WriteCondition
+    package var idempotencyKey: IdempotencyKey?
 
     /// - Precondition: the version has the id of an upload.
     package init?(_ version: Version, condition: WriteCondition) {
@@ -68,6 +78,10 @@ package struct CompleteUploadChange: RegisterChange {
         to value: RegisterValue?,
         ballot: Ballot
     ) throws(RecordError) -> ChangeDecision<Outcome> {
+        let now = self.version.modified
+        if let first = try value.firstTry(of: self.idempotencyKey, at: now) {
+            return .keep(.repeated(first))
+        }
         var record = try ObjectRecord(value)
         assert(self.version.upload == self.upload, "The version remembers its upload.")
         guard record.upload(self.upload) != nil else {
@@ -88,10 +102,13 @@ package struct CompleteUploadChange: RegisterChange {
         }
         let version = record.add(self.version, at: ballot)
         assert(record.completion(of: self.version) == version, "A repeated completion finds it.")
+        let request = self.idempotencyKey.map {
+            RecentRequest($0, .stored(source: nil), version, at: version.modified)
+        }
         return record.decision(
             Outcome.completed(version),
             orIfTooLong: .refused(.tooManyVersions)
-        ).checked(after: value, at: ballot)
+        ).checked(after: value, at: ballot).recording(request, after: value, at: now)
     }
 }
 

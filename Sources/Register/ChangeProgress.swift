@@ -166,7 +166,7 @@ struct ChangeProgress<Change: RegisterChange> {
                 throw .invalid("change number")
             }
             switch try self.change.apply(to: prepared.value, ballot: prepared.ballot) {
-            case .write(let body, let hasGarbage, let nextAbove, let outcome):
+            case .write(let body, let hasGarbage, let nextAbove, let requests, let outcome):
                 guard (body?.count ?? 0) <= Limit.registerValueBytes else {
                     throw .tooLong(bytes: body?.count ?? 0, limit: Limit.registerValueBytes)
                 }
@@ -174,7 +174,8 @@ struct ChangeProgress<Change: RegisterChange> {
                     prepared.value,
                     operation: self.nextName,
                     body: body,
-                    hasGarbage: hasGarbage
+                    hasGarbage: hasGarbage,
+                    requests: requests
                 )
                 return .propose(value, nextAbove: nextAbove, outcome)
             case .keep(let outcome):

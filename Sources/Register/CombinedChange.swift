@@ -10,7 +10,7 @@ package struct CombinedChange: RegisterChange {
     /// Most changes in one proposal.
     ///
     /// Each usually decodes and encodes a few kilobytes.
-    package static let countMax = 64
+    package static let countMax = Limit.recentRequests
     /// Bytes of intermediate values after which no further change is added (1 MiB): records can be
     /// large, and all of them but the last are discarded.
     private static let bytesMax = 1 << 20
@@ -91,6 +91,7 @@ package struct CombinedChange: RegisterChange {
             body: draft.value?.body,
             hasGarbage: draft.value?.hasGarbage ?? false,
             nextAbove: nextAbove,
+            requests: draft.value?.recentRequests,
             draft.results
         )
     }
@@ -141,7 +142,7 @@ package struct CombinedChange: RegisterChange {
         assert(draft.bytes < Self.bytesMax, "Intermediate values are bounded.")
         do throws(RecordError) {
             switch try change.apply(to: draft.value, ballot: ballot) {
-            case .write(let body, let hasGarbage, let nextAbove, let outcome):
+            case .write(let body, let hasGarbage, let nextAbove, let requests, let outcome):
                 let bytes = body?.count ?? 0
                 guard bytes <= Limit.registerValueBytes else {
                     // It may fit on the base alone: the next proposal begins with it.
@@ -152,7 +153,8 @@ package struct CombinedChange: RegisterChange {
                     changeNumber: (base?.changeNumber ?? 0) + 1,
                     recentOperations: base?.recentOperations ?? [],
                     body: body,
-                    hasGarbage: hasGarbage
+                    hasGarbage: hasGarbage,
+                    recentRequests: requests ?? draft.value?.recentRequests ?? RecentRequests()
                 )
                 draft.nextAbove = nextAbove
                 draft.results[index] = .wrote(outcome)

@@ -23,8 +23,15 @@ package enum ChangeDecision<Outcome: Sendable>: Sendable {
     /// Write the record; a nil body writes a tombstone.
     ///
     /// The proposer adds history and ballot. The next change will need a ballot above `nextAbove`,
-    /// for example a ceiling in the record: the ballot promised for it lies there.
-    case write(body: [UInt8]?, hasGarbage: Bool, nextAbove: Ballot = .zero, Outcome)
+    /// for example a ceiling in the record: the ballot promised for it lies there. Without
+    /// `requests` the value keeps its recent requests.
+    case write(
+        body: [UInt8]?,
+        hasGarbage: Bool,
+        nextAbove: Ballot = .zero,
+        requests: RecentRequests? = nil,
+        Outcome
+    )
     /// Write nothing: there is nothing to do, or a condition is false.
     case keep(Outcome)
     /// Try again above this ballot, for example the ceiling of a reference that the change drops.
@@ -173,7 +180,8 @@ extension RegisterValue {
         _ base: RegisterValue?,
         operation: OperationID,
         body: [UInt8]?,
-        hasGarbage: Bool
+        hasGarbage: Bool,
+        requests: RecentRequests? = nil
     ) -> RegisterValue {
         RegisterValue(
             changeNumber: (base?.changeNumber ?? 0) + 1,
@@ -181,7 +189,8 @@ extension RegisterValue {
                 Limit.recentOperations
             ),
             body: body,
-            hasGarbage: hasGarbage
+            hasGarbage: hasGarbage,
+            recentRequests: requests ?? base?.recentRequests ?? RecentRequests()
         )
     }
 

@@ -33,6 +33,13 @@ package enum Limit {
     package static let objectBytes: UInt64 = 5 << 30
     /// Operation ids in a register's value.
     package static let recentOperations = 16
+
+    /// Requests that a key remembers: as many as one proposal combines, which would otherwise
+    /// forget its own.
+    package static let recentRequests = 64
+
+    /// Seconds for which a key remembers a request: boto3 waits for 60 before each of 4 retries.
+    package static let recentRequestSeconds: UInt64 = 300
     /// References to one manifest.
     package static let references = 256
     /// References from versions; the rest is reserved for child manifests: 256 − 32.

@@ -86,7 +86,8 @@ extension RegisterValue {
             recentOperations: self.recentOperations,
             body: body,
             hasGarbage: self.hasGarbage,
-            detachedList: detachedList
+            detachedList: detachedList,
+            recentRequests: self.recentRequests
         )
     }
 }

@@ -1,7 +1,7 @@
 /// The value of a register: a record, and the history that the protocol needs.
 ///
-///     version u8 = 1 | flags u8 | change number u64 | recent operations: u32 count, u64 each
-///     | body: u32 length, bytes | detached list name, if flagged
+///     version u8 = 1 or 2 | flags u8 | change number u64 | recent operations: u32 count, u64 each
+///     | body: u32 length, bytes | detached list name, if flagged | version 2: recent requests
 ///
 /// flags: bit 0 tombstone (the record is deleted), bit 1 garbage (the record has work for garbage
 /// collection), bit 2 the segment list of the body is detached.
@@ -22,16 +22,22 @@ package struct RegisterValue: Hashable, Sendable, BinaryRecord {
     ///
     /// Only replicas, and requests to them, have values with a detached list.
     package let detachedList: DetachedListName?
+    /// Requests of clients that have lately changed an object's key; tombstones have them, too.
+    package var recentRequests: RecentRequests
 
     /// The record is deleted, and no work is left for it.
     package var isTombstone: Bool { self.body == nil }
+
+    /// Bytes of the parts whose size varies, for bounds on memory and messages.
+    package var byteCount: Int { (self.body?.count ?? 0) + self.recentRequests.byteCount }
 
     package init(
         changeNumber: UInt64,
         recentOperations: [OperationID],
         body: [UInt8]?,
         hasGarbage: Bool,
-        detachedList: DetachedListName? = nil
+        detachedList: DetachedListName? = nil,
+        recentRequests: RecentRequests = RecentRequests()
     ) {
         precondition(body != nil || detachedList == nil, "A tombstone has no detached list.")
         precondition(
@@ -45,11 +51,12 @@ package struct RegisterValue: Hashable, Sendable, BinaryRecord {
         self.body = body
         self.hasGarbage = hasGarbage
         self.detachedList = detachedList
+        self.recentRequests = recentRequests
     }
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         let version: UInt8 = try reader.read()
-        guard version == 1 else { throw .unsupportedVersion(version) }
+        guard version == 1 || version == 2 else { throw .unsupportedVersion(version) }
         let flags: UInt8 = try reader.read()
         guard flags < 8, flags & 1 == 0 || flags == 1 else { throw .unknownTag(flags) }
         self.changeNumber = try reader.read()
@@ -62,6 +69,10 @@ package struct RegisterValue: Hashable, Sendable, BinaryRecord {
         self.body = flags & 1 == 1 ? nil : body
         self.hasGarbage = flags & 2 == 2
         self.detachedList = flags & 4 == 4 ? try DetachedListName(from: &reader) : nil
+        self.recentRequests = version == 2 ? try RecentRequests(from: &reader) : RecentRequests()
+        guard version == 1 || !self.recentRequests.isEmpty else {
+            throw .invalid("no recent requests")
+        }
     }
 
     package func encode(into writer: inout ByteWriter) {
@@ -70,12 +81,13 @@ package struct RegisterValue: Hashable, Sendable, BinaryRecord {
             self.recentOperations.count <= Limit.recentOperations,
             "Recent operations are bounded."
         )
-        writer.write(UInt8(1))
+        writer.write(UInt8(self.recentRequests.isEmpty ? 1 : 2))
         let history = (self.body == nil ? 1 : 0) | (self.hasGarbage ? 2 : 0)
         writer.write(UInt8(history | (self.detachedList == nil ? 0 : 4)))
         writer.write(self.changeNumber)
         writer.writeList(self.recentOperations) { $1.encode(into: &$0) }
         writer.writeBytes(self.body ?? [])
         self.detachedList?.encode(into: &writer)
+        if !self.recentRequests.isEmpty { self.recentRequests.encode(into: &writer) }
     }
 }

@@ -51,7 +51,8 @@ package struct UploadList: Hashable, Sendable, BinaryRecord {
 /// An open multipart upload: an entry of its object's record.
 ///
 ///     upload id | manifest id | ceiling ballot | storage class u8 | initiated u64
-///     | checksum kind? | metadata | tags: u32 count, each | access list
+///     | flags u8 | checksum kind, if bit 0 | idempotency key, if bit 1 | metadata
+///     | tags: u32 count, each | access list
 ///
 /// Its manifest is open, too, and owns the chunks of all parts until the upload is completed or
 /// aborted. Source: docs/protocol/content.md, "Multipart uploads".
@@ -70,6 +71,8 @@ package struct Upload: Hashable, Sendable, BinaryRecord {
     package let tags: [Tag]
     /// Access control list of the future object; its owner is the initiator of the upload.
     package let access: AccessList
+    /// Names the request that has opened it.
+    package let idempotencyKey: IdempotencyKey?
 
     package init(
         id: UploadID,
@@ -80,7 +83,8 @@ package struct Upload: Hashable, Sendable, BinaryRecord {
         checksum: ChecksumKind?,
         metadata: ObjectMetadata,
         tags: [Tag] = [],
-        access: AccessList = AccessList()
+        access: AccessList = AccessList(),
+        idempotencyKey: IdempotencyKey? = nil
     ) {
         self.id = id
         self.manifest = manifest
@@ -91,6 +95,7 @@ package struct Upload: Hashable, Sendable, BinaryRecord {
         self.metadata = metadata
         self.tags = tags
         self.access = access
+        self.idempotencyKey = idempotencyKey
     }
 
     package init(from reader: inout ByteReader) throws(RecordError) {
@@ -99,9 +104,10 @@ package struct Upload: Hashable, Sendable, BinaryRecord {
         self.ceiling = try Ballot(from: &reader)
         self.storageClass = try StorageClass(from: &reader)
         self.initiated = try HybridTime(from: &reader)
-        self.checksum = try reader.readOptional {
-            reader throws(RecordError) in try ChecksumKind(from: &reader)
-        }
+        let flags: UInt8 = try reader.read()
+        guard flags < 4 else { throw .unknownTag(flags) }
+        self.checksum = flags & 1 != 0 ? try ChecksumKind(from: &reader) : nil
+        self.idempotencyKey = flags & 2 != 0 ? try IdempotencyKey(from: &reader) : nil
         self.metadata = try ObjectMetadata(from: &reader)
         self.tags = try reader.readList(limit: Limit.objectTags) {
             reader throws(RecordError) in try Tag(from: &reader)
@@ -116,7 +122,10 @@ package struct Upload: Hashable, Sendable, BinaryRecord {
         self.ceiling.encode(into: &writer)
         self.storageClass.encode(into: &writer)
         self.initiated.encode(into: &writer)
-        writer.writeOptional(self.checksum) { $1.encode(into: &$0) }
+        let hasChecksum: UInt8 = self.checksum == nil ? 0 : 1
+        writer.write(self.idempotencyKey == nil ? hasChecksum : hasChecksum | 2)
+        self.checksum?.encode(into: &writer)
+        self.idempotencyKey?.encode(into: &writer)
         self.metadata.encode(into: &writer)
         writer.writeList(self.tags) { $1.encode(into: &$0) }
         self.access.encode(into: &writer)

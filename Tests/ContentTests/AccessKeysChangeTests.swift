@@ -26,7 +26,7 @@ struct AccessKeysChangeTests {
         to value: RegisterValue?
     ) throws -> (keys: [AccessKey]?, outcome: AccessKeysChange.Outcome) {
         switch try change.apply(to: value, ballot: Self.ballot) {
-        case .write(let body, _, _, let outcome):
+        case .write(let body, _, _, _, let outcome):
             (try body.map { try AccessKeysRecord(decoding: $0).keys } ?? [], outcome)
         case .keep(let outcome): (nil, outcome)
         case .retry: throw RecordError.invalid("unexpected retry")
@@ -49,7 +49,7 @@ struct AccessKeysChangeTests {
         #expect(try Self.apply(.delete(id: "AKIA3"), to: Self.value([first])) == (nil, .absent))
         let last = try AccessKeysChange.delete(id: "AKIA1")
             .apply(to: Self.value([first]), ballot: Self.ballot)
-        guard case .write(body: nil, _, _, .deleted) = last else {
+        guard case .write(body: nil, _, _, _, .deleted) = last else {
             Issue.record("\(last)")
             return
         }

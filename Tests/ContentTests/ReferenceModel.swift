@@ -246,7 +246,7 @@ final class ReferenceModel: @unchecked Sendable {
             switch try change.apply(to: base, ballot: ballot) {
             case .keep: return true
             case .retry(let above): ballot = self.draw(above: max(above, ballot))
-            case .write(let body, let hasGarbage, _, _):
+            case .write(let body, let hasGarbage, _, _, _):
                 guard beforeAccept(ballot) else { return false }
                 try await self.step()
                 let value = RegisterValue.after(base, operation, body: body, hasGarbage: hasGarbage)
@@ -431,7 +431,7 @@ final class ReferenceModel: @unchecked Sendable {
         let ballot = self.draw(above: max(promised, manifest.creationBallot))
         switch try? change.apply(to: base, ballot: ballot) {
         case .keep(let outcome)?: return outcome
-        case .write(let body, let hasGarbage, _, let outcome)?:
+        case .write(let body, let hasGarbage, _, _, let outcome)?:
             self.write(.after(base, body: body, hasGarbage: hasGarbage), manifest)
             return outcome
         case .retry?, nil: return nil

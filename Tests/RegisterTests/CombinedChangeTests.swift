@@ -107,7 +107,7 @@ struct CombinedChangeTests {
             return
         }
         switch decision {
-        case .write(let body, _, _, let results):
+        case .write(let body, _, _, _, let results):
             #expect(try Append.list(in: body) == expected.list, "\(kinds)")
             #expect(Self.describe(results) == expected.results, "\(kinds)")
             #expect(expected.hasWritten)
@@ -125,7 +125,7 @@ struct CombinedChangeTests {
         let change = CombinedChange((0..<3).map { Sample(kind: .append, item: $0) })
         let rest = change.without([1])
         guard
-            case .write(let body, _, _, let results) =
+            case .write(let body, _, _, _, let results) =
                 try rest.apply(to: value([]), ballot: ballot(9))
         else {
             Issue.record("no write")
@@ -148,7 +148,7 @@ struct CombinedChangeTests {
             }
         }
         let change = CombinedChange((0..<8).map { _ in Large() })
-        guard case .write(_, _, _, let results) = try change.apply(to: nil, ballot: ballot(9))
+        guard case .write(_, _, _, _, let results) = try change.apply(to: nil, ballot: ballot(9))
         else {
             Issue.record("no write")
             return

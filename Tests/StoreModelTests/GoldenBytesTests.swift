@@ -94,6 +94,13 @@ struct GoldenBytesTests {
         fence: ceiling
     )
 
+    private static let deletion = RecentRequest(
+        IdempotencyKey(high: 0xAA, low: 0xBB),
+        .deleted,
+        Version(marker: version, isNull: true, modified: .init(microseconds: 0), access: .init()),
+        at: HybridTime(microseconds: 42)
+    )
+
     private static func values() throws -> [String: any BinaryRecord & Hashable] {
         [
             "value": RegisterValue(
@@ -108,6 +115,13 @@ struct GoldenBytesTests {
                 body: [0xDE, 0xAD],
                 hasGarbage: true,
                 detachedList: DetachedListName(byteCount: 40, digest: 0x0102_0304_0506_0708)
+            ),
+            "value-requests": RegisterValue(
+                changeNumber: 4,
+                recentOperations: [],
+                body: nil,
+                hasGarbage: false,
+                recentRequests: RecentRequests().adding(Self.deletion, at: Self.deletion.time)
             ),
             "value-tombstone": RegisterValue(
                 changeNumber: 4,

@@ -98,7 +98,7 @@ enum RowTarget {
             for deletion in [Deletion.hide(marker), .null, .version(id)] {
                 let change = DeleteChange(deletion, condition: .none, now: now)
                 let decision = try change.apply(to: value, ballot: ballot)
-                guard case .write(let body?, _, _, _) = decision else { continue }
+                guard case .write(let body?, _, _, _, _) = decision else { continue }
                 let written = try ObjectRecord(decoding: body)
                 try require(
                     written.modified >= record.modified,

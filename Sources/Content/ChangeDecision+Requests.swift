@@ -1,0 +1,43 @@
+import Register
+import StoreModel
+
+/// Deduplication of requests inside a change: it searches its first try before it evaluates a
+/// condition, and records itself with its effect.
+///
+/// Source: docs/protocol/idempotency.md.
+extension RegisterValue? {
+    /// The try that has changed the key already; nil if there is none, or the request has no key.
+    func firstTry(
+        of key: IdempotencyKey?,
+        etag: String? = nil,
+        at now: HybridTime
+    ) throws(RecordError) -> RecentRequest? {
+        guard let key, let value = self else { return nil }
+        return try value.recentRequests.find(key, etag: etag, at: now)
+    }
+}
+
+extension ChangeDecision {
+    /// The same decision; a write also records the request, if any, and removes expired ones.
+    func recording(
+        _ request: RecentRequest?,
+        after value: RegisterValue?,
+        at now: HybridTime
+    ) -> ChangeDecision {
+        guard case .write(let body, let hasGarbage, let nextAbove, _, let outcome) = self else {
+            return self
+        }
+        let requests = (value?.recentRequests ?? RecentRequests()).adding(request, at: now)
+        assert(
+            request.map { (try? requests.find($0.key, etag: $0.etag, at: now)) == $0 } ?? true,
+            "A second try finds the request."
+        )
+        return .write(
+            body: body,
+            hasGarbage: hasGarbage,
+            nextAbove: nextAbove,
+            requests: requests,
+            outcome
+        )
+    }
+}
