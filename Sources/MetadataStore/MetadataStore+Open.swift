@@ -97,6 +97,7 @@ extension MetadataStore {
         if let ceiling = try await PromiseCeiling(storedIn: engine) {
             state.raiseCeiling(to: ceiling)
         }
+        state.format = try await ClusterFormat(storedIn: engine)
         try await Self.eachRow(in: engine, .node, NodeRow.fences, NodeRow.fencesEnd) {
             key,
             value throws(MetadataError) in
@@ -230,5 +231,23 @@ extension PromiseCeiling {
             throw .damaged("ceiling of promises")
         }
         self = ceiling
+    }
+}
+
+extension ClusterFormat {
+    /// - Throws: ``MetadataError/damaged(_:)`` if this release cannot read the cluster's records.
+    fileprivate init(storedIn engine: any KeyValueEngine) async throws(MetadataError) {
+        let key = NodeRow.format
+        let value = try await onEngine { () async throws(EngineError) in
+            try await engine.get(.node, key)
+        }
+        // After damage the members are requested again.
+        self = value.flatMap { try? ClusterFormat(sealed: $0, under: key) } ?? .first
+        guard self <= .newest else {
+            throw .damaged(
+                "the cluster has format \(self.number), and this release reads up to "
+                    + "\(Self.newest.number): install the newer release again"
+            )
+        }
     }
 }

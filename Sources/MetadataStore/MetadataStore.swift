@@ -210,6 +210,20 @@ package final class MetadataStore: Sendable {
         return self.stored.withLock { $0.history.contains(seen) }
     }
 
+    /// The format that all members are known to read.
+    package var clusterFormat: ClusterFormat { self.stored.withLock { $0.format } }
+
+    /// Records durably that all members read this format.
+    ///
+    /// - Precondition: one call at a time.
+    package func raiseClusterFormat(to format: ClusterFormat) async throws(MetadataError) {
+        guard format > self.clusterFormat else { return }
+        var batch = RowBatch()
+        batch.put(.node, NodeRow.format, format.sealed(under: NodeRow.format))
+        try await self.commit(batch)
+        self.stored.withLock { $0.format = format }
+    }
+
     /// Marks the directory as unusable, durably: it was restored to an earlier state.
     package func retire() async throws(MetadataError) {
         var batch = RowBatch()

@@ -13,6 +13,7 @@ import Wire
 ///     retired  0x08              | nothing: the directory must not be used again
 ///     joining  0x09 | partition  | nothing: the floors of the partition are not known yet
 ///     own      0x0A | incarnation u32 | number u64: an incarnation of this node
+///     format   0x0B              | cluster format u8
 ///
 /// Keys from 0x80 on belong to the chunk store. Format: docs/format/metadata.md, "Node rows".
 enum NodeRow {
@@ -36,6 +37,7 @@ enum NodeRow {
     /// The newest incarnations of this node: the rows from here to ``ownStartsEnd``.
     static let ownStarts: [UInt8] = [0x0A]
     static let ownStartsEnd: [UInt8] = [0x0B]
+    static let format: [UInt8] = [0x0B]
     /// The end of the metadata store's keys.
     static let ownEnd: [UInt8] = [0x80]
 

@@ -6,6 +6,7 @@ struct NodeState: Sendable {
     /// The epoch under which requests are executed: that of ``layout``, or the next one while that
     /// is being made durable.
     var epoch: UInt64 = 0
+    var format = ClusterFormat.first
     /// Partitions that the node has joined without their floors so far.
     var joining: Set<PartitionID> = []
     /// The least generation that accepts must carry, by bucket; 16 bytes for each bucket ever

@@ -34,6 +34,21 @@ extension PeerCaller {
         }
     }
 
+    /// The newest cluster format that a node reads.
+    package func newestFormat(
+        of node: NodeID,
+        within timeout: Duration
+    ) async throws(PeerCallError) -> ClusterFormat {
+        do throws(PeerCallError) {
+            let number = try await self.execute(.format, node, nil, timeout)
+            return ClusterFormat(UInt8(clamping: number))
+        } catch {
+            // Release 0.1.0 does not know the request.
+            if case .failure(let failure) = error, failure.code == .badRequest { return .first }
+            throw error
+        }
+    }
+
     /// Returns once the node has made the layout, or a newer one, durable.
     package func pushLayout(
         _ layout: LayoutRecord,

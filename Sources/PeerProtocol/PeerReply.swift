@@ -10,8 +10,8 @@ package import Wire
 package enum PeerReply: Sendable {
     /// Executed.
     ///
-    /// The number is the stored bytes that a pull moved, the chunks or copies that were deleted, or
-    /// 1 for an operation in flight; 0 otherwise.
+    /// The number is the stored bytes that a pull moved, the chunks or copies that were deleted, a
+    /// cluster format, or 1 for an operation in flight; 0 otherwise.
     case done(UInt64)
     case register(RegisterReply)
     case rows(ScanPage)
@@ -161,7 +161,7 @@ extension PeerReply {
         case .register, .scan, .fence, .writeChunk, .readChunk, .pullChunk, .dropManifest,
             .pushLayout, .describe, .digests, .ballots, .announce, .inFlight, .haveChunks,
             .listChunks, .dropCopies, .scrubChunks, .heldRows, .install, .fences, .raiseFences,
-            .floors, .raiseFloors, .change, .composeChunk:
+            .floors, .raiseFloors, .change, .composeChunk, .format:
             throw .unknownTag(message.kind)
         }
         try reader.finish()

@@ -21,6 +21,8 @@ package enum PeerRequest: Sendable {
     case dropManifest(ManifestID, keeping: [SegmentRun])
     case pushLayout(LayoutRecord)
     case describe
+    /// The newest ``ClusterFormat`` that the node reads; answered in any epoch.
+    case format
     /// The digests of a partition's ranges; nil requests one digest for each partition.
     case digests(PartitionID?)
     case ballots(BallotRequest)
@@ -78,7 +80,7 @@ extension PeerRequest {
             manifest.encode(into: &writer)
             writer.writeList(kept) { $1.encode(into: &$0) }
         case .pushLayout(let layout): layout.encode(into: &writer)
-        case .describe: break
+        case .describe, .format: break
         case .digests(let partition): writer.writeOptional(partition) { $1.encode(into: &$0) }
         case .ballots(let request): request.encode(into: &writer)
         case .announce(let start, let previous):
@@ -122,6 +124,7 @@ extension PeerRequest {
         case .dropManifest: .dropManifest
         case .pushLayout: .pushLayout
         case .describe: .describe
+        case .format: .format
         case .digests: .digests
         case .ballots: .ballots
         case .announce: .announce
@@ -174,6 +177,7 @@ extension PeerRequest {
             )
         case .pushLayout: self = .pushLayout(try LayoutRecord(from: &reader))
         case .describe: self = .describe
+        case .format: self = .format
         case .digests:
             self = .digests(
                 try reader.readOptional {

@@ -44,11 +44,11 @@ final class AdmissionControl: Sendable {
 
     private func memory(for request: PeerRequest) -> (MemoryLimiter, bytes: Int)? {
         switch request {
-        case .register(_, .accept(_, let value, _, _)): return (self.rows, value.body?.count ?? 0)
-        case .register(_, .repair(_, let value)): return (self.rows, value.body?.count ?? 0)
+        case .register(_, .accept(_, let value, _, _)): return (self.rows, value.byteCount)
+        case .register(_, .repair(_, let value)): return (self.rows, value.byteCount)
         case .scan, .heldRows: return (self.rows, RowScan.pageBytes)
         case .install(let request):
-            return (self.rows, request.rows.reduce(0) { $0 + ($1.value.body?.count ?? 0) })
+            return (self.rows, request.rows.reduce(0) { $0 + $1.value.byteCount })
         case .writeChunk(_, let chunk): return (self.chunks, chunk.blocks.readableBytes)
         case .readChunk(_, let blocks):
             return (self.chunks, (blocks?.count ?? Limit.chunkBlocks) * Limit.blockBytes)
@@ -58,7 +58,7 @@ final class AdmissionControl: Sendable {
         case .scrubChunks: return (self.chunks, Limit.chunkBytes)
         case .register, .fence, .dropManifest, .pushLayout, .describe, .digests, .ballots,
             .announce, .inFlight, .haveChunks, .listChunks, .dropCopies, .fences, .raiseFences,
-            .floors, .raiseFloors, .change:
+            .floors, .raiseFloors, .change, .format:
             return nil
         }
     }

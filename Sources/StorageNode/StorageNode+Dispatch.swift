@@ -66,6 +66,7 @@ extension StorageNode {
         case .inFlight(let inFlightOperation):
             return .done(self.inFlightOperations.contains(inFlightOperation) ? 1 : 0)
         case .change: throw PeerFailure(.badRequest, "not a request for the storage node")
+        case .format: return .done(UInt64(ClusterFormat.newest.number))
         case .describe:
             let layout = self.layouts.layout?.record
             return .description(NodeDescription(node: self.description, layout: layout))

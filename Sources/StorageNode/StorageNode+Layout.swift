@@ -124,7 +124,7 @@ extension StorageNode {
                 try await self.rows.rows([key])
             }
             let held = ReplicaRow(row.first?.row, withValue: request.withValues)
-            if case .row(_, _, let value?) = held { bytes += value.body?.count ?? 0 }
+            if case .row(_, _, let value?) = held { bytes += value.byteCount }
             rows.append(held)
         }
         return .heldRows(rows)

@@ -1,7 +1,17 @@
+import MetadataStore
 package import PeerProtocol
 import Placement
+package import StoreModel
 
 extension StorageNode: LocalStorage {
+    package var clusterFormat: ClusterFormat { self.rows.clusterFormat }
+
+    package func raiseClusterFormat(to format: ClusterFormat) async throws(PeerCallError) {
+        do throws(MetadataError) { try await self.rows.raiseClusterFormat(to: format) } catch {
+            throw .failure(PeerFailure(error))
+        }
+    }
+
     package func perform(
         _ request: PeerRequest,
         under epoch: UInt64?

@@ -52,7 +52,7 @@ extension PartitionMigration {
             {
                 rest = rest.dropFirst()
                 page.append(index)
-                bytes += batch.rows[index].value.body?.count ?? 0
+                bytes += batch.rows[index].value.byteCount
             }
             let request = InstallRequest(partition: partition, rows: page.map { batch.rows[$0] })
             let outcomes = await self.logger.attempt("install rows on \(node.short)") {
