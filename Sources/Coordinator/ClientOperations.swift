@@ -20,22 +20,35 @@ struct ClientOperations: Sendable {
     /// Copies in progress: of objects, of parts, and by completions.
     let copies: CopyTable
 
-    init(manifests: ManifestStore, maintenance: Maintenance, settings: CoordinatorSettings) {
+    init(
+        manifests: ManifestStore,
+        maintenance: Maintenance,
+        idempotency: Idempotency,
+        settings: CoordinatorSettings
+    ) {
         let metadata = manifests.metadata
         let lifecycleDay = maintenance.lifecycle.lifecycleDay
         self.copies = CopyTable(metadata.environment)
         self.buckets = BucketRegistry(metadata: metadata)
         self.lister = ObjectLister(metadata: metadata)
         self.opener = ObjectOpener(manifests: manifests, lifecycleDay: lifecycleDay)
-        self.writer = ObjectWriter(manifests: manifests, lifecycleDay: lifecycleDay)
-        self.deleter = ObjectDeleter(metadata: metadata)
+        self.writer = ObjectWriter(
+            manifests: manifests,
+            idempotency: idempotency,
+            lifecycleDay: lifecycleDay
+        )
+        self.deleter = ObjectDeleter(metadata: metadata, idempotency: idempotency)
         self.copier = ObjectCopier(
             writer: self.writer,
             table: self.copies,
             lifecycleDay: lifecycleDay
         )
-        self.renamer = ObjectRenamer(manifests: manifests, lifecycleDay: lifecycleDay)
-        self.uploads = MultipartUploads(manifests: manifests)
+        self.renamer = ObjectRenamer(
+            manifests: manifests,
+            idempotency: idempotency,
+            lifecycleDay: lifecycleDay
+        )
+        self.uploads = MultipartUploads(manifests: manifests, idempotency: idempotency)
         self.partWriter = PartWriter(manifests: manifests, cleaner: maintenance.uploads)
         self.partCopier = PartCopier(
             writer: self.partWriter,
@@ -49,6 +62,7 @@ struct ClientOperations: Sendable {
                 table: self.copies,
                 shortPartBytes: settings.shortPartBytes
             ),
+            idempotency: idempotency,
             partBytesMin: settings.partBytesMin,
             lifecycleDay: lifecycleDay
         )

@@ -96,6 +96,7 @@ package final class Coordinator: Sendable {
         self.operations = ClientOperations(
             manifests: self.manifests,
             maintenance: self.maintenance,
+            idempotency: Idempotency(metadata: self.metadata, local: local),
             settings: settings
         )
         // After a restart requests may arrive before the node has joined the cluster again.
@@ -116,6 +117,7 @@ package final class Coordinator: Sendable {
     /// Returns when the task is cancelled.
     package func runMaintenance() async {
         await withDiscardingTaskGroup { group in
+            group.addTask { await self.membership.negotiateFormat() }
             group.addTask { await self.maintenance.run() }
             group.addTask { await self.membership.runLayoutRecovery() }
         }

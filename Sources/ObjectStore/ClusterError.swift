@@ -47,6 +47,8 @@ package struct ClusterError: Error, Sendable, CustomStringConvertible {
         case tooManyVersions
         /// The bucket keeps versions, or did: its objects cannot be renamed.
         case bucketKeepsVersions
+        /// The client token was used for a rename with another target or other conditions.
+        case tokenReused
         /// The upload is not open: it never existed, or was completed or aborted.
         case uploadNotFound
         /// The key has the maximum number of open uploads.
@@ -154,6 +156,7 @@ extension ClusterError.Code {
         case .entityTooLarge: "the object exceeds the size limit of one request"
         case .tooManyVersions: "the key has too many versions"
         case .bucketKeepsVersions: "objects of a bucket with versions cannot be renamed"
+        case .tokenReused: "the client token was used with other parameters"
         case .uploadNotFound: "the upload is not open"
         case .tooManyUploads: "the key has too many open uploads"
         case .uploadConflict: "another list of parts is sealed"

@@ -20,6 +20,7 @@ package struct CompleteUploadRequest: Sendable {
     /// In the client's order.
     package let parts: [PartClaim]
     package var condition: WriteCondition
+    package var token: ClientToken?
     /// The size that the object must have, in bytes; nil if the client did not send one.
     package var size: UInt64?
     /// Computes the object's checksums from the listed parts, in order; its errors fail the

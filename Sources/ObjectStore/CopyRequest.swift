@@ -24,6 +24,7 @@ package struct CopyRequest: Sendable {
     /// The target's access list; never inherited.
     package var access = AccessList()
     package var condition: WriteCondition
+    package var token: ClientToken?
     /// Largest source that is copied, in bytes.
     package var sizeMax: UInt64
     /// Checks the source version before anything is written; its errors fail the copy.

@@ -11,6 +11,7 @@ package struct DeleteRequest: Hashable, Sendable {
     package var condition: WriteCondition
     /// The canonical id of the user that owns a new delete marker; empty for the root user.
     package var owner: String
+    package var token: ClientToken?
 
     package init(
         name: ObjectName,

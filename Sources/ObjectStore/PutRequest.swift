@@ -13,6 +13,7 @@ package struct PutRequest: Sendable {
     package var checksums: [Checksum]
     package var tags: [Tag]
     package var access: AccessList
+    package var token: ClientToken?
 
     package init(
         name: ObjectName,

@@ -23,6 +23,7 @@ package struct CreateUploadRequest: Sendable {
     package var tags: [Tag]
     /// The object's.
     package var access: AccessList
+    package var token: ClientToken?
 
     package init(
         name: ObjectName,

@@ -119,6 +119,13 @@ package struct CoordinatorBugs: OptionSet, Hashable, Sendable {
     package static let contentNotReplicated = CoordinatorBugs(rawValue: 1 << 62)
     /// Rows are erased during a layout change.
     package static let eraseDuringLayoutChange = CoordinatorBugs(rawValue: 1 << 60)
+
+    /// Equal tokens of different users name one request.
+    package static let idempotencyKeyWithoutUser = CoordinatorBugs(rawValue: 1 << 37)
+    /// Tries through different nodes are different requests.
+    package static let idempotencyKeyPerNode = CoordinatorBugs(rawValue: 1 << 38)
+    /// A request is refused before its change without a search for its first try.
+    package static let refusalIgnoresFirstTry = CoordinatorBugs(rawValue: 1 << 39)
 }
 
 /// Settings of a part of a coordinator that bugs can be injected into.

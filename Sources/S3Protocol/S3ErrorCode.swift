@@ -14,6 +14,7 @@ extension S3Error {
         case conditionalRequestConflict = "ConditionalRequestConflict"
         case entityTooLarge = "EntityTooLarge"
         case entityTooSmall = "EntityTooSmall"
+        case idempotencyParameterMismatch = "IdempotencyParameterMismatch"
         case illegalLocationConstraint = "IllegalLocationConstraintException"
         case illegalVersioningConfiguration = "IllegalVersioningConfigurationException"
         case incompleteBody = "IncompleteBody"
@@ -126,6 +127,8 @@ extension S3Error {
                 "Your proposed upload exceeds the maximum allowed object size."
             case .entityTooSmall:
                 "Your proposed upload is smaller than the minimum allowed size"
+            case .idempotencyParameterMismatch:
+                "This client token was used for a request with other parameters. Use a new token."
             case .illegalLocationConstraint:
                 "The specified location constraint is incompatible with the region of this "
                     + "endpoint."

@@ -102,7 +102,7 @@ struct DeletedKeysTests {
         }
         let ballot = cluster.ballot()
         let decision = try change.apply(to: value, ballot: ballot)
-        guard case .write(let body, let hasGarbage, _, _) = decision else {
+        guard case .write(let body, let hasGarbage, _, _, _) = decision else {
             Issue.record("Nothing changes.")
             return
         }

@@ -113,6 +113,7 @@ final class Ledger: Sendable {
         case .dropManifest: return "drop manifest"
         case .pushLayout: return "push layout"
         case .describe: return "describe"
+        case .format: return "format"
         case .digests: return "digests"
         case .ballots: return "ballots"
         case .announce: return "announce"
@@ -195,6 +196,11 @@ struct CountingStorage: LocalStorage {
     let ledger: Ledger
 
     var id: NodeID { self.node.id }
+    var clusterFormat: ClusterFormat { self.node.clusterFormat }
+
+    func raiseClusterFormat(to format: ClusterFormat) async throws(PeerCallError) {
+        try await self.node.raiseClusterFormat(to: format)
+    }
 
     func perform(
         _ request: PeerRequest,

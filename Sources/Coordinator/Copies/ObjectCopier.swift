@@ -1,4 +1,5 @@
 import ChunkClient
+import Content
 import Manifests
 import MetadataClient
 import ObjectStore
@@ -30,6 +31,9 @@ final class ObjectCopier: Sendable {
         /// The target's version.
         let versionID: VersionID
         let progress: CopyProgress
+
+        /// The S3 version id of the source; nil in a bucket that never kept versions.
+        var sourceName: VersionName? { self.version.name(in: self.source.bucket) }
     }
 
     let metadata: MetadataClient
@@ -47,6 +51,27 @@ final class ObjectCopier: Sendable {
     }
 
     func copy(_ request: CopyRequest) async throws(ClusterError) -> CopyResult {
+        do throws(ClusterError) { return try await self.execute(request) } catch {
+            let first = try await self.writer.idempotency.firstTry(
+                of: self.idempotencyKey(of: request),
+                at: request.target,
+                after: error
+            )
+            let mode: CopyRequest.Mode = request.mode == .independent ? .independent : .reference
+            return self.result(repeating: first.request, first.version, at: first.location, mode)
+        }
+    }
+
+    private func idempotencyKey(of request: CopyRequest) -> IdempotencyKey? {
+        self.writer.idempotency.key(request.token, .copy, request.target) {
+            request.condition.encode(into: &$0)
+            $0.write(request.source)
+            $0.writeString(request.sourceVersion?.description ?? "")
+            $0.writeConditions(of: request.token)
+        }
+    }
+
+    private func execute(_ request: CopyRequest) async throws(ClusterError) -> CopyResult {
         try await self.table.run(request.source, to: request.target) {
             progress throws(ClusterError) in
             let cached = self.cachedBucket(for: request)
@@ -190,7 +215,7 @@ final class ObjectCopier: Sendable {
         _ content: VersionContent,
         _ reference: ManifestReference?,
         from promised: SharedBallot?
-    ) async throws(ClusterError) -> Version {
+    ) async throws(ClusterError) -> CommittedVersion {
         var metadata = plan.request.metadata ?? plan.version.metadata
         if plan.request.metadata == nil { metadata.websiteRedirect = plan.request.websiteRedirect }
         let version = Version(
@@ -205,10 +230,12 @@ final class ObjectCopier: Sendable {
             tags: plan.request.tags ?? plan.version.tags,
             access: plan.request.access
         )
+        let request = self.idempotencyKey(of: plan.request).map {
+            PutChange.Request.copy($0, source: plan.sourceName)
+        }
         return try await self.manifests.commit(
-            version,
+            PutChange(version, condition: plan.request.condition, request: request),
             at: plan.target,
-            condition: plan.request.condition,
             reference: reference,
             from: promised
         )
@@ -216,18 +243,35 @@ final class ObjectCopier: Sendable {
 
     func result(
         _ plan: Plan,
-        _ stored: Version,
+        _ stored: CommittedVersion,
         _ mode: CopyRequest.Mode,
         chunksPulled: Int = 0,
         bytesMoved: UInt64 = 0
     ) -> CopyResult {
+        if let first = stored.firstTry {
+            return self.result(repeating: first, stored.version, at: plan.target, mode)
+        }
         var result = CopyResult(
-            summary: ObjectSummary(current: stored, at: plan.target, self.lifecycleDay),
+            summary: ObjectSummary(current: stored.version, at: plan.target, self.lifecycleDay),
             mode: mode,
             chunksPulled: chunksPulled,
             bytesMoved: bytesMoved
         )
-        result.source = ObjectSummary(plan.version, in: plan.source.bucket).name
+        result.source = plan.sourceName
+        return result
+    }
+
+    /// The answer of a first try; this one has moved no content that stays.
+    private func result(
+        repeating first: RecentRequest,
+        _ version: Version,
+        at target: ObjectLocation,
+        _ mode: CopyRequest.Mode
+    ) -> CopyResult {
+        self.writer.idempotency.countRepetition(.copy)
+        let summary = ObjectSummary(current: version, at: target, self.lifecycleDay)
+        var result = CopyResult(summary: summary, mode: mode, chunksPulled: 0, bytesMoved: 0)
+        if case .stored(let source) = first.effect { result.source = source }
         return result
     }
 }

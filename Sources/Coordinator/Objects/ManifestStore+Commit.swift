@@ -7,6 +7,13 @@ import Register
 import Runtime
 import StoreModel
 
+/// The version that a put or a copy has added.
+struct CommittedVersion {
+    let version: Version
+    /// The earlier try of the request that has added it; nil if this one has.
+    let firstTry: RecentRequest?
+}
+
 /// Changes of objects that name the content of a manifest.
 ///
 /// The reference exists before the change is proposed (rule R1), and its ceiling covers the
@@ -17,23 +24,20 @@ extension ManifestStore {
     /// versions.
     ///
     /// - Parameters:
-    ///   - version: Names its content.
+    ///   - put: The version, which names its content, and the condition.
     ///   - target: Its key.
-    ///   - condition: Evaluated on the version that is replaced, inside the change.
     ///   - reference: Keeps the content; nil if it is inline.
     ///   - promised: A ballot that a majority has promised for the key.
-    /// - Returns: the version as it was committed.
+    /// - Returns: the version as it was committed, by this try or by an earlier one.
     /// - Throws: `preconditionFailed`, `objectNotFound` (a condition on an absent target),
     ///   `tooManyVersions`, `bucketNotFound`, `busy`, `quorumUnavailable`: nothing was written.
     ///   `outcomeUnknown`: the version may be committed, now or later.
     func commit(
-        _ version: Version,
+        _ put: PutChange,
         at target: ObjectLocation,
-        condition: WriteCondition,
         reference: ManifestReference?,
         from promised: SharedBallot?
-    ) async throws(ClusterError) -> Version {
-        let put = PutChange(version, condition: condition)
+    ) async throws(ClusterError) -> CommittedVersion {
         let terms = self.terms(reference, promised)
         do throws(ClusterError) {
             let outcome = try await self.metadata.change(target, as: .put, terms) { bucket in
@@ -42,7 +46,11 @@ extension ManifestStore {
                 return put
             }
             switch outcome {
-            case .stored(let stored): return stored
+            case .stored(let stored): return CommittedVersion(version: stored, firstTry: nil)
+            case .repeated(let first):
+                if let reference { self.discard(reference, of: target) }
+                let version = Version(answering: first, like: put.version)
+                return CommittedVersion(version: version, firstTry: first)
             case .refused(let refusal): throw ClusterError(refusal)
             }
         } catch {

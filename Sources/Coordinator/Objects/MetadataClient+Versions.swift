@@ -79,10 +79,9 @@ extension ClusterError {
 extension ObjectSummary {
     /// What clients see of a version, except for its expiry.
     init(_ version: Version, in bucket: BucketRecord) {
-        let isNameless = version.isNull && bucket.settings.versioning == .never
         self.init(
             version: version.id,
-            name: isNameless ? nil : version.name,
+            name: version.name(in: bucket),
             etag: version.etag,
             size: version.size,
             storageClass: version.storageClass,
@@ -99,6 +98,13 @@ extension ObjectSummary {
     init(current version: Version, at target: ObjectLocation, _ day: LifecycleDay) {
         self.init(version, in: target.bucket)
         self.expiry = target.bucket.settings.lifecycle?.expiry(of: version, target.name.key, day)
+    }
+}
+
+extension Version {
+    /// The version id that clients see; nil in a bucket that never kept versions.
+    func name(in bucket: BucketRecord) -> VersionName? {
+        self.isNull && bucket.settings.versioning == .never ? nil : self.name
     }
 }
 

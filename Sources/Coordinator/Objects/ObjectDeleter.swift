@@ -19,8 +19,12 @@ final class ObjectDeleter: Sendable {
     private static let garbagePause = Duration.seconds(1)
 
     private let metadata: MetadataClient
+    private let idempotency: Idempotency
 
-    init(metadata: MetadataClient) { self.metadata = metadata }
+    init(metadata: MetadataClient, idempotency: Idempotency) {
+        self.metadata = metadata
+        self.idempotency = idempotency
+    }
 
     func delete(_ request: DeleteRequest) async throws(ClusterError) -> DeleteResult {
         let (target, promised) = try await self.metadata.prepare(request.name)
@@ -30,14 +34,20 @@ final class ObjectDeleter: Sendable {
             modified: self.metadata.ballots.now(),
             access: AccessList(owner: request.owner)
         )
+        let key = self.idempotency.key(request.token, .delete, request.name) {
+            request.condition.encode(into: &$0)
+            $0.writeString(request.version?.description ?? "")
+        }
         let terms = WriteTerms(promised: promised)
         let outcome = try await self.metadata.change(target, as: .delete, terms) { bucket in
             DeleteChange(
                 Self.deletion(of: request.version, in: bucket, marker),
                 condition: request.condition,
-                now: marker.modified
+                now: marker.modified,
+                idempotencyKey: key
             )
         }
+        if case .repeated = outcome { self.idempotency.countRepetition(.delete) }
         return try Self.result(outcome, of: request, in: target.bucket, marker.id)
     }
 
@@ -134,6 +144,14 @@ final class ObjectDeleter: Sendable {
         case .hidden(let isNull):
             let name = isNull ? VersionName.null : marker.map { VersionName.id($0) }
             return DeleteResult(version: name, isMarker: true)
+        case .repeated(let first):
+            let outcome: DeleteChange.Outcome =
+                switch first.effect {
+                case .hidden: .hidden(isNull: first.isNull)
+                case .markerDeleted: .markerDeleted
+                default: .deleted
+                }
+            return try Self.result(outcome, of: request, in: bucket, first.version)
         case .refused(let refusal): throw ClusterError(refusal)
         }
     }

@@ -31,15 +31,57 @@ final class ObjectRenamer: Sendable {
 
     private let metadata: MetadataClient
     private let manifests: ManifestStore
+    private let idempotency: Idempotency
     private let lifecycleDay: LifecycleDay
 
-    init(manifests: ManifestStore, lifecycleDay: LifecycleDay) {
+    init(manifests: ManifestStore, idempotency: Idempotency, lifecycleDay: LifecycleDay) {
         self.metadata = manifests.metadata
         self.manifests = manifests
+        self.idempotency = idempotency
         self.lifecycleDay = lifecycleDay
     }
 
     func rename(_ request: RenameRequest) async throws(ClusterError) -> ObjectSummary {
+        do throws(ClusterError) { return try await self.execute(request) } catch {
+            let first = try await self.idempotency.firstTry(
+                of: self.identity(of: request)?.key,
+                at: ObjectName(request.bucket, request.source),
+                after: error
+            )
+            let version = try self.version(repeating: first.request, request)
+            return ObjectSummary(version, in: first.location.bucket)
+        }
+    }
+
+    /// What the source remembers of a rename.
+    ///
+    /// The key of a token that must not be reused leaves out the parameters, so that a reuse finds
+    /// the first request.
+    private func identity(of request: RenameRequest) -> (key: IdempotencyKey, parameters: UInt64)? {
+        guard let token = request.token else { return nil }
+        let parameters = Idempotency.hash {
+            $0.writeBytes(request.target.bytes)
+            $0.writeConditions(of: token)
+        }
+        let key = self.idempotency.key(token, .rename, ObjectName(request.bucket, request.source)) {
+            if !token.forbidsReuse { $0.write(parameters) }
+        }
+        return key.map { ($0, parameters) }
+    }
+
+    /// - Throws: `tokenReused` if the first request with the token had other parameters.
+    private func version(
+        repeating first: RecentRequest,
+        _ request: RenameRequest
+    ) throws(ClusterError) -> Version {
+        guard case .renamed(let parameters) = first.effect,
+            parameters == self.identity(of: request)?.parameters
+        else { throw ClusterError(.tokenReused) }
+        self.idempotency.countRepetition(.rename)
+        return Version(answering: first, like: nil)
+    }
+
+    private func execute(_ request: RenameRequest) async throws(ClusterError) -> ObjectSummary {
         for attempt in 1...Self.attemptsMax {
             let plan = try await self.plan(request)
             let summary = ObjectSummary(current: plan.version, at: plan.source, self.lifecycleDay)
@@ -139,7 +181,7 @@ final class ObjectRenamer: Sendable {
         )
         async let promise = self.metadata.promise(plan.source.key)
         let prepared = try await self.prepare(incoming, plan, reference)
-        return try await self.commit(prepared, plan, from: await promise) ? prepared.version : nil
+        return try await self.commit(prepared, plan, from: await promise)
     }
 
     /// Records the incoming version at the target.
@@ -183,12 +225,13 @@ final class ObjectRenamer: Sendable {
 
     /// Removes the version from the source, which commits the rename, and applies it at the target.
     ///
-    /// - Returns: false if the source has changed; the rename has been aborted.
+    /// - Returns: the version at the target; nil if the source has changed, and the rename has been
+    ///   aborted.
     private func commit(
         _ incoming: IncomingVersion,
         _ plan: Plan,
         from promised: SharedBallot?
-    ) async throws(ClusterError) -> Bool {
+    ) async throws(ClusterError) -> Version? {
         let versionID = incoming.version.id
         await self.metadata.environment.failpoint(.rename)
         // For the next change of the target, by this rename or by another operation.
@@ -206,6 +249,7 @@ final class ObjectRenamer: Sendable {
                     now: now
                 )
                 change.isAllowed = bucket.settings.versioning == .never
+                change.request = self.identity(of: plan.request)
                 return change
             }
         } catch {
@@ -215,11 +259,12 @@ final class ObjectRenamer: Sendable {
         _ = await ahead
         if outcome == .moved {
             await self.apply(versionID, plan)
-            return true
+            return incoming.version
         }
         await self.resolve(incoming, plan)
         switch outcome {
-        case .moved, .changed: return false
+        case .moved, .changed: return nil
+        case .repeated(let first): return try self.version(repeating: first, plan.request)
         case .refused(let refusal): throw ClusterError(refusal)
         case .versioned: throw ClusterError(.bucketKeepsVersions)
         }

@@ -13,11 +13,13 @@ import StoreModel
 final class ObjectWriter: Sendable {
     let metadata: MetadataClient
     let manifests: ManifestStore
+    let idempotency: Idempotency
     private let lifecycleDay: LifecycleDay
 
-    init(manifests: ManifestStore, lifecycleDay: LifecycleDay) {
+    init(manifests: ManifestStore, idempotency: Idempotency, lifecycleDay: LifecycleDay) {
         self.metadata = manifests.metadata
         self.manifests = manifests
+        self.idempotency = idempotency
         self.lifecycleDay = lifecycleDay
     }
 
@@ -31,7 +33,10 @@ final class ObjectWriter: Sendable {
             } else {
                 try await self.metadata.prepare(request.name)
             }
-        try await self.checkEarly(request.condition, target, promised)
+        let key = self.idempotency.key(request.token, .put, request.name) {
+            request.condition.encode(into: &$0)
+        }
+        try await self.checkEarly(request.condition, key, target, promised)
         // The promise travels while the body arrives.
         async let promise = self.metadata.promise(target.key, unless: promised)
         let writer = self.manifests.manifestWriter(
@@ -56,19 +61,25 @@ final class ObjectWriter: Sendable {
             tags: request.tags,
             access: request.access
         )
+        let put = PutChange(version, condition: request.condition, request: key.map { .put($0) })
         do throws(ClusterError) {
             let committed = try await self.manifests.commit(
-                version,
+                put,
                 at: target,
-                condition: request.condition,
                 reference: reference,
                 from: await promise
             )
-            return ObjectSummary(current: committed, at: target, self.lifecycleDay)
+            return self.summary(of: committed, at: target)
         } catch {
             guard cached != nil, error.code == .bucketNotFound else { throw error }
         }
-        return try await self.putAgain(version, request)
+        return try await self.putAgain(put, request)
+    }
+
+    private func summary(of committed: CommittedVersion, at target: ObjectLocation) -> ObjectSummary
+    {
+        if committed.firstTry != nil { self.idempotency.countRepetition(.put) }
+        return ObjectSummary(current: committed.version, at: target, self.lifecycleDay)
     }
 
     /// Where a put writes without revalidating the cached bucket; nil if it has to.
@@ -89,47 +100,47 @@ final class ObjectWriter: Sendable {
     /// - Throws: `bucketNotFound`; `busy` if the content was stored in chunks, which are discarded:
     ///   the client has to send it again.
     private func putAgain(
-        _ version: Version,
+        _ put: PutChange,
         _ request: PutRequest
     ) async throws(ClusterError) -> ObjectSummary {
-        guard case .inline = version.content else {
+        guard case .inline = put.version.content else {
             _ = try await self.metadata.writableBucket(request.name.bucket)
             throw ClusterError(.busy, "the bucket was deleted and created again")
         }
         let (target, promised) = try await self.metadata.prepare(request.name)
         let committed = try await self.manifests.commit(
-            version,
+            put,
             at: target,
-            condition: request.condition,
             reference: nil,
             from: promised
         )
-        return ObjectSummary(current: committed, at: target, self.lifecycleDay)
+        return self.summary(of: committed, at: target)
     }
 
     /// Refuses a conditional write before its body is sent, if its condition is already false.
     ///
-    /// The condition is evaluated again inside the change. The promises may have returned the
-    /// register's value; otherwise it is read.
+    /// The condition is evaluated again inside the change, and only there if an earlier try has
+    /// taken effect or a rename is pending. The promises may have returned the register's value;
+    /// otherwise it is read.
     private func checkEarly(
         _ condition: WriteCondition,
+        _ key: IdempotencyKey?,
         _ target: ObjectLocation,
         _ promised: SharedBallot?
     ) async throws(ClusterError) {
         guard condition != .none else { return }
-        var known: ObjectRecord?
-        if let shown = promised?.prepared, shown.isEvidence {
-            do throws(RecordError) {
-                known = try ObjectRecord(shown.value)
-            } catch { throw ClusterError(.internalError, cause: error) }
-        }
-        let current =
-            if let known, known.incoming == nil {
-                known.current
-            } else {
-                try await self.metadata.record(target).current
+        let value =
+            if let shown = promised?.prepared, shown.isEvidence { shown.value } else {
+                try await self.metadata.state(target).value
             }
-        if let refusal = condition.refusal(on: current) { throw ClusterError(refusal) }
+        let record: ObjectRecord
+        do throws(RecordError) {
+            let now = self.metadata.ballots.now()
+            if let key, try value?.recentRequests.find(key, at: now) != nil { return }
+            record = try ObjectRecord(value)
+        } catch { throw ClusterError(.internalError, cause: error) }
+        guard record.incoming == nil else { return }
+        if let refusal = condition.refusal(on: record.current) { throw ClusterError(refusal) }
     }
 
     /// Stores a body: inline if it is short, otherwise in chunks of a manifest of its own.

@@ -13,10 +13,12 @@ import StoreModel
 final class MultipartUploads: Sendable {
     private let metadata: MetadataClient
     private let manifests: ManifestStore
+    private let idempotency: Idempotency
 
-    init(manifests: ManifestStore) {
+    init(manifests: ManifestStore, idempotency: Idempotency) {
         self.metadata = manifests.metadata
         self.manifests = manifests
+        self.idempotency = idempotency
     }
 
     func createUpload(
@@ -34,7 +36,8 @@ final class MultipartUploads: Sendable {
             checksum: request.checksum,
             metadata: request.metadata,
             tags: request.tags,
-            access: request.access
+            access: request.access,
+            idempotencyKey: self.idempotency.key(request.token, .createUpload, request.name)
         )
         let reference = ManifestReference(upload, of: target)
         self.manifests.begin([.manifest(upload.manifest)])
@@ -52,6 +55,10 @@ final class MultipartUploads: Sendable {
         ) { _ in OpenUploadChange(upload) }
         switch outcome {
         case .opened(let opened): return UploadSummary(opened)
+        case .repeated(let first):
+            self.manifests.discard(reference, of: target)
+            self.idempotency.countRepetition(.createUpload)
+            return UploadSummary(first)
         case .full:
             self.manifests.discard(reference, of: target)
             throw ClusterError(.tooManyUploads, facts: ["max": "\(Limit.uploads)"])

@@ -29,14 +29,21 @@ final class UploadCompleter: Sendable {
     let metadata: MetadataClient
     let manifests: ManifestStore
     private let materializer: PartMaterializer
+    private let idempotency: Idempotency
     private let partBytesMin: UInt64
     private let lifecycleDay: LifecycleDay
 
     /// `partBytesMin`: see ``CoordinatorSettings/partBytesMin``.
-    init(materializer: PartMaterializer, partBytesMin: UInt64, lifecycleDay: LifecycleDay) {
+    init(
+        materializer: PartMaterializer,
+        idempotency: Idempotency,
+        partBytesMin: UInt64,
+        lifecycleDay: LifecycleDay
+    ) {
         self.metadata = materializer.metadata
         self.manifests = materializer.manifests
         self.materializer = materializer
+        self.idempotency = idempotency
         self.partBytesMin = partBytesMin
         self.lifecycleDay = lifecycleDay
     }
@@ -44,21 +51,36 @@ final class UploadCompleter: Sendable {
     func completeUpload(
         _ request: CompleteUploadRequest
     ) async throws(ClusterError) -> CompleteUploadOutcome {
-        for _ in 0..<Self.attemptsMax {
-            if let outcome = try await self.attempt(request) { return outcome }
+        let name = request.upload.object
+        let key = self.idempotency.key(request.token, .completeUpload, name) {
+            request.condition.encode(into: &$0)
+            request.upload.id.encode(into: &$0)
+            $0.writeList(request.parts) { $0.writeString($1.etag) }
+        }
+        do throws(ClusterError) {
+            for _ in 0..<Self.attemptsMax {
+                if let outcome = try await self.attempt(request, key) { return outcome }
+            }
+        } catch {
+            let first = try await self.idempotency.firstTry(of: key, at: name, after: error)
+            self.idempotency.countRepetition(.completeUpload)
+            return .completed(ObjectSummary(first.version, in: first.location.bucket))
         }
         throw ClusterError(.busy, facts: ["attempts": "\(Self.attemptsMax)"])
     }
 
     /// - Returns: nil if content had to be copied: the parts have to be read again.
     private func attempt(
-        _ request: CompleteUploadRequest
+        _ request: CompleteUploadRequest,
+        _ key: IdempotencyKey?
     ) async throws(ClusterError) -> CompleteUploadOutcome? {
         let layout = self.metadata.layouts.layout
         var plan = try await self.plan(request)
         if let layout, !layout.isJoint { plan.stableEpoch = layout.epoch }
         guard let upload = plan.record.upload(request.upload.id) else {
-            return .completed(try Self.completedObject(request, plan))
+            let object = try Self.completedObject(request, plan)
+            self.idempotency.countRepetition(.completeUpload)
+            return .completed(object)
         }
         let sources = request.parts.compactMap { plan.parts[$0.number]?.range?.manifest }
         let keptBytes = try await self.manifests.keptBytes(by: Set(sources))
@@ -100,7 +122,11 @@ final class UploadCompleter: Sendable {
         )
         self.manifests.begin([.version(version.id)])
         defer { self.manifests.end([.version(version.id)]) }
-        let stored = try await self.commit(version, upload, assembly, request.condition, plan)
+        guard var change = CompleteUploadChange(version, condition: request.condition) else {
+            throw ClusterError(.internalError)
+        }
+        change.idempotencyKey = key
+        let stored = try await self.commit(change, upload, assembly, plan)
         return .completed(ObjectSummary(current: stored, at: plan.target, self.lifecycleDay))
     }
 
@@ -154,13 +180,12 @@ final class UploadCompleter: Sendable {
 
     /// Seals the list of parts with a reference for the version, and makes that the newest one.
     private func commit(
-        _ version: Version,
+        _ change: CompleteUploadChange,
         _ upload: Upload,
         _ assembly: UploadAssembly,
-        _ condition: WriteCondition,
         _ plan: Plan
     ) async throws(ClusterError) -> Version {
-        var version = version
+        var version = change.version
         var reference: ManifestReference?
         if assembly.size > 0 {
             let sealed = try await self.seal(upload, version, assembly, plan)
@@ -173,15 +198,13 @@ final class UploadCompleter: Sendable {
             version.content = sealed.content(assembly.segments)
             reference = sealed
         }
-        guard let change = CompleteUploadChange(version, condition: condition) else {
-            throw ClusterError(.internalError)
-        }
         let outcome = try await self.manifests.commit(
             at: plan.target,
             reference: reference,
             from: plan.promised
         ) { bucket in
             var change = change
+            change.version = version
             change.version.isNull = !bucket.keepsVersions
             return change
         }
@@ -190,6 +213,9 @@ final class UploadCompleter: Sendable {
         if let reference { self.manifests.discard(reference, of: plan.target) }
         switch outcome {
         case .completed(let stored): return stored
+        case .repeated(let first):
+            self.idempotency.countRepetition(.completeUpload)
+            return Version(answering: first, like: version)
         case .notOpen: throw ClusterError(.uploadNotFound)
         case .refused(let refusal): throw ClusterError(refusal)
         }

@@ -116,5 +116,5 @@ final class PreparedBallotCache: Sendable {
 }
 
 extension PreparedBallot {
-    fileprivate var valueBytes: Int { self.value?.body?.count ?? 0 }
+    fileprivate var valueBytes: Int { self.value?.byteCount ?? 0 }
 }

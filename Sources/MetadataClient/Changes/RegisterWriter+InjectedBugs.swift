@@ -172,7 +172,7 @@ struct DecisionWithoutFence: RegisterChange {
         ballot: Ballot
     ) throws(RecordError) -> ChangeDecision<Bool> {
         let decision = try self.base.apply(to: value, ballot: ballot)
-        if case .write(_, _, _, let isCommitted) = decision { return .keep(isCommitted) }
+        if case .write(_, _, _, _, let isCommitted) = decision { return .keep(isCommitted) }
         return decision
     }
 }
@@ -208,7 +208,7 @@ struct ForgetfulChange<Base: RegisterChange>: RegisterChange {
         ballot: Ballot
     ) throws(RecordError) -> ChangeDecision<Base.Outcome> {
         let decision = try self.base.apply(to: value, ballot: ballot)
-        guard case .write(let body?, _, let nextAbove, let outcome) = decision else {
+        guard case .write(let body?, _, let nextAbove, _, let outcome) = decision else {
             return decision
         }
         var record = try ObjectRecord(decoding: body)

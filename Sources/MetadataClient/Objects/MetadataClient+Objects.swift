@@ -1,6 +1,6 @@
 import Content
 package import ObjectStore
-import Register
+package import Register
 package import StoreModel
 
 extension MetadataClient {
@@ -27,7 +27,7 @@ extension MetadataClient {
     /// Reads an object's register; retries with the bucket's new generation after a fence.
     ///
     /// A fence means that the bucket's deletion has begun, not that the bucket is deleted.
-    private func state(_ target: ObjectLocation) async throws(ClusterError) -> RegisterState {
+    package func state(_ target: ObjectLocation) async throws(ClusterError) -> RegisterState {
         var bucket = target.bucket
         for _ in 0..<Self.fencesMax {
             do throws(RegisterError) {

@@ -14,12 +14,13 @@ extension MultipartOperations {
         let upload = try request.upload()
         let expected = try CompletionChecks(request.headers)
         let list = try await self.completedParts(request)
-        let complete = Self.completion(of: upload, list, condition, expected)
+        var complete = Self.completion(of: upload, list, condition, expected)
+        complete.token = request.invocationID
         var subject = request.uploadSubject
         subject.condition = condition.header
         let keepAlive = KeepAliveResponse(self.store, self.settings, request, identity)
         return try await keepAlive.respond(root: "CompleteMultipartUploadResult") {
-            [subject] () async throws(S3Error) in
+            [subject, complete] () async throws(S3Error) in
             let outcome = try await self.withS3Errors(subject) { () throws(ClusterError) in
                 try await self.store.completeUpload(complete)
             }

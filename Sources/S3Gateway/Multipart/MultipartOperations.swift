@@ -14,7 +14,7 @@ struct MultipartOperations: StoreClient {
 
     func createUpload(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
         let headers = request.headers
-        let create = CreateUploadRequest(
+        var create = CreateUploadRequest(
             name: request.object,
             metadata: try MetadataHeaders.read(headers),
             storageClass: try StorageClass(headers: headers),
@@ -22,6 +22,7 @@ struct MultipartOperations: StoreClient {
             tags: try TagSet.read(headers),
             access: try await self.accessControl.newObjectAccess(request)
         )
+        create.token = request.invocationID
         let upload = try await self.withS3Errors(request.subject) { () throws(ClusterError) in
             try await self.store.createUpload(create)
         }

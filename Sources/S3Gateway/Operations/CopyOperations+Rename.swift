@@ -20,7 +20,8 @@ extension CopyOperations {
         try self.accessControl.checkDeletion(of: key, version: nil, ifMatch: etag, request)
         var subject = request.subject
         subject.source = source
-        let rename = Self.renameRequest(key, request, authorization)
+        var rename = Self.renameRequest(key, request, authorization)
+        rename.token = request.renameToken
         subject.condition = RenameConditions.first(of: request.headers)
         _ = try await self.withS3Errors(subject, redactedFor: authorization) {
             () throws(ClusterError) in

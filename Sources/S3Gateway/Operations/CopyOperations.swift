@@ -73,6 +73,7 @@ struct CopyOperations: StoreClient {
         )
         copy.websiteRedirect = directives.websiteRedirect
         copy.tags = directives.tags
+        copy.token = request.invocationID
         copy.sourceVersion = directives.source.versionName
         if let algorithm = directives.algorithm {
             copy.observe = { summary, body in

@@ -9,15 +9,15 @@ extension ObjectOperations {
         let condition = try DeleteCondition(request.headers)
         var subject = request.subject
         subject.condition = condition.header
+        var deletion = DeleteRequest(
+            name: request.object,
+            version: version,
+            condition: WriteCondition(condition),
+            owner: request.sender.recordID
+        )
+        deletion.token = request.invocationID
         let deleted = try await self.withS3Errors(subject) { () throws(ClusterError) in
-            try await self.store.delete(
-                DeleteRequest(
-                    name: request.object,
-                    version: version,
-                    condition: WriteCondition(condition),
-                    owner: request.sender.recordID
-                )
-            )
+            try await self.store.delete(deletion)
         }
         var headers = HTTPHeaders()
         headers.addVersion(deleted.version)

@@ -25,7 +25,7 @@ extension ObjectOperations {
         _ request: GatewayRequest
     ) async throws(S3Error) -> ObjectSummary {
         let headers = request.headers
-        let put = PutRequest(
+        var put = PutRequest(
             name: request.object,
             metadata: try MetadataHeaders.read(headers),
             storageClass: try StorageClass(headers: headers),
@@ -35,6 +35,7 @@ extension ObjectOperations {
             tags: try TagSet.read(headers),
             access: try await self.accessControl.newObjectAccess(request)
         )
+        put.token = request.invocationID
         var subject = request.subject
         subject.condition = condition.header
         return try await self.withS3Errors(subject) { () throws(ClusterError) in

@@ -75,6 +75,7 @@ extension S3Error {
                 .notImplemented,
                 "RenameObject is not implemented for buckets that have or had versioning enabled."
             )
+        case .tokenReused: (.idempotencyParameterMismatch, nil)
         case .busy: (.slowDown, nil)
         case .uploadNotFound: (.noSuchUpload, nil)
         case .tooManyUploads:

@@ -1,0 +1,161 @@
+import Content
+import Cryptography
+import MetadataClient
+import Metrics
+import ObjectStore
+import PeerProtocol
+import Register
+import Runtime
+import StoreModel
+
+/// Idempotent writes: derives the keys of requests, and finds first tries outside of changes.
+///
+/// The changes themselves compare and record the keys. Source: docs/protocol/idempotency.md.
+final class Idempotency: Sendable {
+    /// The raw values are part of the keys, and labels of the metric.
+    enum Operation: String {
+        case put = "PutObject"
+        case copy = "CopyObject"
+        case delete = "DeleteObject"
+        case rename = "RenameObject"
+        case createUpload = "CreateMultipartUpload"
+        case completeUpload = "CompleteMultipartUpload"
+    }
+
+    /// A try that has taken effect.
+    struct FirstTry {
+        let request: RecentRequest
+        let location: ObjectLocation
+        /// The version of its answer.
+        let version: Version
+    }
+
+    private let metadata: MetadataClient
+    private let local: any LocalStorage
+
+    init(metadata: MetadataClient, local: any LocalStorage) {
+        self.metadata = metadata
+        self.local = local
+    }
+
+    /// The key of a request; `parameters` writes what distinguishes it from others with its token.
+    ///
+    /// - Returns: nil without a token, and while some member may be unable to read recent requests.
+    func key(
+        _ token: ClientToken?,
+        _ operation: Operation,
+        _ name: ObjectName,
+        parameters: (inout ByteWriter) -> Void = { _ in }
+    ) -> IdempotencyKey? {
+        guard let token, self.local.clusterFormat >= .recentRequests else { return nil }
+        var writer = ByteWriter(reserving: 256)
+        writer.writeString(token.text)
+        #if INJECTED_BUGS
+        let bugs = self.metadata.settings
+        if bugs.injects(.idempotencyKeyPerNode) { self.local.id.encode(into: &writer) }
+        writer.writeString(bugs.injects(.idempotencyKeyWithoutUser) ? "" : token.accessKey)
+        #else
+        writer.writeString(token.accessKey)
+        #endif
+        writer.writeString(operation.rawValue)
+        writer.write(name)
+        parameters(&writer)
+        let digest = Digest.sha256(of: writer.bytes)
+        return IdempotencyKey(high: Self.word(digest[0..<8]), low: Self.word(digest[8..<16]))
+    }
+
+    /// 64 bits of the SHA-256 of some parameters.
+    static func hash(_ parameters: (inout ByteWriter) -> Void) -> UInt64 {
+        var writer = ByteWriter()
+        parameters(&writer)
+        return Self.word(Digest.sha256(of: writer.bytes)[0..<8])
+    }
+
+    /// Searches the first try of a request that was refused before its change was evaluated.
+    ///
+    /// The first try, or a later write, may be the very reason: the source of a rename is gone.
+    ///
+    /// - Throws: `refusal` if there is none; the error of the read if that is not known.
+    func firstTry(
+        of key: IdempotencyKey?,
+        at name: ObjectName,
+        after refusal: ClusterError
+    ) async throws(ClusterError) -> FirstTry {
+        guard let key, refusal.code.dependsOnObjects else { throw refusal }
+        #if INJECTED_BUGS
+        if self.metadata.settings.injects(.refusalIgnoresFirstTry) { throw refusal }
+        #endif
+        let bucket = try await self.metadata.bucketRecord(name.bucket)
+        let location = ObjectLocation(name: name, bucket: bucket)
+        let value = try await self.metadata.state(location).value
+        do throws(RecordError) {
+            if let first = try value?.recentRequests.find(key, at: self.metadata.ballots.now()) {
+                let stored = try ObjectRecord(value).versions.first { $0.id == first.version }
+                let version = Version(answering: first, like: stored)
+                return FirstTry(request: first, location: location, version: version)
+            }
+        } catch { throw ClusterError(.internalError, cause: error) }
+        throw refusal
+    }
+
+    /// Counts a request that gets the answer of its first try.
+    func countRepetition(_ operation: Operation) {
+        Counter(
+            label: "s3_requests_deduplicated_total",
+            dimensions: [("op", operation.rawValue)]
+        ).increment()
+    }
+
+    private static func word(_ bytes: ArraySlice<UInt8>) -> UInt64 {
+        bytes.reduce(0) { $0 << 8 | UInt64($1) }
+    }
+}
+
+extension ByteWriter {
+    mutating func write(_ name: ObjectName) {
+        self.writeString(name.bucket.text)
+        self.writeBytes(name.key.bytes)
+    }
+
+    mutating func writeConditions(of token: ClientToken?) {
+        self.writeList(token?.conditions ?? []) { $0.writeString($1) }
+    }
+}
+
+extension Version {
+    /// The version in the answer of a first try, which may be deleted by now.
+    ///
+    /// Size, metadata and checksums are those of `other` if it has the same ETag, otherwise empty.
+    init(answering first: RecentRequest, like other: Version?) {
+        let same = other?.etag == first.etag ? other : nil
+        self.init(
+            id: first.version,
+            etag: first.etag,
+            size: same?.size ?? 0,
+            storageClass: other?.storageClass ?? .standard,
+            modified: first.time,
+            metadata: same?.metadata ?? ObjectMetadata(),
+            checksums: same?.checksums ?? [],
+            content: .inline([]),
+            tags: same?.tags ?? [],
+            isNull: first.isNull
+        )
+    }
+}
+
+extension ClusterError.Code {
+    /// Whether the error is final for clients, and may follow an earlier try that succeeded.
+    fileprivate var dependsOnObjects: Bool {
+        switch self {
+        case .objectNotFound, .versionNotFound, .versionIsMarker, .sourceBucketNotFound,
+            .sourceNotFound, .sourceIsMarker, .preconditionFailed, .sourcePreconditionFailed,
+            .entityTooLarge, .tooManyVersions, .bucketKeepsVersions, .uploadNotFound,
+            .uploadConflict:
+            true
+        case .bucketNotFound, .bucketAlreadyOwned, .bucketNotEmpty, .versionGone, .tokenReused,
+            .tooManyUploads, .tooFragmented, .bodyInvalid, .busy, .quorumUnavailable, .cancelled,
+            .outcomeUnknown, .dataUnavailable, .storageFull, .notReady, .internalError:
+            false
+        }
+    }
+}
