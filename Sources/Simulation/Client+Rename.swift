@@ -15,7 +15,7 @@ extension Client {
         let number = self.history.begin("\(what) at \(member.name)")
         let call = Call(number, what, member, self.simulator.nanoseconds)
         let writeCondition = self.condition(condition)
-        let request = RenameRequest(
+        var request = RenameRequest(
             self.cluster.name(source).key,
             to: self.cluster.name(target).key,
             in: self.cluster.bucket,
@@ -23,10 +23,15 @@ extension Client {
                 writeCondition.refusal(onETag: $0?.etag, size: $0?.size, modified: $0?.modified)
             }
         )
-        let result = await self.execute(call) { coordinator throws(ClusterError) in
+        request.token = self.token(for: source, at: member)
+        let result = await self.execute(call, request.token, effect: \ObjectSummary.effect) {
+            [request] coordinator throws(ClusterError) in
             try await coordinator.rename(request)
         }
         switch result {
+        // The answer of a retry has no metadata.
+        case .success(let summary)? where request.token != nil && Self.tag(of: summary) == nil:
+            self.record(call, source, .rename(nil, if: condition), \.succeeded)
         case .success(let summary)?:
             guard let tag = Self.tag(of: summary) else {
                 self.history.report(Violation(.wrongBytes, "#\(number) renamed an unknown object"))

@@ -31,12 +31,15 @@ extension Client {
             self.simulator.nanoseconds
         )
         let name = self.cluster.name(key)
-        let request = CreateUploadRequest(
+        var request = CreateUploadRequest(
             name: name,
             metadata: Self.metadata(tag: number),
             storageClass: self.storageClass()
         )
-        let result = await self.execute(call) { coordinator throws(ClusterError) in
+        request.token = self.token(for: key, at: member)
+        let effect = { (upload: UploadSummary) in upload.id.description }
+        let result = await self.execute(call, request.token, effect: effect) {
+            [request] coordinator throws(ClusterError) in
             try await coordinator.createUpload(request)
         }
         if case .success(let summary)? = result {

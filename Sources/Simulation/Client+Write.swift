@@ -38,16 +38,18 @@ extension Client {
         let name = self.cluster.name(key)
         let isNonAtomic = self.bugs.contains(.nonAtomicCondition)
         let writeCondition = self.condition(condition)
-        let request = PutRequest(
+        var request = PutRequest(
             name: name,
             metadata: Self.metadata(tag: number),
             storageClass: storageClass,
             condition: isNonAtomic ? .none : writeCondition,
             announcedBytes: hasLength ? UInt64(size) : nil
         )
+        request.token = self.token(for: key, at: member)
         let start = self.simulator.nanoseconds
         let call = Call(number, "put k\(key) (\(size) B, \(condition))", member, start)
-        let result = await self.execute(call) { coordinator throws(ClusterError) in
+        let result = await self.execute(call, request.token, effect: \ObjectSummary.effect) {
+            [request] coordinator throws(ClusterError) in
             if isNonAtomic { try await self.evaluate(writeCondition, on: name, coordinator) }
             return try await coordinator.put(request, body: self.inPieces(body))
         }
@@ -61,10 +63,18 @@ extension Client {
         let condition = drawn == .absent ? .none : drawn
         let number = self.history.begin("delete k\(key) at \(member.name)")
         let call = Call(number, "delete k\(key) (\(condition))", member, self.simulator.nanoseconds)
-        let name = self.cluster.name(key)
-        let writeCondition = self.condition(condition)
-        let result = await self.execute(call) { coordinator throws(ClusterError) in
-            try await coordinator.delete(name, condition: writeCondition)
+        var request = DeleteRequest(
+            name: self.cluster.name(key),
+            condition: self.condition(condition)
+        )
+        request.token = self.token(for: key, at: member)
+        // Without a condition the deletion of an absent object succeeds, and is not recorded.
+        let effect = { (deleted: DeleteResult) in
+            deleted.version?.description ?? (condition == .none ? nil : "deleted")
+        }
+        let result = await self.execute(call, request.token, effect: effect) {
+            [request] coordinator throws(ClusterError) in
+            try await coordinator.delete(request)
         }
         let action = condition == .none ? KeyOperation.Action.delete : .deleteIf(condition)
         switch result {
@@ -124,7 +134,8 @@ extension Client {
         let mode = self.draw {
             $0.pick([CopyRequest.Mode.automatic, .automatic, .reference, .independent])
         }
-        let request = CopyRequest(
+        let token = self.token(for: target, at: member)
+        var request = CopyRequest(
             source: self.cluster.name(source),
             target: self.cluster.name(target),
             mode: mode,
@@ -141,6 +152,11 @@ extension Client {
                     )
                     return
                 }
+                // All tries copy the same content, as with a condition on the source.
+                if token != nil, let first = history.body(of: number), first != body {
+                    isMismatch.raise()
+                    throw ClusterError(.preconditionFailed, "copy the body of #\(first.put)")
+                }
                 history.setBody(body, of: number)
                 let read = KeyOperation(
                     number: number,
@@ -154,11 +170,13 @@ extension Client {
                 throw ClusterError(.preconditionFailed, "copy the body of #\(wanted.put)")
             }
         )
+        request.token = token
         let only = wanted.map { ", only the body of #\($0.put)" } ?? ""
         let what = "copy k\(source) to k\(target) (\(mode), \(condition)\(only))"
         let call = Call(number, what, member, start)
         let timeout = self.copyTimeout()
-        let result = await self.execute(call) { coordinator throws(ClusterError) in
+        let result = await self.execute(call, token, effect: \CopyResult.summary.effect) {
+            [request] coordinator throws(ClusterError) in
             try await Self.run(within: timeout, simulator) { () throws(ClusterError) in
                 try await coordinator.copy(request)
             }
@@ -173,7 +191,10 @@ extension Client {
         default:
             if case .success(let copied)? = result {
                 self.history.countCopy()
-                self.check(copied.summary, tag: number, call)
+                // The answer of a retry has no metadata if the version is gone.
+                if token == nil || Self.tag(of: copied.summary) != nil {
+                    self.check(copied.summary, tag: number, call)
+                }
             }
             self.recordWrite(number, target, condition, call, result.map { $0.map { _ in () } })
         }

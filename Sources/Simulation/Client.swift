@@ -14,6 +14,7 @@ struct Client: Sendable {
     let log: EventLog
     let large: LargeBodyBudget
     let uploads: KnownUploads
+    let tokens: ClientTokens
     let bugs: NodeBugs
     /// Whether the client sends requests to this machine.
     let uses: @Sendable (Member) -> Bool

@@ -63,6 +63,9 @@ extension InjectedBug {
         case .renameWithoutFence: .renameWithoutFence
         case .renameWithoutSecondRead: .renameWithoutSecondRead
         case .writeBeforeRenameFinishes: .writeBeforeRenameFinishes
+        case .idempotencyKeyWithoutUser: .idempotencyKeyWithoutUser
+        case .idempotencyKeyPerNode: .idempotencyKeyPerNode
+        case .refusalIgnoresFirstTry: .refusalIgnoresFirstTry
         default: []
         }
     }

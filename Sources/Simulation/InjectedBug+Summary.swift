@@ -90,6 +90,10 @@ extension InjectedBug {
         case .renameWithoutSecondRead: "a read of a rename's target trusts a single read"
         case .writeBeforeRenameFinishes:
             "a write to a rename's source commits before the target exists"
+        case .idempotencyKeyWithoutUser: "equal tokens of different users name one request"
+        case .idempotencyKeyPerNode: "a retry through another node is not recognized"
+        case .refusalIgnoresFirstTry:
+            "a retry is refused because its first try has moved the source"
         }
     }
 }

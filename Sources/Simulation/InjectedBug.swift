@@ -37,6 +37,8 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
     case chunksDroppedBeforeDeletion, handoffDroppedFirst, missingDetachedListIsEmpty
     // Renames.
     case renameWithoutFence, renameWithoutSecondRead, writeBeforeRenameFinishes
+    // Repeated requests.
+    case idempotencyKeyWithoutUser, idempotencyKeyPerNode, refusalIgnoresFirstTry
 
     /// The bug, if it is injected from outside of the node's code.
     package var nodeBugs: NodeBugs {
@@ -61,7 +63,8 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
             .releaseIgnoresFence, .referenceAfterAccept, .orphanSearchWithoutFence,
             .replacedPartDeletedEarly, .noRowMigration, .jointQuorumOfNewSet,
             .migrationBeforeSwitch, .missingDetachedListIsEmpty, .renameWithoutFence,
-            .renameWithoutSecondRead, .writeBeforeRenameFinishes:
+            .renameWithoutSecondRead, .writeBeforeRenameFinishes, .idempotencyKeyWithoutUser,
+            .idempotencyKeyPerNode, .refusalIgnoresFirstTry:
             true
         default: false
         }

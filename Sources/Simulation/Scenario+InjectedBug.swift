@@ -11,10 +11,12 @@ extension Scenario {
         self.injectedBug = bug
         self.layoutChanges = nil
         self.injectedDelays = [:]
+        self.workload.retryPermille = 0
         let isExposed =
             self.exposeRegisterBug(bug) || self.exposeDiskBug(bug) || self.exposeReferenceBug(bug)
             || self.exposeManifestBug(bug) || self.exposeUploadBug(bug)
             || self.exposeLayoutBug(bug) || self.exposeForwardingBug(bug)
+            || self.exposeRetryBug(bug)
         precondition(isExposed, "\(bug) has no scenario.")
     }
 

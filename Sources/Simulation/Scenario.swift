@@ -73,6 +73,7 @@ package struct Scenario: Sendable {
         self.drawForwarding()
         self.drawCopyTimeouts()
         self.drawRenames()
+        self.drawRetries()
         self.drawLayoutChanges()
         var delays = SplitMix64(seed: seed ^ 0x7261_7265_0000_0001)
         self.injectedDelays = InjectedDelay.draw(&delays)
@@ -84,6 +85,12 @@ package struct Scenario: Sendable {
     private mutating func drawCopyTimeouts() {
         var random = SplitMix64(seed: self.seed ^ 0x7061_7469_656E_6365)
         self.workload.copyTimeoutPermille = random.pick([0, 200, 600])
+    }
+
+    /// In some runs answers are lost, and clients retry.
+    private mutating func drawRetries() {
+        var random = SplitMix64(seed: self.seed ^ 0x7265_7472_6965_7300)
+        self.workload.retryPermille = random.pick([0, 0, 200, 600])
     }
 
     /// In some runs objects are renamed.

@@ -9,6 +9,8 @@ package struct Violation: Hashable, Sendable, CustomStringConvertible {
         case phantomKey
         /// A page of a listing is out of order or out of bounds.
         case wrongPage
+        /// Two tries of one request took effect, or one was refused after another had succeeded.
+        case notIdempotent
         /// A node serves with a disk that was rolled back or emptied.
         case servesRolledBackDisk
         /// A body, a size or an ETag differs from what was stored.
@@ -43,6 +45,7 @@ extension Violation.Kind {
         case .notLinearizable: "a client reads stale data, or an acknowledged write is lost"
         case .bucketNotLinearizable: "a bucket disappears or reappears"
         case .phantomKey: "a listing shows deleted objects"
+        case .notIdempotent: "a retried write takes effect twice, or conflicts with its first try"
         case .wrongPage: "a listing skips or repeats objects"
         case .servesRolledBackDisk: "a node with an old disk serves old data"
         case .wrongBytes: "a client reads wrong bytes"

@@ -45,6 +45,8 @@ package struct Workload: Sendable {
 
     /// Copies per 1,000 whose client disconnects after a timeout.
     package var copyTimeoutPermille = 0
+    /// Writes per 1,000 that have a client token and are sent several times.
+    package var retryPermille = 0
     /// Steps of uploads per 100 that abort instead of completing.
     package var abortPercent = 7
 

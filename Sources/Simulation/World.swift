@@ -52,6 +52,7 @@ package struct World: Sendable {
         if scenario.faults.has(.resettingClocks) { simulator.clockTick = 100_000 }
         self.changer = scenario.layoutChanges.map { LayoutChanger($0, cluster, history) }
         let uses: @Sendable (Member) -> Bool = { [faults] in !faults.isIdle($0) }
+        let tokens = ClientTokens(scenario)
         // Two more: one writes the idle keys, the last one checks everything at the end.
         self.clients = (1...(scenario.workload.clients + 2)).map { number in
             Client(
@@ -63,6 +64,7 @@ package struct World: Sendable {
                 log: log,
                 large: large,
                 uploads: uploads,
+                tokens: tokens,
                 bugs: scenario.injectedBug?.nodeBugs ?? [],
                 uses: uses
             )
@@ -87,6 +89,8 @@ package struct World: Sendable {
             ? min(.milliseconds(100), scenario.tombstoneAge) : .seconds(3)
         // Operations may take longer than half of that; they do not trust missing rows.
         settings.metadata.tombstoneAge = scenario.erasesEarly ? scenario.tombstoneAge : .seconds(2)
+        // A tombstone remembers requests for longer than clients retry.
+        if scenario.hasRetries { settings.metadata.tombstoneAge = .seconds(60) }
         settings.maintenance.antiEntropyInterval = .seconds(4)
         settings.partBytesMin = 0
         settings.shortPartBytes = 20_000

@@ -55,6 +55,9 @@ struct TrioletSim: AsyncParsableCommand {
     @Flag(help: "Mostly renames in every run.")
     var renames = false
 
+    @Flag(help: "Lost answers in every run: most writes are retried, through other nodes.")
+    var retries = false
+
     @Flag(help: "Inject every bug, one at a time, and search for a run that detects it.")
     var mutations = false
 
@@ -124,6 +127,7 @@ struct TrioletSim: AsyncParsableCommand {
         if self.layoutChanges { scenario.changeLayouts() }
         if self.versions { scenario.keepVersions() }
         if self.renames { scenario.rename() }
+        if self.retries { scenario.retryWrites() }
         if let bug = self.inject { scenario.inject(bug) }
         return self.kept ? scenario.withoutInjectedBug : scenario
     }

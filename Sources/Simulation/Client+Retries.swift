@@ -1,0 +1,114 @@
+import Coordinator
+import ObjectStore
+import SimulatedRuntime
+import StorageNode
+import StoreModel
+import Synchronization
+
+/// The client tokens of a run.
+///
+/// Each client is a user of its own and counts from 0, so different users have equal tokens.
+final class ClientTokens: Sendable {
+    private let countMax: Int
+    /// For each key, the client of each token.
+    private let issued = Mutex<[Int: [Int]]>([:])
+
+    /// A key gets no more tokens than it remembers requests, so that every retry is recognized.
+    init(_ scenario: Scenario) {
+        self.countMax = scenario.hasRetries ? Limit.recentRequests : 0
+    }
+
+    func next(for client: Int, key: Int) -> ClientToken? {
+        self.issued.withLock { issued in
+            let clients = issued[key, default: []]
+            guard clients.count < self.countMax else { return nil }
+            issued[key] = clients + [client]
+            return ClientToken("\(clients.count { $0 == client })", accessKey: "c\(client)")
+        }
+    }
+}
+
+/// Lost answers: a client sends a write again, after its first try or while that is in flight.
+extension Client {
+    /// Errors after which a client retries.
+    private static let transient: [ClusterError.Code] = [
+        .busy, .quorumUnavailable, .cancelled, .outcomeUnknown, .dataUnavailable, .storageFull,
+        .notReady, .internalError, .versionGone,
+    ]
+
+    /// A token for a write of a key; nil if it is sent once.
+    func token(for key: Int, at member: Member) -> ClientToken? {
+        guard self.workload.retryPermille > 0, self.number <= self.workload.clients,
+            member.deduplicates, self.draw({ $0.chance(permille: self.workload.retryPermille) })
+        else { return nil }
+        return self.tokens.next(for: self.number, key: key)
+    }
+
+    /// Executes a write: once without a token, otherwise twice at about the same time and once
+    /// more afterwards.
+    ///
+    /// `effect` returns what identifies the change behind a success; nil if there may be none.
+    ///
+    /// - Returns: The result of all tries as one operation; nil if its outcome is unknown.
+    func execute<Value: Sendable>(
+        _ call: Call,
+        _ token: ClientToken?,
+        effect: (Value) -> String?,
+        _ body: @escaping @Sendable (Coordinator) async throws(ClusterError) -> Value
+    ) async -> Result<Value, ClusterError>? {
+        guard token != nil else { return await self.execute(call, body) }
+        async let second = self.retry(call, body)
+        let earlier = [await self.execute(call, body), await second]
+        let last = await self.retry(call, body)
+        func successes(_ results: [Result<Value, ClusterError>?]) -> [Value] {
+            results.compactMap { if case .success(let value)? = $0 { value } else { nil } }
+        }
+        if case .failure(let error)? = last, !Self.transient.contains(error.code),
+            !successes(earlier).isEmpty
+        {
+            self.reportRetry(call, "refused after it had succeeded: \(error)")
+        }
+        let all = earlier + [last]
+        let effects = successes(all).compactMap(effect)
+        if Set(effects).count > 1 { self.reportRetry(call, "different answers: \(effects)") }
+        if effects.isEmpty, all.contains(where: Self.isUnknown) { return nil }
+        return successes(all).first.map { .success($0) } ?? last
+    }
+
+    private func retry<Value: Sendable>(
+        _ call: Call,
+        _ body: @escaping @Sendable (Coordinator) async throws(ClusterError) -> Value
+    ) async -> Result<Value, ClusterError>? {
+        let longest = self.draw { $0.pick([1_000, 20_000, 200_000]) }
+        let pause = self.draw { $0.number(in: 0...longest) }
+        await self.simulator.sleep(nanoseconds: UInt64(pause) * 1_000)
+        let ready = self.cluster.all.filter { $0.deduplicates && self.uses($0) }
+        guard !ready.isEmpty else { return .failure(ClusterError(.notReady)) }
+        let member = self.draw { $0.pick(ready) }
+        return await self.execute(Call(call.number, "\(call.what) again", member, call.start), body)
+    }
+
+    private static func isUnknown<Value>(_ result: Result<Value, ClusterError>?) -> Bool {
+        switch result {
+        case .success?: false
+        case .failure(let error)?: !Self.provesNoWrite(error)
+        case nil: true
+        }
+    }
+
+    private func reportRetry(_ call: Call, _ details: String) {
+        self.history.report(Violation(.notIdempotent, "#\(call.number) \(call.what): \(details)"))
+    }
+}
+
+extension Member {
+    /// Whether it is ready, and records the requests that have a token.
+    fileprivate var deduplicates: Bool {
+        self.coordinator != nil && self.node?.clusterFormat == .newest
+    }
+}
+
+extension ObjectSummary {
+    /// What all answers to one write have in common.
+    var effect: String? { "\(self.version) \(self.etag)" }
+}
