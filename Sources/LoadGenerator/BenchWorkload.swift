@@ -6,6 +6,8 @@
 package struct BenchWorkload: Hashable, Sendable, CustomStringConvertible {
     package enum Operation: String, CaseIterable, Hashable, Sendable {
         case put
+        /// Puts of one key, each with an invocation id as the SDKs of AWS send it.
+        case overwrite
         case get
         case head
         case copy

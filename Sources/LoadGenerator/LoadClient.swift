@@ -21,11 +21,10 @@ final class LoadClient {
 
     // MARK: Objects
 
-    func put(_ path: String, _ content: Content) throws(LoadError) {
-        _ = try self.send(
-            LoadRequest(method: "PUT", path: path, bodyBytes: content.bytes),
-            content
-        )
+    func put(_ path: String, _ content: Content, id: String? = nil) throws(LoadError) {
+        var request = LoadRequest(method: "PUT", path: path, bodyBytes: content.bytes)
+        if let id { request.headers = [(name: "amz-sdk-invocation-id", value: id)] }
+        _ = try self.send(request, content)
     }
 
     /// Reads an object and verifies its size and CRC-32C.

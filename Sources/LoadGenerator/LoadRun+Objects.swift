@@ -26,6 +26,22 @@ extension LoadRun {
         return outcome
     }
 
+    func overwrite(_ workload: BenchWorkload, _ run: Int) async throws -> Outcome {
+        var measured = LoadResult(self.settings.label, workload, run)
+        let size = workload.size
+        let object = ObjectSet(bucket: self.bucket, prefix: "overwrite", size: size, count: 1)
+        // Not from the seed: an earlier run with equal ids would make these requests retries.
+        let prefix = UInt64.random(in: .min ... .max)
+        let result = try await self.sampled(&measured, moved: size, stored: size) {
+            await self.phase.run(self.limit(workload)) { client, number throws(LoadError) in
+                try client.put(object.path(0), object.content(0), id: "\(prefix)-\(number)")
+            }
+        }
+        var outcome = (measured, result.errors)
+        await self.check(object, &outcome)
+        return outcome
+    }
+
     /// GET or HEAD of random objects.
     func read(_ workload: BenchWorkload, _ run: Int) async throws -> Outcome {
         var measured = LoadResult(self.settings.label, workload, run)

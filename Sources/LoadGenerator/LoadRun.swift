@@ -61,6 +61,7 @@ package final class LoadRun {
     private func measure(_ workload: BenchWorkload, _ run: Int) async throws -> [Outcome] {
         switch workload.operation {
         case .put: [try await self.put(workload, run)]
+        case .overwrite: [try await self.overwrite(workload, run)]
         case .get, .head: [try await self.read(workload, run)]
         case .copy, .independentCopy: [try await self.copy(workload, run)]
         case .delete: [try await self.delete(workload, run)]
