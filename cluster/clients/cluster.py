@@ -217,15 +217,16 @@ class Cluster:
         ).stdout
 
     def s3(
-        self, node, attempts=2, access_key=None, secret_key=None, authority=None, **config
+        self, node, attempts=2, access_key=None, secret_key=None, authority=None, endpoint=None,
+        **config
     ):
         """A boto3 client of one node; `attempts` includes the first one.
 
-        `authority` is the file of a CA certificate; with it the client uses TLS."""
+        `authority` is the file of a CA certificate; with it the client uses TLS. `endpoint` is that of a proxy."""
         keys = self.keys()
         return boto3.client(
             "s3",
-            endpoint_url=f"https://{self.host(node)}" if authority else self.endpoint(node),
+            endpoint_url=endpoint or (f"https://{self.host(node)}" if authority else self.endpoint(node)),
             verify=str(authority) if authority else None,
             aws_access_key_id=access_key or keys["AWS_ACCESS_KEY_ID"],
             aws_secret_access_key=secret_key or keys["AWS_SECRET_ACCESS_KEY"],
