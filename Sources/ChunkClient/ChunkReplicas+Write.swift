@@ -97,7 +97,7 @@ extension ChunkReplicas {
             let outcomes = await gather(
                 from: (first..<last).map { run.chunk($0) },
                 background: self.environment.background,
-                ask: { chunk -> Result<Stored, ClusterError>? in
+                request: { chunk -> Result<Stored, ClusterError>? in
                     await outcome { () throws(ClusterError) in
                         let sources = try self.holders(of: chunk)
                         let request = PullRequest(source: chunk, target: chunk, sources: sources)

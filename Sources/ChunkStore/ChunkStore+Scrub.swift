@@ -110,6 +110,7 @@ extension ChunkIndex {
         let value = try await onEngine { () async throws(EngineError) in
             try await self.engine.get(.node, ChunkKey.scrubMark)
         }
+        // With a damaged mark the scrub starts from the first chunk.
         guard let value, let mark = try? ScrubMark(sealed: value, under: ChunkKey.scrubMark) else {
             return ScrubMark()
         }

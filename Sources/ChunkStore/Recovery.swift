@@ -108,6 +108,7 @@ struct Recovery {
                 )
             }
             for (key, value) in page {
+                // These rows are derived from the volumes: a damaged one counts as missing.
                 guard let number = try? ChunkKey.volumeNumber(of: key) else { continue }
                 rows[number] = try? VolumeRow(sealed: value, under: key)
             }

@@ -83,7 +83,7 @@ package final class UploadCleaner: MaintenancePart {
         _ = await gather(
             from: layout.members,
             background: self.environment.background,
-            ask: { node in
+            request: { node in
                 await self.logger.attempt("delete chunks of \(manifest) on \(node.short)") {
                     try await self.metadata.caller.deleteChunks(
                         of: manifest,

@@ -71,7 +71,7 @@ extension ManifestStore {
         let replies = await gather(
             from: layout.members,
             background: self.environment.background,
-            ask: { node -> Result<UInt64, PeerCallError>? in
+            request: { node -> Result<UInt64, PeerCallError>? in
                 do throws(PeerCallError) {
                     return .success(
                         try await self.metadata.caller.deleteChunks(

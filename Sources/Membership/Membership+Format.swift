@@ -44,7 +44,7 @@ extension Membership {
         let replies = await gather(
             from: layout.members,
             background: self.environment.background,
-            ask: { await self.newestFormat(of: $0) },
+            request: { await self.newestFormat(of: $0) },
             enough: { _ in false }
         )
         let format = replies.reduce(ClusterFormat.newest) { min($0, $1.reply ?? .first) }

@@ -110,7 +110,7 @@ extension Membership {
         let replies = await gather(
             from: seeds,
             background: self.environment.background,
-            ask: { await self.describe($0, connector) },
+            request: { await self.describe($0, connector) },
             enough: { replies in replies.contains { $0.reply?.layout != nil } }
         )
         return replies.compactMap(\.reply)

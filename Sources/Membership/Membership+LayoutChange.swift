@@ -158,7 +158,7 @@ extension Membership {
         let replies = await gather(
             from: layout.members,
             background: self.environment.background,
-            ask: { node in
+            request: { node in
                 await self.logger.attempt("push layout to \(node.short)") {
                     try await self.metadata.caller.pushLayout(
                         layout.record,

@@ -73,6 +73,7 @@ extension Membership {
                 deadline: self.metadata.settings.registerTimeout
             )
         }
+        // Without a readable next layout the present one stays, and recovery runs again.
         guard let body = chosen?.body, let next = try? LayoutRecord(decoding: body),
             next.epoch == layout.epoch + 1
         else { return }

@@ -23,7 +23,7 @@ extension MetadataClient {
             let replies = await gather(
                 from: batch,
                 background: self.environment.background,
-                ask: { key -> Outcome? in await body(key) },
+                request: { key -> Outcome? in await body(key) },
                 enough: { _ in false }
             )
             for key in batch {
@@ -40,7 +40,7 @@ extension MetadataClient {
         let replies = await gather(
             from: others,
             background: self.environment.background,
-            ask: { node in
+            request: { node in
                 // Any error means that the node is not up.
                 try? await self.caller.describe(node, within: self.settings.registerTimeout)
             },

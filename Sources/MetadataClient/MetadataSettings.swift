@@ -18,7 +18,7 @@ package struct MetadataSettings: Sendable {
     /// deleted.
     ///
     /// Then the page ends empty, with the start of the next one. Clients wait for 30 s or more.
-    package var listPatience: Duration = .seconds(20)
+    package var emptyPageTimeout: Duration = .seconds(20)
     /// Age up to which a cached bucket serves reads of objects, puts of short content and copies by
     /// reference without a read of the bucket; zero reads the bucket each time.
     package var bucketCacheAge: Duration = .seconds(1)

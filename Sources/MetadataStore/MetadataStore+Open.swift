@@ -187,6 +187,7 @@ extension MetadataStore {
             }
             var batch = RowBatch()
             for (key, value) in page {
+                // Damaged rows get their entries when the scrubber repairs them.
                 guard let register = try? RegisterKey(row: key),
                     let row = try? AcceptorRow(sealed: value, under: key), row.accepted != .zero
                 else { continue }

@@ -74,7 +74,7 @@ struct PeerLinkState<Call, Connection: AnyObject> {
         if case .idle = self.phase, now < self.retryAt { return .fail(.unreachable) }
         var entry = Entry(call: call, deadline: deadline)
         if self.connection == nil, self.failures > 0 {
-            entry.connectBy = now + TimeAmount(self.settings.reconnectPatience)
+            entry.connectBy = now + TimeAmount(self.settings.reconnectTimeout)
         }
         self.entries[id] = entry
         self.queue.append(id)

@@ -24,7 +24,7 @@ package struct PeeringSettings: Sendable {
     /// Longest time from a connection to the end of the handshake.
     package var handshakeTimeout: Duration = .seconds(2)
     /// How long calls wait for a connection to a node that could not be reached the last time.
-    package var reconnectPatience: Duration = .milliseconds(100)
+    package var reconnectTimeout: Duration = .milliseconds(100)
     /// Pause after a failed attempt to connect; doubled with each that follows.
     package var backOffMin: Duration = .milliseconds(50)
     package var backOffMax: Duration = .seconds(1)

@@ -108,8 +108,8 @@ package protocol RegisterReplicas: Sendable {
     /// Sleeps for a random time between 0 and `longest`, uniformly distributed (jitter).
     func pause(upTo longest: Duration) async
 
-    /// Monotonic nanoseconds, for deadlines.
-    var nanoseconds: UInt64 { get }
+    /// Monotonic time since a fixed point, for deadlines.
+    var uptime: Duration { get }
 
     /// Acquires the read repair lock of a register: one read at a time repairs it, and then calls
     /// ``endReadRepair(_:)``.

@@ -29,7 +29,7 @@ extension RegisterProposer {
         var progress = Progress(change, key: key, operation: operation, generation: generation)
         var given = options.prepared
         var rounds = Rounds(
-            now: self.replicas.nanoseconds,
+            now: self.replicas.uptime,
             deadline: options.deadline,
             above: given?.ballot ?? .zero,
             absenceTrust: self.absenceTrust
@@ -74,7 +74,7 @@ extension RegisterProposer {
                 case .accepted: return CombinedResult(proposal.completion, lost: rounds.lost)
                 case .fenced(let least): progress.refuse(.error(.fenced(generation: least)))
                 case .conflict:
-                    rounds.lose(at: self.replicas.nanoseconds)
+                    rounds.lose(at: self.replicas.uptime)
                     if let completion = try await self.resolve(&progress, rounds) {
                         return CombinedResult(completion, lost: rounds.lost)
                     }
@@ -106,7 +106,7 @@ extension RegisterProposer {
     ) async -> Step {
         switch progress.step(
             prepared,
-            canTrustAbsence: rounds.canTrustAbsence(at: self.replicas.nanoseconds)
+            canTrustAbsence: rounds.canTrustAbsence(at: self.replicas.uptime)
         ) {
         case .finish(let completion): return .finish(completion)
         case .prepare(let above):
@@ -160,7 +160,7 @@ extension RegisterProposer {
         hasBallot: Bool
     ) throws(RegisterError) -> Progress.Completion? {
         assert(options.lostMax.map { $0 > 0 } ?? true, "At least one attempt may be lost.")
-        if rounds.isOver(at: self.replicas.nanoseconds) {
+        if rounds.isOver(at: self.replicas.uptime) {
             progress.refuse(.error(.contended))
         }
         if let refusal = progress.refusal {
@@ -251,7 +251,7 @@ extension RegisterProposer {
             if let chosen = tally.agreed {
                 let completion = progress.resolve(
                     from: chosen,
-                    canTrustAbsence: rounds.canTrustAbsence(at: self.replicas.nanoseconds)
+                    canTrustAbsence: rounds.canTrustAbsence(at: self.replicas.uptime)
                 )
                 if completion != nil || !progress.hasSent { return completion }
             }
@@ -295,7 +295,7 @@ extension RegisterProposer {
                 )
             }
         case .conflict:
-            rounds.lose(at: self.replicas.nanoseconds)
+            rounds.lose(at: self.replicas.uptime)
         }
         await self.pause(&rounds)
         return nil

@@ -56,7 +56,7 @@ extension RegisterProposer {
             return .notNeeded
         }
         var rounds = Rounds(
-            now: self.replicas.nanoseconds,
+            now: self.replicas.uptime,
             deadline: deadline,
             above: newest.ballot
         )

@@ -37,7 +37,7 @@ extension RegisterProposer {
         deadline: Duration = Self.defaultDeadline
     ) async throws(RegisterError) -> RegisterState {
         var rounds = Rounds(
-            now: self.replicas.nanoseconds,
+            now: self.replicas.uptime,
             deadline: deadline,
             above: .zero
         )
@@ -54,7 +54,7 @@ extension RegisterProposer {
                     return committed
                 }
                 try await self.pause(&rounds, orThrow: .contended)
-            } else if rounds.isOver(at: self.replicas.nanoseconds) {
+            } else if rounds.isOver(at: self.replicas.uptime) {
                 throw .contended
             }
             found = try await self.readWithRepair(key, generation: generation, &rounds)
@@ -96,7 +96,7 @@ extension RegisterProposer {
             rounds.saw(seen)
             (newest, unchanged) = (seen, seen == newest ? unchanged + 1 : 0)
             guard unchanged < Self.unchangedRereadsMax,
-                !rounds.isOver(at: self.replicas.nanoseconds)
+                !rounds.isOver(at: self.replicas.uptime)
             else { return nil }
             await self.replicas.pause(
                 upTo: attempt < 8 ? Self.readStragglerTimeout : .milliseconds(16)
@@ -131,9 +131,9 @@ extension RegisterProposer {
         _ rounds: inout Rounds
     ) async throws(RegisterError) -> ReadTally {
         var isFirst = !isRepeated
-        let began = self.replicas.nanoseconds
+        let began = self.replicas.uptime
         while true {
-            let roundBegan = self.replicas.nanoseconds
+            let roundBegan = self.replicas.uptime
             let tally = try await self.readOnce(
                 key,
                 quorumFirst: isFirst,
@@ -148,7 +148,7 @@ extension RegisterProposer {
                 mayHaveHappened: false
             )
             if !self.hasMoved(key, from: tally.group) {
-                let now = self.replicas.nanoseconds
+                let now = self.replicas.uptime
                 // The next round may take as long as this one.
                 let taken = Rounds.elapsed(from: began, to: now)
                 guard taken + Rounds.elapsed(from: roundBegan, to: now) <= Self.noMajorityMax,

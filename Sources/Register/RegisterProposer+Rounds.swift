@@ -148,7 +148,7 @@ extension RegisterProposer {
                 answered: answered,
                 mayHaveHappened: false
             )
-            guard !rounds.isOver(at: self.replicas.nanoseconds) else { throw error }
+            guard !rounds.isOver(at: self.replicas.uptime) else { throw error }
             return nil
         }
     }
@@ -158,13 +158,13 @@ extension RegisterProposer {
         _ rounds: inout Rounds,
         orThrow error: RegisterError
     ) async throws(RegisterError) {
-        guard !rounds.isOver(at: self.replicas.nanoseconds) else { throw error }
+        guard !rounds.isOver(at: self.replicas.uptime) else { throw error }
         await self.pause(&rounds)
     }
 
     /// Pauses before the next round (backoff).
     func pause(_ rounds: inout Rounds) async {
-        await self.replicas.pause(upTo: rounds.pause(now: self.replicas.nanoseconds))
-        rounds.resume(at: self.replicas.nanoseconds)
+        await self.replicas.pause(upTo: rounds.pause(now: self.replicas.uptime))
+        rounds.resume(at: self.replicas.uptime)
     }
 }

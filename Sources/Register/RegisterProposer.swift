@@ -33,7 +33,7 @@ package struct RegisterProposer<Replicas: RegisterReplicas>: Sendable {
         after: Ballot = .zero,
         deadline: Duration = Self.defaultDeadline
     ) async throws(RegisterError) -> PreparedBallot {
-        var rounds = Rounds(now: self.replicas.nanoseconds, deadline: deadline, above: after)
+        var rounds = Rounds(now: self.replicas.uptime, deadline: deadline, above: after)
         let prepared = try await self.prepare(key, &rounds)
         assert(prepared.ballot > after, "The prepared ballot lies above the given one.")
         return prepared
@@ -42,7 +42,7 @@ package struct RegisterProposer<Replicas: RegisterReplicas>: Sendable {
     /// Prepares a new ballot, once; nil if no majority has promised it.
     package func prepareOnce(_ key: RegisterKey) async -> PreparedBallot? {
         var rounds = Rounds(
-            now: self.replicas.nanoseconds,
+            now: self.replicas.uptime,
             deadline: Self.defaultDeadline,
             above: .zero
         )
@@ -119,7 +119,7 @@ package struct RegisterProposer<Replicas: RegisterReplicas>: Sendable {
         above: Ballot = .zero,
         deadline: Duration = Self.defaultDeadline
     ) async throws(RegisterError) -> RegisterState {
-        var rounds = Rounds(now: self.replicas.nanoseconds, deadline: deadline, above: above)
+        var rounds = Rounds(now: self.replicas.uptime, deadline: deadline, above: above)
         let committed = try await self.recommit(key, generation: generation, &rounds)
         assert(committed.ballot > above, "A recommit lies above the given ballot.")
         return committed

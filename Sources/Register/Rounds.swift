@@ -18,20 +18,20 @@ struct Rounds {
     /// How long a missing row proves that an operation had no effect.
     let absenceTrust: Duration
 
-    private let started: UInt64
-    private let deadline: UInt64
+    private let started: Duration
+    private let deadline: Duration
     private var conflicts = 0
     /// Attempts lost to other proposers; slow ones count ``slowLoss`` times.
     private(set) var lost = 0
     /// When the current attempt began.
-    private var attemptStarted: UInt64
+    private var attemptStarted: Duration
     private var noMajority = 0
     private var resolving = 0
     /// The highest ballot seen: the next one lies above.
     private(set) var newest: Ballot
 
     init(
-        now: UInt64,
+        now: Duration,
         deadline: Duration,
         above: Ballot,
         absenceTrust: Duration = .seconds(60)
@@ -39,19 +39,18 @@ struct Rounds {
         self.started = now
         self.attemptStarted = now
         self.absenceTrust = absenceTrust
-        let (sum, overflow) = now.addingReportingOverflow(deadline.wholeNanoseconds)
-        self.deadline = overflow ? .max : sum
+        self.deadline = now + max(deadline, .zero)
         assert(self.deadline >= self.started, "The deadline is not before the start.")
         self.newest = above
     }
 
     mutating func saw(_ ballot: Ballot) { self.newest = max(self.newest, ballot) }
 
-    func isOver(at now: UInt64) -> Bool { now >= self.deadline }
+    func isOver(at now: Duration) -> Bool { now >= self.deadline }
 
     /// False once a row may have been created, deleted and erased since the start.
-    func canTrustAbsence(at now: UInt64) -> Bool {
-        now >= self.started && now - self.started <= self.absenceTrust.wholeNanoseconds
+    func canTrustAbsence(at now: Duration) -> Bool {
+        now >= self.started && now - self.started <= self.absenceTrust
     }
 
     /// Exponential backoff: the longest pause before the next attempt, 2ⁱ ms after the i-th
@@ -59,10 +58,10 @@ struct Rounds {
     ///
     /// If attempts are slow it is one, two and then four times as long as an attempt, up to 500 ms:
     /// with shorter pauses proposers would only preempt each other again.
-    mutating func pause(now: UInt64) -> Duration {
+    mutating func pause(now: Duration) -> Duration {
         self.conflicts += 1
         let quick = min(.milliseconds(1 << min(self.conflicts, 16)), Self.pauseMax)
-        let attempt = Duration.nanoseconds(Int64(clamping: self.taken(at: now)))
+        let attempt = self.taken(at: now)
         let slow = min(attempt, Self.slowPauseMax) * (1 << min(self.conflicts - 1, 2))
         let pause = max(quick, min(slow, Self.slowPauseMax))
         assert(pause > .zero, "Other proposers get time to finish.")
@@ -71,22 +70,22 @@ struct Rounds {
     }
 
     /// Records the end of the pause.
-    mutating func resume(at now: UInt64) { self.attemptStarted = now }
+    mutating func resume(at now: Duration) { self.attemptStarted = now }
 
     /// Records that another proposer has preempted the current attempt.
-    mutating func lose(at now: UInt64) {
-        let isSlow = self.taken(at: now) >= Self.slowAttempt.wholeNanoseconds
+    mutating func lose(at now: Duration) {
+        let isSlow = self.taken(at: now) >= Self.slowAttempt
         self.lost += isSlow ? Self.slowLoss : 1
     }
 
     /// The time between two readings of the clock; zero if it went backwards.
-    static func elapsed(from earlier: UInt64, to later: UInt64) -> Duration {
-        .nanoseconds(Int64(clamping: later > earlier ? later - earlier : 0))
+    static func elapsed(from earlier: Duration, to later: Duration) -> Duration {
+        max(later - earlier, .zero)
     }
 
-    /// Duration of the current attempt so far, in nanoseconds.
-    private func taken(at now: UInt64) -> UInt64 {
-        now >= self.attemptStarted ? now - self.attemptStarted : 0
+    /// Duration of the current attempt so far.
+    private func taken(at now: Duration) -> Duration {
+        Self.elapsed(from: self.attemptStarted, to: now)
     }
 
     mutating func majorityAnswered() { self.noMajority = 0 }
@@ -106,16 +105,5 @@ struct Rounds {
         assert(self.resolving <= Self.resolveMax, "An operation that has given up does not retry.")
         self.resolving += 1
         return self.resolving <= Self.resolveMax
-    }
-}
-
-extension Duration {
-    /// Nanoseconds, 0 for negative durations, saturating.
-    fileprivate var wholeNanoseconds: UInt64 {
-        let (seconds, attoseconds) = self.components
-        guard seconds >= 0, attoseconds >= 0 else { return 0 }
-        let (whole, overflow) = UInt64(seconds).multipliedReportingOverflow(by: 1_000_000_000)
-        let (sum, late) = whole.addingReportingOverflow(UInt64(attoseconds) / 1_000_000_000)
-        return overflow || late ? .max : sum
     }
 }

@@ -10,13 +10,13 @@
 package func gather<Node: Sendable, Reply: Sendable>(
     from replicas: [Node],
     background: any Background,
-    ask: @escaping @Sendable (Node) async -> Reply?,
+    request: @escaping @Sendable (Node) async -> Reply?,
     enough: ([(node: Node, reply: Reply?)]) -> Bool
 ) async -> [(node: Node, reply: Reply?)] {
     guard !replicas.isEmpty else { return [] }
     let (answers, inbox) = AsyncStream.makeStream(of: (Int, Reply?).self)
     for (index, replica) in replicas.enumerated() {
-        background.run { inbox.yield((index, await ask(replica))) }
+        background.run { inbox.yield((index, await request(replica))) }
     }
     var replies: [(node: Node, reply: Reply?)] = []
     var isPending = Array(repeating: true, count: replicas.count)

@@ -4,6 +4,9 @@
 package struct MonotonicInstant: InstantProtocol {
     package typealias Duration = Swift.Duration
 
+    /// The fixed point from which the clock counts.
+    package static let zero = MonotonicInstant(nanoseconds: 0)
+
     /// Since a fixed point in the past.
     package let nanoseconds: UInt64
 

@@ -32,7 +32,7 @@ package final class SimulatedNetwork: Sendable {
         var cuts: Set<Link> = []
         /// Until when messages wait, in nanoseconds.
         var clogs: [Link: UInt64] = [:]
-        var pending: [PendingCall] = []
+        var pending: [SimulatedCall] = []
         var statistics = Statistics()
     }
 
@@ -126,9 +126,9 @@ extension SimulatedNetwork {
             throw .cancelled
         }
         guard !Task.isCancelled else { throw .cancelled }
-        let call = PendingCall(to: target)
-        let outcome: PendingCall.Outcome = await withTaskCancellationHandler {
-            await suspended { (wakeup: Wakeup<PendingCall.Outcome>) in
+        let call = SimulatedCall(to: target)
+        let outcome: SimulatedCall.Outcome = await withTaskCancellationHandler {
+            await suspended { (wakeup: Wakeup<SimulatedCall.Outcome>) in
                 call.wait(wakeup)
                 guard !call.isOver else { return }
                 call.timeout.arm { call.end(.failure(.timedOut)) }
@@ -142,7 +142,7 @@ extension SimulatedNetwork {
     }
 
     private func begin(
-        _ call: PendingCall,
+        _ call: SimulatedCall,
         _ request: PeerMessage,
         from source: NodeID,
         at machine: SimulatedMachine
@@ -163,7 +163,7 @@ extension SimulatedNetwork {
     }
 
     private func arrive(
-        _ call: PendingCall,
+        _ call: SimulatedCall,
         _ request: PeerMessage,
         from source: NodeID,
         at machine: SimulatedMachine

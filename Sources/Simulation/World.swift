@@ -83,7 +83,7 @@ package struct World: Sendable {
         settings.chunks.openManifestBytes = UInt64(Limit.blockBytes)
         settings.maintenance.releaseGrace = scenario.releaseGrace
         // The checker does not support pages that end within a common prefix.
-        settings.metadata.listPatience = .seconds(3_600)
+        settings.metadata.emptyPageTimeout = .seconds(3_600)
         settings.maintenance.collectionInterval =
             scenario.erasesEarly && scenario.collectionPause == nil
             ? min(.milliseconds(100), scenario.tombstoneAge) : .seconds(3)

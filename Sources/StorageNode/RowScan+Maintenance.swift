@@ -35,6 +35,7 @@ extension RowScan {
         var after: (round: UInt64, row: [UInt8])?
         if let marker = self.request.after {
             var reader = ByteReader(marker)
+            // No row follows a malformed marker.
             guard let round = try? reader.read(UInt64.self),
                 let row = try? reader.readRaw(reader.left)
             else { return ScanPage(rows: [], next: nil) }
@@ -116,6 +117,7 @@ extension RowScan {
     }
 
     static func namesManifest(_ value: RegisterValue) -> Bool {
+        // A record that cannot be decoded has no reference to check; reads report it.
         guard let body = value.body, let record = try? ObjectRecord(decoding: body) else {
             return false
         }

@@ -36,7 +36,7 @@ struct DeletedKeysTests {
     }
 
     private static func impatient(_ settings: inout CoordinatorSettings) {
-        settings.metadata.listPatience = .zero
+        settings.metadata.emptyPageTimeout = .zero
     }
 
     private static func names(_ count: Int, in folder: String = "") -> [String] {

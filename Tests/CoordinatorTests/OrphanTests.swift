@@ -388,7 +388,7 @@ struct OrphanTests {
     @Test(
         "Other nodes release what a node had deleted before it went down; tombstones follow later"
     )
-    func otherSweepers() throws {
+    func otherCollectors() throws {
         try Self.run { cluster in
             var cluster = cluster
             try await cluster[0].put(object("s"), content(50_000))

@@ -22,7 +22,7 @@ struct PeerLinkStateTests {
             try PeerPair.settings(PeerPair.clientNode) {
                 $0.backOffMin = .milliseconds(50)
                 $0.backOffMax = .milliseconds(300)
-                $0.reconnectPatience = .milliseconds(100)
+                $0.reconnectTimeout = .milliseconds(100)
                 adjust(&$0)
             }
         )
@@ -77,7 +77,7 @@ struct PeerLinkStateTests {
     }
 
     @Test("A call to a node that was unreachable waits for a connection for a short time only")
-    func reconnectPatience() throws {
+    func reconnectTimeout() throws {
         var link = try self.link()
         _ = self.start(Call(), on: &link)
         _ = link.connectFailed(at: self.begin)

@@ -156,7 +156,7 @@ struct QuorumTests {
 
             func pause(upTo longest: Duration) async { await self.inner.pause(upTo: longest) }
 
-            var nanoseconds: UInt64 { self.inner.nanoseconds }
+            var uptime: Duration { self.inner.uptime }
         }
         let joint = Joint(Proposer(world))
         func erase(mayBeJoint: Bool) throws -> EraseOutcome {

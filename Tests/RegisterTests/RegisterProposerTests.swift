@@ -510,7 +510,7 @@ struct RegisterProposerTests {
 
             func pause(upTo longest: Duration) async { await self.inner.pause(upTo: longest) }
 
-            var nanoseconds: UInt64 { self.inner.nanoseconds }
+            var uptime: Duration { self.inner.uptime }
         }
         let slow = Slow(Proposer(world))
         #expect(throws: RegisterError.contended) {

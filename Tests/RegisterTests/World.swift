@@ -312,7 +312,7 @@ final class Proposer: RegisterReplicas, @unchecked Sendable {
         await unsafe withUnsafeContinuation { (_: UnsafeContinuation<Void, Never>) in }
     }
 
-    var nanoseconds: UInt64 { self.world.executor.nanoseconds }
+    var uptime: Duration { .nanoseconds(self.world.executor.nanoseconds) }
 }
 
 /// The call has not returned, and no task or timer is left.

@@ -17,7 +17,7 @@ struct GatherTests {
                 let replies = await gather(
                     from: [1, 2, 3],
                     background: Tasks(),
-                    ask: { _ -> Bool? in
+                    request: { _ -> Bool? in
                         await answer.value
                         return true
                     },

@@ -1,3 +1,4 @@
+import Runtime
 import S3Protocol
 import Testing
 
@@ -5,13 +6,13 @@ import Testing
 
 /// Load shedding of a node that answers nothing in time.
 struct LoadShedderTests {
-    private static let second: UInt64 = 1_000_000_000
+    private static func instant(_ time: Duration) -> MonotonicInstant { .zero.advanced(by: time) }
 
     /// All responses are late: ten per second, from 0 to 3 s.
     private func overloaded() -> LoadShedder {
         let shedder = LoadShedder()
         for tenth in 0...30 {
-            shedder.record(delay: 3 * Self.second, at: UInt64(tenth) * Self.second / 10)
+            shedder.record(delay: .seconds(3), at: Self.instant(.milliseconds(100 * tenth)))
         }
         return shedder
     }
@@ -20,8 +21,8 @@ struct LoadShedderTests {
     func late() {
         let shedder = LoadShedder()
         for tenth in 0...30 {
-            let now = UInt64(tenth) * Self.second / 10
-            shedder.record(delay: 3 * Self.second, at: now)
+            let now = Self.instant(.milliseconds(100 * tenth))
+            shedder.record(delay: .seconds(3), at: now)
             let share = tenth < 20 ? Int.max : LoadShedder.requestsMax
             #expect(shedder.share(at: now) == share)
         }
@@ -30,9 +31,9 @@ struct LoadShedderTests {
     @Test("One prompt response ends the overload")
     func prompt() {
         let shedder = self.overloaded()
-        #expect(shedder.share(at: 3 * Self.second) < .max)
-        shedder.record(delay: Self.second, at: 3 * Self.second)
-        #expect(shedder.share(at: 3 * Self.second) == .max)
+        #expect(shedder.share(at: Self.instant(.seconds(3))) < .max)
+        shedder.record(delay: .seconds(1), at: Self.instant(.seconds(3)))
+        #expect(shedder.share(at: Self.instant(.seconds(3))) == .max)
     }
 
     @Test("A prompt error ends the overload only if it comes from the store")
@@ -44,9 +45,9 @@ struct LoadShedderTests {
             let shedder = self.overloaded()
             var fields = RequestRecord.Fields()
             (fields.isShort, fields.status, fields.error) = (true, status, error.rawValue)
-            fields.responseBegin = 3 * Self.second
-            shedder.record(fields, from: 3 * Self.second)
-            #expect((shedder.share(at: 3 * Self.second) == .max) == isProof, "\(error)")
+            fields.responseBegin = Self.instant(.seconds(3))
+            shedder.record(fields, from: Self.instant(.seconds(3)))
+            #expect((shedder.share(at: Self.instant(.seconds(3))) == .max) == isProof, "\(error)")
         }
     }
 
@@ -54,16 +55,16 @@ struct LoadShedderTests {
     func slowClient() {
         let (shedder, time) = (LoadShedder(), TestTime(seconds: 0))
         for _ in 0..<10 {
-            let (start, record) = (time.nanoseconds, RequestRecord(time))
+            let (start, record) = (time.now, RequestRecord(time))
             time.advance(milliseconds: 3_000)
             record.recordContentBegin()
             record.update {
                 $0.isShort = true
                 $0.status = 412
-                $0.responseBegin = time.nanoseconds
+                $0.responseBegin = time.now
             }
             shedder.record(record.current, from: start)
-            #expect(shedder.share(at: time.nanoseconds) == .max)
+            #expect(shedder.share(at: time.now) == .max)
         }
     }
 
@@ -73,7 +74,7 @@ struct LoadShedderTests {
         let slots = RequestSlots(count: 16 * most)
         for user in ["a", "b"] {
             let taken = (0..<2 * most).count { _ in
-                slots.take(for: user, atMost: shedder.share(at: 3 * Self.second))
+                slots.take(for: user, atMost: shedder.share(at: Self.instant(.seconds(3))))
             }
             #expect(taken == most)
         }
@@ -82,17 +83,17 @@ struct LoadShedderTests {
     @Test("Late responses expire")
     func old() {
         let shedder = self.overloaded()
-        #expect(shedder.share(at: 8 * Self.second) < .max)
-        #expect(shedder.share(at: 9 * Self.second) == .max)
-        shedder.record(delay: 3 * Self.second, at: 9 * Self.second)
-        #expect(shedder.share(at: 9 * Self.second) == .max)
+        #expect(shedder.share(at: Self.instant(.seconds(8))) < .max)
+        #expect(shedder.share(at: Self.instant(.seconds(9))) == .max)
+        shedder.record(delay: .seconds(3), at: Self.instant(.seconds(9)))
+        #expect(shedder.share(at: Self.instant(.seconds(9))) == .max)
     }
 
     @Test("A download that began before the overload does not end it")
     func download() {
         let shedder = self.overloaded()
-        shedder.record(delay: 0, at: Self.second)
-        #expect(shedder.share(at: 3 * Self.second) < .max)
+        shedder.record(delay: .zero, at: Self.instant(.seconds(1)))
+        #expect(shedder.share(at: Self.instant(.seconds(3))) < .max)
     }
 
     @Test("A request refused for overload gets its response before it sends the body")

@@ -1,5 +1,6 @@
 import NIOCore
 import ObjectStore
+import Runtime
 import S3Protocol
 import Testing
 
@@ -22,6 +23,6 @@ struct ReceivedBodyTests {
         await #expect(throws: S3Error(.requestTimeout)) {
             _ = try await ReceivedBody.read(Drip(time: time), time)
         }
-        #expect(time.nanoseconds == ReceivedBody.timeMax + 1_000_000_000)
+        #expect(time.now.elapsed(since: .zero) == ReceivedBody.timeMax + .seconds(1))
     }
 }

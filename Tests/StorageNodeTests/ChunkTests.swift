@@ -236,7 +236,7 @@ struct ChunkTests {
             let replies = await gather(
                 from: Array(0..<5),
                 background: simulator.environment().background,
-                ask: { _ in await nodes[0].ask(request) },
+                request: { _ in await nodes[0].ask(request) },
                 enough: { _ in false }
             )
             let moved = replies.compactMap { $0.reply?.number }
@@ -261,7 +261,7 @@ struct ChunkTests {
             let replies = await gather(
                 from: jobs,
                 background: simulator.environment().background,
-                ask: { job in
+                request: { job in
                     await nodes[job.node].ask(
                         .pullChunk(
                             PullRequest(

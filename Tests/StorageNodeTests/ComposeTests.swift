@@ -97,7 +97,7 @@ struct ComposeTests {
             let replies = await gather(
                 from: Array(0..<4),
                 background: simulator.environment().background,
-                ask: { _ in await nodes[0].ask(request) },
+                request: { _ in await nodes[0].ask(request) },
                 enough: { _ in false }
             )
             let made = replies.compactMap { reply in

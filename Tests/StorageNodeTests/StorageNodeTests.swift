@@ -147,7 +147,7 @@ struct StorageNodeTests {
             let replies = await gather(
                 from: rivals,
                 background: simulator.environment().background,
-                ask: { await node.ask(.pushLayout($0), epoch: 0) },
+                request: { await node.ask(.pushLayout($0), epoch: 0) },
                 enough: { _ in false }
             )
             let taken = replies.filter { $0.reply?.number == 0 }.map(\.node)
@@ -341,7 +341,7 @@ struct StorageNodeTests {
             let replies = await gather(
                 from: Array(0..<10),
                 background: simulator.environment().background,
-                ask: { await node.put(key("key \($0)"), value(live: true)) },
+                request: { await node.put(key("key \($0)"), value(live: true)) },
                 enough: { _ in false }
             )
             #expect(replies.count { $0.reply?.failureCode == .overloaded } == 7)
@@ -364,7 +364,7 @@ struct StorageNodeTests {
                 let replies = await gather(
                     from: Array(0..<8),
                     background: simulator.environment().background,
-                    ask: { number in
+                    request: { number in
                         let chunk = chunk(130_000, seed: UInt64(number))
                         return await node.ask(.writeChunk(chunkName(number), chunk))
                     },

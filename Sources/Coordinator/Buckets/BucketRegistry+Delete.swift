@@ -80,7 +80,7 @@ extension BucketRegistry {
         let replies = await gather(
             from: layout.members,
             background: self.metadata.environment.background,
-            ask: { node -> Bool? in
+            request: { node -> Bool? in
                 do throws(PeerCallError) {
                     try await self.metadata.caller.raiseFence(
                         of: bucket.id,

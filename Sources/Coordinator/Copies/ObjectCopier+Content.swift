@@ -13,8 +13,7 @@ import StoreModel
 extension ObjectCopier {
     /// Adds a reference for the target to the source's manifest, or to a child of it.
     ///
-    /// No content moves. The target's ballot is promised while the reference is added, by the same
-    /// syncs; promised with the read of the source it would cost one more.
+    /// No content moves. The target's ballot is promised while the reference is added.
     ///
     /// - Returns: nil if the source's content is gone.
     func copyByReference(

@@ -66,7 +66,7 @@ extension PartWriter {
                 _ = await gather(
                     from: layout.members,
                     background: self.metadata.environment.background,
-                    ask: { node -> Bool? in
+                    request: { node -> Bool? in
                         // Copies that stay are deleted with the upload.
                         _ = try? await self.manifests.chunks.deleteCopies(of: page, on: node)
                         return true

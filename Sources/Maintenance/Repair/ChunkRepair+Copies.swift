@@ -38,7 +38,7 @@ extension ChunkRepair {
             let outcomes = await gather(
                 from: Array(batch.indices),
                 background: self.environment.background,
-                ask: { index in
+                request: { index in
                     await self.repair(batch[index].copy.chunk, on: batch[index].copy.node)
                 },
                 enough: { _ in false }

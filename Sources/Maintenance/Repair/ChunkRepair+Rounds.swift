@@ -96,7 +96,7 @@ extension ChunkRepair {
         let replies = await gather(
             from: batch.chunks.keys.sorted(),
             background: self.environment.background,
-            ask: { node -> [ChunkName]? in
+            request: { node -> [ChunkName]? in
                 if up?.contains(node) == false { return nil }
                 return await self.missingChunks(among: batch.chunks[node] ?? [], on: node)
             },
@@ -154,7 +154,7 @@ extension ChunkRepair {
             let outcomes = await gather(
                 from: Array(batch.indices),
                 background: self.environment.background,
-                ask: { index -> CopyOutcome? in
+                request: { index -> CopyOutcome? in
                     let pull = batch[index]
                     return await self.pull(pull.chunk, to: pull.node, from: pull.sources)
                 },

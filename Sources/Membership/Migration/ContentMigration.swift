@@ -127,6 +127,7 @@ extension Membership {
                 }
                 if let chosen { bodies = chosen.body.map { [$0] } ?? [] }
             }
+            // A record that cannot be decoded names no chunks, and completes no upload.
             for part in bodies.compactMap({ try? PartRecord(decoding: $0) }) {
                 guard await self.migrateChunks(of: part, &pass) else { return false }
             }

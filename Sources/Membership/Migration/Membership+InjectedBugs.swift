@@ -32,7 +32,7 @@ extension PartitionMigration {
             let early = await gather(
                 from: partitions,
                 background: self.environment.background,
-                ask: { partition -> [MigrationBatch]? in
+                request: { partition -> [MigrationBatch]? in
                     var task = self.task(for: partition, nodes, nodes, attempt: 1)
                     task.epoch = epoch
                     guard let floors = try? await self.floors(of: task) else { return nil }

@@ -16,7 +16,7 @@ extension PartitionMigration {
         let replies = await gather(
             from: task.targets,
             background: self.environment.background,
-            ask: { node -> [Int]? in
+            request: { node -> [Int]? in
                 let behind = batch.rows.indices.filter { !batch.replicas[$0].contains(node) }
                 return await self.install(behind, of: batch, task.partition, on: node)
             },
@@ -27,6 +27,7 @@ extension PartitionMigration {
         }
         var recommits = batch.recommits
         for index in batch.rows.indices where replicas[index].count < task.majority {
+            // A row whose key cannot be decoded belongs to no register.
             guard let key = try? RegisterKey(row: batch.rows[index].key) else { continue }
             recommits.append(key)
         }
@@ -79,7 +80,7 @@ extension PartitionMigration {
             let outcomes = await gather(
                 from: batch,
                 background: self.environment.background,
-                ask: { key -> Bool? in await self.recommit(key) },
+                request: { key -> Bool? in await self.recommit(key) },
                 enough: { _ in false }
             )
             guard outcomes.allSatisfy({ $0.reply == true }) else { return false }

@@ -82,7 +82,7 @@ final class PartitionMigration: Sendable {
             let outcomes = await gather(
                 from: batch,
                 background: self.environment.background,
-                ask: { partition -> Bool? in
+                request: { partition -> Bool? in
                     let task = self.task(for: partition, switched, ready, attempt: attempt)
                     return await self.logger.attempt("migrate partition \(partition)") {
                         try await self.migrate(task)
@@ -274,7 +274,7 @@ extension PartitionMigration {
         let replies = await gather(
             from: nodes,
             background: self.environment.background,
-            ask: { node in
+            request: { node in
                 await self.logger.attempt("send fences or floors to \(node.short)") {
                     try await self.retryingOnce { () async throws(PeerCallError) in
                         try await request(node)

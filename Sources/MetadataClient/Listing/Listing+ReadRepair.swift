@@ -168,7 +168,7 @@ extension Listing {
         let replies = await gather(
             from: keys,
             background: self.environment.background,
-            ask: { index in
+            request: { index in
                 await outcome { () async throws(ClusterError) in
                     try await self.read(round.key(index))
                 }

@@ -42,7 +42,7 @@ extension Listing {
         let answers = await gather(
             from: nodes,
             background: self.environment.background,
-            ask: { node in await self.scan(node, scan, by: layout) },
+            request: { node in await self.scan(node, scan, by: layout) },
             enough: { answers in
                 answers.contains { $0.reply?.isRefusal == true }
                     || enough(answers.filter { $0.reply != nil }.map(\.node))

@@ -82,7 +82,7 @@ package struct Listing: Sendable {
     /// One page of entries.
     ///
     /// A page that takes too long ends before it is full: with the entries that it has after
-    /// ``shortPageRounds``, and empty after ``MetadataSettings/listPatience``.
+    /// ``shortPageRounds``, and empty after ``MetadataSettings/emptyPageTimeout``.
     ///
     /// - Parameters:
     ///   - subject: The range of rows.
@@ -98,7 +98,7 @@ package struct Listing: Sendable {
         guard limit > 0 else { return ([], nil) }
         var gathered = Gathered(wanted: limit + 1, weigh: self.weigh)
         var (after, rows) = (start, min(Limit.scanRows, gathered.left + 1))
-        let deadline = self.environment.time.now.advanced(by: self.settings.listPatience)
+        let deadline = self.environment.time.now.advanced(by: self.settings.emptyPageTimeout)
         for number in 1...Self.roundsMax {
             let scan = ScanRequest(subject, after: after, limit: rows, provingAbsence: true)
             let round = try await self.round(scan)

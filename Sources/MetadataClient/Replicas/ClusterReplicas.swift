@@ -171,7 +171,7 @@ package struct ClusterReplicas: RegisterReplicas {
         await self.environment.time.sleep(for: longest * Int(share) / 1_000)
     }
 
-    var nanoseconds: UInt64 { self.environment.time.nanoseconds }
+    var uptime: Duration { self.environment.time.now.elapsed(since: .zero) }
 
     func beginReadRepair(_ key: RegisterKey) async -> Bool {
         await self.readRepairLocks.acquire(key)

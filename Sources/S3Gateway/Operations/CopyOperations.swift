@@ -34,7 +34,7 @@ struct CopyOperations: StoreClient {
                     try await self.store.copy(copy)
                 }
             }
-            Self.note(copied, request.record)
+            Self.record(copied, request.record)
             return KeepAliveResponse.Content(
                 headers: Self.headers(copied),
                 write: Self.write(copied)
@@ -117,7 +117,7 @@ struct CopyOperations: StoreClient {
         return headers
     }
 
-    private static func note(_ copied: CopyResult, _ record: RequestRecord) {
+    private static func record(_ copied: CopyResult, _ record: RequestRecord) {
         record.update {
             $0.copyMode = copied.mode.rawValue
             $0.chunksPulled = copied.chunksPulled

@@ -13,10 +13,10 @@ actor ReceivedBody: BodySource {
     static let bytesMax = 4 << 20
     /// Most such bodies at a time (16): unauthenticated clients can occupy 64 MiB at most.
     static let countMax = 16
-    /// Longest time for one to arrive, in nanoseconds (60 s).
+    /// Longest time for one to arrive.
     ///
     /// At the lowest rate of other bodies three clients could occupy all slots for over an hour.
-    static let timeMax: UInt64 = 60_000_000_000
+    static let timeMax = Duration.seconds(60)
 
     nonisolated let hash: PayloadHash
     private var content: ByteBuffer?
@@ -34,12 +34,12 @@ actor ReceivedBody: BodySource {
         _ raw: any BodySource,
         _ time: any TimeSource
     ) async throws(S3Error) -> ReceivedBody {
-        let start = time.nanoseconds
+        let start = time.now
         var content = ByteBuffer()
         var digest = Digest(.sha256)
         do {
             while var next = try await raw.next() {
-                guard time.nanoseconds.elapsed(since: start) <= Self.timeMax else {
+                guard time.now.elapsed(since: start) <= Self.timeMax else {
                     throw S3Error(.requestTimeout)
                 }
                 guard content.readableBytes + next.readableBytes <= Self.bytesMax else {

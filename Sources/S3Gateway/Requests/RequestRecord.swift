@@ -30,13 +30,13 @@ final class RequestRecord: Sendable {
         var isShort = false
         /// When the operation could begin, apart from its content; nil if that needs the head
         /// alone.
-        var contentBegin: UInt64?
-        /// When the body was read, and when the response began; in monotonic nanoseconds.
-        var bodyEnd: UInt64?
-        var responseBegin: UInt64?
+        var contentBegin: MonotonicInstant?
+        /// When the body was read, and when the response began.
+        var bodyEnd: MonotonicInstant?
+        var responseBegin: MonotonicInstant?
 
         /// When the request that began at `start` had arrived; nil if it did not arrive completely.
-        func end(from start: UInt64) -> UInt64? {
+        func end(from start: MonotonicInstant) -> MonotonicInstant? {
             self.bodyEnd ?? (self.bytesIn == 0 ? self.contentBegin ?? start : nil)
         }
     }
@@ -51,12 +51,12 @@ final class RequestRecord: Sendable {
     /// Records that the fields of a form have arrived, or a body that is read before
     /// authentication.
     func recordContentBegin() {
-        let now = self.time.nanoseconds
+        let now = self.time.now
         self.update { $0.contentBegin = now }
     }
 
     func recordBodyEnd() {
-        let now = self.time.nanoseconds
+        let now = self.time.now
         self.update { $0.bodyEnd = now }
     }
 

@@ -11,11 +11,11 @@ import Synchronization
 ///
 /// Any client may send them, so that the cluster is checked at most once per ``ageMax``.
 package final class HealthChecks: Sendable {
-    /// Time for which a result is used, in nanoseconds (1 s).
-    static let ageMax: UInt64 = 1_000_000_000
+    /// Time for which a result is used.
+    static let ageMax = Duration.seconds(1)
 
     private struct Check {
-        let begun: UInt64
+        let begun: MonotonicInstant
         let result = AsyncPromise<Bool>()
     }
 
@@ -64,9 +64,9 @@ package final class HealthChecks: Sendable {
     }
 
     private func readiness() async -> Bool {
-        let now = self.environment.time.nanoseconds
+        let now = self.environment.time.now
         let (check, isNew) = self.last.withLock { last in
-            if let last, now < last.begun + Self.ageMax { return (last, false) }
+            if let last, now < last.begun.advanced(by: Self.ageMax) { return (last, false) }
             let check = Check(begun: now)
             last = check
             return (check, true)

@@ -11,25 +11,25 @@ import Synchronization
 /// is looked up in the cluster at once, but at most once per ``searchPause``. Source:
 /// docs/protocol/registers.md, "Access keys".
 package final class KeyDirectory: Credentials {
-    /// Maximum age of the cache, in nanoseconds (5 s).
-    package static let ageMax: UInt64 = 5_000_000_000
-    /// Age at which the cache is refreshed in the background, in nanoseconds (2 s).
-    static let renewalAge: UInt64 = 2_000_000_000
-    /// Shortest time between two reads for unknown keys, in nanoseconds (250 ms).
-    static let searchPause: UInt64 = 250_000_000
+    /// Maximum age of the cache.
+    package static let ageMax = Duration.seconds(5)
+    /// Age at which the cache is refreshed in the background.
+    static let renewalAge = Duration.seconds(2)
+    /// Shortest time between two reads for unknown keys.
+    static let searchPause = Duration.milliseconds(250)
 
     private typealias Outcome = Result<Snapshot, ClusterError>
 
     /// The result of a read.
     private struct Snapshot {
-        let begun: UInt64
+        let begun: MonotonicInstant
         let credentials: [String: Credential]
         let users: UserDirectory
     }
 
     /// A read in flight.
     private struct Reading {
-        let begun: UInt64
+        let begun: MonotonicInstant
         let outcome = AsyncPromise<Outcome>()
     }
 
@@ -37,7 +37,7 @@ package final class KeyDirectory: Credentials {
         var snapshot: Snapshot?
         var reading: Reading?
         /// When an unknown key was last looked up.
-        var searched: UInt64?
+        var searched: MonotonicInstant?
     }
 
     private let fixed: FixedCredentials
@@ -86,27 +86,28 @@ package final class KeyDirectory: Credentials {
         return try await self.snapshot(begunFrom: now).users
     }
 
-    private var now: UInt64 { self.environment.time.nanoseconds }
+    private var now: MonotonicInstant { self.environment.time.now }
 
-    private func maySearch(_ now: UInt64) -> Bool {
+    private func maySearch(_ now: MonotonicInstant) -> Bool {
         self.state.withLock { state in
-            if let last = state.searched, now < last + Self.searchPause { return false }
+            if let last = state.searched, now < last.advanced(by: Self.searchPause) { return false }
             state.searched = now
             return true
         }
     }
 
     /// The valid cache for a request that arrives now; refreshes it in time.
-    private func current(_ now: UInt64) async throws(ClusterError) -> Snapshot {
-        let snapshot = try await self.snapshot(begunFrom: now - min(now, Self.ageMax))
-        if snapshot.begun + Self.renewalAge <= now { _ = self.reading() }
+    private func current(_ now: MonotonicInstant) async throws(ClusterError) -> Snapshot {
+        let snapshot = try await self.snapshot(begunFrom: now.advanced(by: .zero - Self.ageMax))
+        if snapshot.begun.advanced(by: Self.renewalAge) <= now { _ = self.reading() }
         return snapshot
     }
 
     /// The result of a read that did not begin before `least`; waits for one if necessary.
     ///
     /// Terminates: it waits at most once for a read that began too early.
-    private func snapshot(begunFrom least: UInt64) async throws(ClusterError) -> Snapshot {
+    private func snapshot(begunFrom least: MonotonicInstant) async throws(ClusterError) -> Snapshot
+    {
         while true {
             if let known = self.state.withLock({ $0.snapshot }), known.begun >= least {
                 return known
@@ -148,7 +149,7 @@ package final class KeyDirectory: Credentials {
         reading.outcome.fulfil(outcome)
     }
 
-    private func snapshot(_ keys: [AccessKey], _ begun: UInt64) -> Snapshot {
+    private func snapshot(_ keys: [AccessKey], _ begun: MonotonicInstant) -> Snapshot {
         let users = self.fixed.directory.adding(
             keys.map {
                 S3User(id: $0.user.id, displayName: $0.user.name, account: $0.user.account)

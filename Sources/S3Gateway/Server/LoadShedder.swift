@@ -11,19 +11,19 @@ import Synchronization
 /// in progress, since some responses are needed to measure.
 /// Source: Nichols and Jacobson, "Controlling queue delay", 2012.
 final class LoadShedder: Sendable {
-    /// Delay from which a response is late, in nanoseconds (2 s).
-    static let delayMax: UInt64 = 2_000_000_000
-    /// Time for which all responses must be late before requests are refused, in nanoseconds (2 s).
-    static let lateMin: UInt64 = 2_000_000_000
-    /// Age at which an observation expires, in nanoseconds (5 s).
-    static let memory: UInt64 = 5_000_000_000
+    /// Delay from which a response is late.
+    static let delayMax = Duration.seconds(2)
+    /// Time for which all responses must be late before requests are refused.
+    static let lateMin = Duration.seconds(2)
+    /// Age at which an observation expires.
+    static let memory = Duration.seconds(5)
     /// Most requests in progress of one user during overload: four per core, and at least 8.
     static let requestsMax = max(8, 4 * System.coreCount)
 
-    /// Late responses without a prompt one in between, in monotonic nanoseconds.
+    /// Late responses without a prompt one in between.
     private struct Row {
-        var first: UInt64
-        var last: UInt64
+        var first: MonotonicInstant
+        var last: MonotonicInstant
     }
 
     private let row = Mutex<Row?>(nil)
@@ -32,7 +32,7 @@ final class LoadShedder: Sendable {
     ///
     /// A prompt error shows nothing unless it comes from the store: an overloaded node quickly
     /// finds an invalid header.
-    func record(_ fields: RequestRecord.Fields, from start: UInt64) {
+    func record(_ fields: RequestRecord.Fields, from start: MonotonicInstant) {
         guard fields.isShort, let begin = fields.responseBegin, let end = fields.end(from: start)
         else { return }
         let delay = begin.elapsed(since: end)
@@ -46,21 +46,23 @@ final class LoadShedder: Sendable {
     ///   - delay: From the end of the request to the beginning of the response: the time in which
     ///     the client sends its body does not count.
     ///   - begin: When the response began, which may be long ago if much was read.
-    func record(delay: UInt64, at begin: UInt64) {
+    func record(delay: Duration, at begin: MonotonicInstant) {
         self.row.withLock { row in
             let known = row.flatMap { begin.elapsed(since: $0.last) <= Self.memory ? $0 : nil }
             if delay >= Self.delayMax {
-                row = Row(first: known?.first ?? begin, last: max(begin, known?.last ?? 0))
-            } else if begin >= known?.last ?? 0 {
+                row = Row(first: known?.first ?? begin, last: max(begin, known?.last ?? .zero))
+            } else if begin >= known?.last ?? .zero {
                 row = nil
             }
         }
     }
 
     /// Most requests that one user may have in progress now.
-    func share(at now: UInt64) -> Int { self.isOverloaded(at: now) ? Self.requestsMax : .max }
+    func share(at now: MonotonicInstant) -> Int {
+        self.isOverloaded(at: now) ? Self.requestsMax : .max
+    }
 
-    private func isOverloaded(at now: UInt64) -> Bool {
+    private func isOverloaded(at now: MonotonicInstant) -> Bool {
         self.row.withLock { row in
             guard let row, now.elapsed(since: row.last) <= Self.memory else { return false }
             return row.last.elapsed(since: row.first) >= Self.lateMin

@@ -50,17 +50,17 @@ final class S3Instruments: Sendable {
         self.inFlight.set(self.running.wrappingSubtract(1, ordering: .relaxed).newValue)
     }
 
-    func count(_ fields: RequestRecord.Fields, nanoseconds: UInt64) {
+    func count(_ fields: RequestRecord.Fields, duration: Duration) {
         let series = self.series(Kind(operation: fields.operation, status: fields.status))
         series.requests.increment()
-        series.duration.recordNanoseconds(Int64(clamping: nanoseconds))
+        series.duration.record(duration: duration)
         series.received.increment(by: Int64(clamping: fields.bytesIn))
         series.sent.increment(by: Int64(clamping: fields.bytesOut))
         switch fields.operation {
         case S3Operation.copyObject.rawValue:
-            self.countCopy("object", fields, nanoseconds: nanoseconds)
+            self.countCopy("object", fields, duration: duration)
         case S3Operation.uploadPartCopy.rawValue:
-            self.countCopy("part", fields, nanoseconds: nanoseconds)
+            self.countCopy("part", fields, duration: duration)
         default: break
         }
     }
@@ -77,7 +77,7 @@ final class S3Instruments: Sendable {
     private func countCopy(
         _ kind: String,
         _ fields: RequestRecord.Fields,
-        nanoseconds: UInt64
+        duration: Duration
     ) {
         let isDone = fields.status == 200 && fields.error == nil
         let result = fields.isCancelled ? "cancelled" : isDone ? "ok" : "error"
@@ -88,7 +88,7 @@ final class S3Instruments: Sendable {
             ]
         ).increment()
         Timer(label: "copy_duration_seconds", dimensions: [("kind", kind)])
-            .recordNanoseconds(Int64(clamping: nanoseconds))
+            .record(duration: duration)
         if let moved = fields.bytesMoved {
             Counter(label: "copy_bytes_total", dimensions: [("how", "pulled")])
                 .increment(by: Int64(clamping: moved))

@@ -77,7 +77,7 @@ package struct S3Service: HTTPResponder {
     package func answer(_ exchange: HTTPExchange) async {
         guard let head = exchange.head else { return }
         let identity = ResponseIdentity(self.environment.random)
-        let started = self.environment.time.nanoseconds
+        let started = self.environment.time.now
         let record = RequestRecord(self.environment.time)
         let inFlight = self.instruments.begin()
         defer { self.instruments.end() }
@@ -93,16 +93,16 @@ package struct S3Service: HTTPResponder {
         }
         let fields = record.current
         self.shedder.record(fields, from: started)
-        let duration = self.environment.time.nanoseconds - started
-        self.instruments.count(fields, nanoseconds: duration)
-        self.log(fields, identity, exchange, nanoseconds: duration)
+        let duration = self.environment.time.now.elapsed(since: started)
+        self.instruments.count(fields, duration: duration)
+        self.log(fields, identity, exchange, duration: duration)
     }
 
     /// Answers a request if its user has a free slot.
     private func answer(
         _ request: GatewayRequest,
         _ identity: ResponseIdentity,
-        from started: UInt64
+        from started: MonotonicInstant
     ) async throws(S3Error) {
         let user = request.sender.user?.id ?? request.exchange.client
         let share = self.shedder.share(at: started)
@@ -301,7 +301,7 @@ package struct S3Service: HTTPResponder {
         on exchange: HTTPExchange,
         _ record: RequestRecord
     ) async {
-        let now = self.environment.time.nanoseconds
+        let now = self.environment.time.now
         record.update {
             $0.status = Int(response.status.code)
             $0.responseBegin = now
@@ -369,12 +369,12 @@ package struct S3Service: HTTPResponder {
         _ fields: RequestRecord.Fields,
         _ identity: ResponseIdentity,
         _ exchange: HTTPExchange? = nil,
-        nanoseconds: UInt64 = 0
+        duration: Duration = .zero
     ) {
         let line = RequestLine(
             fields: fields,
             requestID: identity.requestID,
-            milliseconds: nanoseconds / 1_000_000,
+            milliseconds: duration.wholeMicroseconds / 1_000,
             remote: exchange?.remote.flatMap(Self.text),
             userAgent: exchange?.head?.headers.first(name: "user-agent")
         )

@@ -100,6 +100,7 @@ struct BenchCommand: AsyncParsableCommand {
     private static func text(_ measured: LoadResult) -> String {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+        // Fails only for numbers that are not finite.
         guard let data = try? encoder.encode(measured) else { return "{}" }
         return String(decoding: data, as: UTF8.self)
     }

@@ -147,6 +147,7 @@ struct LocalCluster: Sendable {
             process.send(SIGKILL)
             _ = await process.ended(within: .seconds(5))
         }
+        // The file may be gone already.
         try? FileManager.default.removeItem(atPath: self.directory.process(number))
     }
 

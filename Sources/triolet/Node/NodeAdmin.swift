@@ -100,6 +100,7 @@ struct NodeAdmin: AdminSource {
 
     func refreshMetrics() async {
         for port in self.connections { port.recordMetrics() }
+        // The other gauges are recorded also if the file system does not answer.
         let space = try? self.directory.space()
         self.gauges.record(
             epoch: self.node.layouts.epoch,

@@ -14,7 +14,7 @@ import Testing
 ///
 /// The numbers are those of their issues and pull requests. Failures of volumes and of the
 /// layout are `SparseVolumeTests` and `LayoutChangeTests`.
-struct WoundsTests {
+struct KnownFailureTests {
     private static let mebibyte = 1 << 20
 
     private static func copy(

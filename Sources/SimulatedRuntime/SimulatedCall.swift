@@ -3,7 +3,7 @@ import StoreModel
 import Synchronization
 
 /// A call in flight; ends with the first of: reply, failure, timeout, cancellation.
-final class PendingCall: Sendable {
+final class SimulatedCall: Sendable {
     typealias Outcome = Result<PeerMessage, NetworkError>
 
     private enum State {
