@@ -55,7 +55,8 @@ func tests(
     .testTarget(
         name: name,
         dependencies: modules.map { .target(name: $0) } + products,
-        swiftSettings: settings
+        // Optimizing the tests themselves takes longer than it saves.
+        swiftSettings: settings + (isSimulated ? [.unsafeFlags(["-Onone"])] : [])
     )
 }
 

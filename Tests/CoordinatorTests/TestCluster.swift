@@ -331,12 +331,7 @@ func object(_ text: String, in bucket: BucketName = photos) -> ObjectName {
 
 /// Pseudorandom content, determined by the seed.
 func content(_ count: Int, seed: UInt64 = 1) -> ByteBuffer {
-    var random = SplitMix64(seed: seed)
-    var buffer = ByteBuffer()
-    buffer.reserveCapacity(count + 8)
-    while buffer.readableBytes < count { buffer.writeInteger(random.next()) }
-    buffer.moveWriterIndex(to: count)
-    return buffer
+    ByteBuffer(randomBytes: count, seed: seed)
 }
 
 /// A body in pieces of 1 MiB; may end early.
