@@ -2,10 +2,15 @@ import Synchronization
 
 /// Where the next pass continues in a list that one pass does not finish.
 final class ScanPosition: Sendable {
-    private let marker = Mutex<[UInt8]?>(nil)
+    private let state = Mutex<(marker: [UInt8]?, pages: Int)>((nil, 0))
 
     /// Nil at the beginning of the list.
-    var value: [UInt8]? { self.marker.withLock { $0 } }
+    var value: [UInt8]? { self.state.withLock { $0.marker } }
 
-    func move(to value: [UInt8]?) { self.marker.withLock { $0 = value } }
+    /// Pages read since the beginning of the list.
+    var pages: Int { self.state.withLock { $0.pages } }
+
+    func move(to value: [UInt8]?) {
+        self.state.withLock { $0 = (value, value == nil ? 0 : $0.pages + 1) }
+    }
 }

@@ -46,7 +46,7 @@ extension MetadataStore {
             try await engine.commit(changes, durable: true)
         }
         try await Self.completeIndex(in: engine, logger)
-        return MetadataStore(
+        let store = MetadataStore(
             engine: engine,
             identity: identity,
             start: start,
@@ -54,6 +54,8 @@ extension MetadataStore {
             settings: settings,
             logger: logger
         )
+        try await store.restoreCheckpoint()
+        return store
     }
 
     /// - Returns: nil in a new directory.

@@ -301,6 +301,7 @@ extension MetadataStore {
     }
 
     func commit(_ batch: RowBatch) async throws(MetadataError) {
+        guard !self.stored.withLock({ $0.isClosed }) else { throw .failed("closed") }
         try await onEngine { () async throws(EngineError) in
             try await self.engine.commit(batch, durable: true)
         }

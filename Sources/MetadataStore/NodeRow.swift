@@ -14,6 +14,7 @@ import Wire
 ///     joining  0x09 | partition  | nothing: the floors of the partition are not known yet
 ///     own      0x0A | incarnation u32 | number u64: an incarnation of this node
 ///     format   0x0B              | cluster format u8
+///     shutdown 0x0C              | checkpoint
 ///
 /// Keys from 0x80 on belong to the chunk store. Format: docs/format/metadata.md, "Node rows".
 enum NodeRow {
@@ -38,6 +39,7 @@ enum NodeRow {
     static let ownStarts: [UInt8] = [0x0A]
     static let ownStartsEnd: [UInt8] = [0x0B]
     static let format: [UInt8] = [0x0B]
+    static let checkpoint: [UInt8] = [0x0C]
     /// The end of the metadata store's keys.
     static let ownEnd: [UInt8] = [0x80]
 

@@ -7,6 +7,10 @@ struct NodeState: Sendable {
     /// is being made durable.
     var epoch: UInt64 = 0
     var format = ClusterFormat.first
+    /// When all rows were last read for damage.
+    var scrubbed: HybridTime?
+    /// Whether writes are refused, because a checkpoint describes the rows.
+    var isClosed = false
     /// Partitions that the node has joined without their floors so far.
     var joining: Set<PartitionID> = []
     /// The least generation that accepts must carry, by bucket; 16 bytes for each bucket ever

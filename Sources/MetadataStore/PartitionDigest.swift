@@ -16,6 +16,15 @@ struct PartitionDigest: Sendable {
     /// Accepted ballots of changes that ended behind `counted`, by index key.
     private var ended: [[UInt8]: Ballot] = [:]
 
+    init() {}
+
+    init(complete ranges: [RowDigest]) {
+        precondition(ranges.count == RowDigest.ranges, "Each range has a digest.")
+        self.ranges = ranges
+        for range in ranges { self.sum.toggle(range) }
+        self.isComplete = true
+    }
+
     private func isCounted(_ key: [UInt8]) -> Bool {
         self.isComplete || !self.counted.lexicographicallyPrecedes(key)
     }

@@ -42,9 +42,9 @@ final class RowDigests: Sendable {
         self.state.withLock { $0.partitions[partition] }
     }
 
-    /// Starts an empty digest.
-    func reset(_ partition: PartitionID) {
-        self.state.withLock { $0.partitions[partition] = PartitionDigest() }
+    /// Replaces a digest; by default by an empty one that is to be built.
+    func reset(_ partition: PartitionID, to digest: PartitionDigest = PartitionDigest()) {
+        self.state.withLock { $0.partitions[partition] = digest }
     }
 
     /// Removes a digest that may be wrong; the next request builds it again.

@@ -5,7 +5,9 @@
 package struct ClientToken: Hashable, Sendable {
     /// Chosen by the client, usually a UUID.
     package let text: String
-    /// The sender's; empty without a signature. Tokens of different keys are unrelated.
+    /// The sender's; empty without a signature.
+    ///
+    /// Tokens of different keys are unrelated.
     package let accessKey: String
     /// The conditions that the store sees as closures only, in any unambiguous form.
     package let conditions: [String]

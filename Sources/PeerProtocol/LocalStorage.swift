@@ -8,14 +8,17 @@ package import StoreModel
 /// another node: limits on requests and memory, epoch, fences, floors, metrics. ``PeerCaller`` has
 /// the same functions for other nodes.
 ///
-/// ``perform(_:under:)`` executes all requests, so that tests can wrap a node. Callers use the typed
-/// functions below.
+/// ``perform(_:under:)`` executes all requests, so that tests can wrap a node. Callers use the
+/// typed functions below.
 package protocol LocalStorage: Sendable {
     /// The own node.
     var id: NodeID { get }
 
     /// The format that all members are known to read; never decreases, also across restarts.
     var clusterFormat: ClusterFormat { get }
+
+    /// When all rows were last read for damage; nil after a crash, until they are.
+    var rowsScrubbed: HybridTime? { get }
 
     /// Records durably that all members read this format.
     func raiseClusterFormat(to format: ClusterFormat) async throws(PeerCallError)

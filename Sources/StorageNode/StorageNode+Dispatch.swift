@@ -103,16 +103,18 @@ extension StorageNode {
 
     private func scanReply(_ request: ScanRequest) async throws(PeerFailure) -> PeerReply {
         guard let layout = self.layouts.layout else { return .needLayout }
-        return .rows(
-            try await self.onRows { () async throws(MetadataError) in
-                var scan = RowScan(
-                    self.rows,
-                    local: LocalPartitions(layout, of: self.id),
-                    request
-                )
-                return try await scan.run()
-            }
-        )
+        let page = try await self.onRows { () async throws(MetadataError) in
+            var scan = RowScan(
+                self.rows,
+                local: LocalPartitions(layout, of: self.id),
+                request
+            )
+            return try await scan.run()
+        }
+        if request.subject == .damaged(all: true), page.next == nil {
+            self.rows.scrubbed = HybridTime(microseconds: self.environment.time.wallMicroseconds)
+        }
+        return .rows(page)
     }
 
     /// Manifests of the node's chunks.

@@ -6,6 +6,8 @@ package import StoreModel
 extension StorageNode: LocalStorage {
     package var clusterFormat: ClusterFormat { self.rows.clusterFormat }
 
+    package var rowsScrubbed: HybridTime? { self.rows.scrubbed }
+
     package func raiseClusterFormat(to format: ClusterFormat) async throws(PeerCallError) {
         do throws(MetadataError) { try await self.rows.raiseClusterFormat(to: format) } catch {
             throw .failure(PeerFailure(error))

@@ -152,6 +152,21 @@ package final class StorageNode: PeerHandler {
         self.reader.use(nil)
     }
 
+    /// Refuses further writes of rows, and stores a checkpoint, so that the next start reads none.
+    package func close() async {
+        guard self.isInService, let layout = self.layouts.layout else { return }
+        do throws(MetadataError) {
+            try await self.rows.close(
+                keeping: PartitionID.all.filter { layout.replicaSet(of: $0).contains(self.id) }
+            )
+        } catch {
+            self.logger.warning(
+                "checkpoint not written: the next start reads all rows",
+                metadata: ["error": "\(error)"]
+            )
+        }
+    }
+
     /// The node's entry in a layout.
     package var description: LayoutNode { self.settings.node(self.id) }
 

@@ -197,6 +197,7 @@ struct CountingStorage: LocalStorage {
 
     var id: NodeID { self.node.id }
     var clusterFormat: ClusterFormat { self.node.clusterFormat }
+    var rowsScrubbed: HybridTime? { self.node.rowsScrubbed }
 
     func raiseClusterFormat(to format: ClusterFormat) async throws(PeerCallError) {
         try await self.node.raiseClusterFormat(to: format)

@@ -26,9 +26,9 @@ struct RepairScheduleTests {
     }
 
     /// A schedule whose last round ended at 100 s under the first layout.
-    private static func afterRound() -> RepairSchedule {
+    private static func afterRound(manifests: Int = 1_000) -> RepairSchedule {
         var schedule = RepairSchedule(MaintenanceSettings())
-        schedule.completed(at: self.at(100), under: 1)
+        schedule.completed(at: self.at(100), under: 1, manifests: manifests)
         return schedule
     }
 
@@ -39,6 +39,14 @@ struct RepairScheduleTests {
         let schedule = Self.afterRound()
         #expect(schedule.reason(for: Self.probe(), at: Self.at(3_699)) == nil)
         #expect(schedule.reason(for: Self.probe(), at: Self.at(3_700)) == .interval)
+    }
+
+    @Test("With millions of manifests rounds without a cause are rarer, and others are not")
+    func large() {
+        let schedule = Self.afterRound(manifests: 10_000_000)
+        #expect(schedule.reason(for: Self.probe(), at: Self.at(30_099)) == nil)
+        #expect(schedule.reason(for: Self.probe(), at: Self.at(30_100)) == .interval)
+        #expect(schedule.reason(for: Self.probe(isNodeBack: true), at: Self.at(101)) != nil)
     }
 
     @Test("A new layout, a node that is back and a suspension start a round at once")

@@ -33,6 +33,44 @@ struct DigestTests {
     }
 
     @Test(
+        "A checkpoint has the digests of all writes before it, and serves one start",
+        arguments: UInt64(0)..<5
+    )
+    func checkpoint(seed: UInt64) throws {
+        try Simulator.run(seed: seed) { simulator in
+            let machine = simulator.machine("a")
+            func restart() async throws -> MetadataStore {
+                machine.crash()
+                machine.restart()
+                return try await .open(engine: machine.engine, random: machine.environment.random)
+            }
+            let keys = try Self.keys(10)
+            let (store, partition) = (try await restart(), keys[0].partition)
+            _ = try await store.digests(of: partition)
+            try await withThrowingTaskGroup(of: Void.self) { group in
+                for key in keys {
+                    group.addTask {
+                        for round in UInt64(1)...50 {
+                            let ballot = MetadataStoreTests.ballot(round)
+                            let value = MetadataStoreTests.value("v")
+                            _ = try? await store.execute(
+                                .accept(ballot, value, generation: 0),
+                                on: key
+                            )
+                        }
+                    }
+                }
+                await simulator.sleep(nanoseconds: 5_000_000)
+                try await store.close(keeping: [partition])
+            }
+            let second = try await restart()
+            #expect(try await Self.expected(second) == second.digests[partition]?.ranges)
+            #expect(second.digests[partition]?.sum != RowDigest.none)
+            #expect(try await restart().digests[partition] == nil)
+        }
+    }
+
+    @Test(
         "Digests built while rows change match the final rows",
         arguments: UInt64(0)..<30
     )

@@ -35,7 +35,6 @@ package final class AntiEntropy: MaintenancePart {
     /// Compares rows at once after a start, then in each interval, or earlier if repair requests
     /// it; returns when the task is cancelled.
     package func run() async {
-        var lastScrub: MonotonicInstant?
         var retryPause = Self.retryPauses.first
         while !Task.isCancelled {
             self.repairState.update { $0.isAntiEntropyRequested = false }
@@ -43,12 +42,7 @@ package final class AntiEntropy: MaintenancePart {
             // Repair has not checked the chunks of manifests that were unknown here.
             if compared.rows > 0 { self.repairState.requestRound(.rowsFetched) }
             var postponed = compared.postponed
-            let now = self.environment.time.now
-            let sinceScrub = lastScrub.map { now.elapsed(since: $0) }
-            if sinceScrub ?? self.settings.scrubInterval >= self.settings.scrubInterval {
-                lastScrub = now
-                postponed += await self.scrub().postponed
-            }
+            if self.isScrubDue { postponed += await self.scrub().postponed }
             let interval = self.settings.antiEntropyInterval
             if postponed > 0 {
                 await self.waitForRequest(atMost: min(interval, retryPause))
@@ -58,6 +52,13 @@ package final class AntiEntropy: MaintenancePart {
                 retryPause = Self.retryPauses.first
             }
         }
+    }
+
+    /// After a crash, once in each interval, and if the clock was set back.
+    private var isScrubDue: Bool {
+        let now = self.environment.time.wallMicroseconds
+        guard let last = self.local.rowsScrubbed?.microseconds, last <= now else { return true }
+        return now - last >= self.settings.scrubInterval.wholeMicroseconds
     }
 
     private func waitForRequest(atMost pause: Duration) async {

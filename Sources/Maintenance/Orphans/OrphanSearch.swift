@@ -17,6 +17,11 @@ import StoreModel
 /// Every node searches its own rows and chunks. Ages and passes only spread the load: nothing is
 /// deleted because of its age. Source: docs/protocol/content.md, "Orphan search".
 package final class OrphanSearch: MaintenancePart {
+    /// Pages after which a list counts as long: an hour's, by default.
+    private static let longPages = 60
+    /// Most further pages of long lists in one interval.
+    private static let extraPagesMax = 1_000
+
     let context: MaintenanceContext
     let uploads: UploadCleaner
     let state = OrphanSearchState()
@@ -34,16 +39,33 @@ package final class OrphanSearch: MaintenancePart {
         while !Task.isCancelled {
             await self.environment.time.sleep(for: self.settings.orphanSearchInterval)
             _ = await self.search()
+            await self.searchLongLists()
         }
     }
 
-    /// Searches the next page of each of the four lists.
-    package func search() async -> OrphanSummary {
+    /// Searches further pages of long lists, for a twentieth of the interval.
+    ///
+    /// With one page a minute a pass over 100 million manifests would take 139 days.
+    private func searchLongLists() async {
+        let end = self.environment.time.now.advanced(by: self.settings.orphanSearchInterval / 20)
+        let lists = [
+            self.state.references, self.state.chunks, self.state.contents, self.state.parts,
+        ]
+        for _ in 0..<Self.extraPagesMax {
+            guard lists.contains(where: { $0.pages >= Self.longPages }), !Task.isCancelled,
+                self.environment.time.now < end
+            else { return }
+            _ = await self.search(afterPages: Self.longPages)
+        }
+    }
+
+    /// Searches the next page of each of the four lists whose pass has read so many pages.
+    package func search(afterPages least: Int = 0) async -> OrphanSummary {
         var summary = OrphanSummary()
-        await self.searchReferences(into: &summary)
-        await self.searchChunks(into: &summary)
-        await self.searchContents(into: &summary)
-        await self.searchParts(into: &summary)
+        if self.state.references.pages >= least { await self.searchReferences(into: &summary) }
+        if self.state.chunks.pages >= least { await self.searchChunks(into: &summary) }
+        if self.state.contents.pages >= least { await self.searchContents(into: &summary) }
+        if self.state.parts.pages >= least { await self.searchParts(into: &summary) }
         self.instruments.record(summary)
         return summary
     }

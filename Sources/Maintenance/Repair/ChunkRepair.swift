@@ -81,8 +81,13 @@ package final class ChunkRepair: MaintenancePart {
             }
             hasQueueOverflown = false
             log.started(reason)
-            log.completed(await self.runRound(up: up), reason)
-            schedule.completed(at: self.environment.time.now, under: epoch)
+            let summary = await self.runRound(up: up)
+            log.completed(summary, reason)
+            schedule.completed(
+                at: self.environment.time.now,
+                under: epoch,
+                manifests: summary.manifests
+            )
         }
     }
 

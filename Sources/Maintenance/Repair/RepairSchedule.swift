@@ -32,10 +32,15 @@ struct RepairSchedule {
         let isIncomplete: Bool
     }
 
+    /// Pause for each manifest of the last round, if that is longer than the interval.
+    ///
+    /// A check takes 31 µs, so rounds without a cause take at most 1 % of a core.
+    private static let manifestPause = Duration.milliseconds(3)
+
     let interval: Duration
     /// Pause after an incomplete round.
     let retryPause: Duration
-    private var last: (end: MonotonicInstant, epoch: UInt64)?
+    private var last: (end: MonotonicInstant, epoch: UInt64, manifests: Int)?
 
     init(_ settings: MaintenanceSettings) {
         self.interval = settings.repairInterval
@@ -50,13 +55,13 @@ struct RepairSchedule {
         if probe.isNodeBack { return .nodeResponds }
         if probe.wasSuspended { return .suspended }
         let waited = now.elapsed(since: last.end)
-        if waited >= self.interval { return .interval }
+        if waited >= max(self.interval, Self.manifestPause * last.manifests) { return .interval }
         if let requested = probe.requested { return requested }
         return probe.isIncomplete && waited >= self.retryPause ? .retry : nil
     }
 
     /// Records the end of a round that has started under the layout of `epoch`.
-    mutating func completed(at now: MonotonicInstant, under epoch: UInt64) {
-        self.last = (now, epoch)
+    mutating func completed(at now: MonotonicInstant, under epoch: UInt64, manifests: Int) {
+        self.last = (now, epoch, manifests)
     }
 }

@@ -156,6 +156,7 @@ enum NodeProcess {
         let abandoned = await background.finish(within: self.backgroundTimeout)
         node.detach()
         await remote.shutdown()
+        await node.close()
         await engine.close()
         logger.info("node stopped", metadata: ["abandoned_tasks": "\(abandoned)"])
         try outcome.get()
