@@ -1,6 +1,4 @@
 package import NIOCore
-import StoreModel
-
 extension ByteBuffer {
     /// Pseudorandom content, determined by the seed.
     package init(randomBytes count: Int, seed: UInt64) {

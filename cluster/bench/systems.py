@@ -63,7 +63,8 @@ class Triolet:
 
     name = "triolet"
 
-    def __init__(self, directory, nodes=3, all_nodes=False):
+    def __init__(self, directory, nodes=3, all_nodes=False, binary=BINARY):
+        self.binary = binary
         self.directory = Path(directory) / f"triolet-{nodes}"
         self.nodes = nodes
         self.all_nodes = all_nodes
@@ -71,7 +72,7 @@ class Triolet:
         self.base_port = free_ports(offsets)
 
     def run(self, verb, *arguments):
-        command = [BINARY, "cluster", verb, *arguments, "--directory", str(self.directory)]
+        command = [self.binary, "cluster", verb, *arguments, "--directory", str(self.directory)]
         return subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True, timeout=150)
 
     def start(self):
@@ -94,7 +95,7 @@ class Triolet:
         return [int((self.directory / f"n{node}" / "pid").read_text().split()[0]) for node in nodes]
 
     def version(self):
-        version = subprocess.run([BINARY, "version"], stdout=subprocess.PIPE, text=True)
+        version = subprocess.run([self.binary, "version"], stdout=subprocess.PIPE, text=True)
         return version.stdout.split("\n")[0].strip()
 
 

@@ -102,7 +102,7 @@ class FastClient:
             f"Content-Length: {len(body)}\r\n\r\n"
         ).encode()
 
-    def answer(self):
+    def answer(self, has_body=True):
         line = self.reader.readline()
         if not line:
             raise ConnectionResetError("the connection was closed")
@@ -113,7 +113,7 @@ class FastClient:
                 length = int(value)
             elif name.lower() == b"transfer-encoding":
                 is_chunked = b"chunked" in value
-        body = self.chunks() if is_chunked else self.exactly(length)
+        body = b"" if not has_body else self.chunks() if is_chunked else self.exactly(length)
         if status >= 300:
             raise Refused(status, body)
         return body
