@@ -5,9 +5,6 @@ import StoreModel
 import Wire
 
 extension MetadataStore {
-    /// Rows of one page.
-    private static let pageRows = 1_000
-
     /// Opens the rows of a directory, or creates them, and starts a new incarnation, durably.
     ///
     /// Without a `logger` nothing is logged.
@@ -21,7 +18,7 @@ extension MetadataStore {
         settings: RowSettings = RowSettings(),
         logger: Logger = Logger(label: "rows") { _ in SwiftLogNoOpLogHandler() }
     ) async throws(MetadataError) -> MetadataStore {
-        var identity = try await Self.identity(in: engine) ?? Identity(random)
+        var identity = try await StateLoader.identity(in: engine) ?? Identity(random)
         let retired = try await onEngine { () async throws(EngineError) in
             try await engine.get(.node, NodeRow.retired)
         }
@@ -45,21 +42,27 @@ extension MetadataStore {
         try await onEngine { () async throws(EngineError) in
             try await engine.commit(changes, durable: true)
         }
-        try await Self.completeIndex(in: engine, logger)
+        try await StateLoader.completeIndex(in: engine, logger)
         let store = MetadataStore(
             engine: engine,
             identity: identity,
             start: start,
-            state: try await Self.state(in: engine),
+            state: try await StateLoader.state(in: engine),
             settings: settings,
             logger: logger
         )
         try await store.restoreCheckpoint()
         return store
     }
+}
+
+/// Reads the state of a node from its engine, before there is a store.
+private enum StateLoader {
+    /// Rows of one page.
+    private static let pageRows = 1_000
 
     /// - Returns: nil in a new directory.
-    private static func identity(
+    static func identity(
         in engine: any KeyValueEngine
     ) async throws(MetadataError) -> Identity? {
         let key = NodeRow.identity
@@ -81,7 +84,7 @@ extension MetadataStore {
         return nil
     }
 
-    private static func state(
+    static func state(
         in engine: any KeyValueEngine
     ) async throws(MetadataError) -> NodeState {
         var state = NodeState()
@@ -153,7 +156,7 @@ extension MetadataStore {
         _ family: ColumnFamily,
         _ start: [UInt8],
         _ end: [UInt8]?,
-        pageRows: Int = MetadataStore.pageRows,
+        pageRows: Int = StateLoader.pageRows,
         _ body: ([UInt8], [UInt8]) throws(MetadataError) -> Void
     ) async throws(MetadataError) {
         var start = start
@@ -173,7 +176,7 @@ extension MetadataStore {
     /// Builds the index of a directory whose release had none.
     ///
     /// After a crash it starts again: the row that marks the index as complete is written last.
-    private static func completeIndex(
+    static func completeIndex(
         in engine: any KeyValueEngine,
         _ logger: Logger
     ) async throws(MetadataError) {

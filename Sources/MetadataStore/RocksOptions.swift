@@ -22,6 +22,9 @@ import Runtime
         unsafe rocksdb_options_set_max_total_wal_size(options, UInt64(settings.logBytesMax))
         unsafe rocksdb_options_set_write_buffer_size(options, settings.writeBufferBytes)
         unsafe rocksdb_options_set_max_write_buffer_number(options, 3)
+        // A Bloom filter of 1 % of each memtable: the put of a new key reads its absent row twice.
+        unsafe rocksdb_options_set_memtable_prefix_bloom_size_ratio(options, 0.01)
+        unsafe rocksdb_options_set_memtable_whole_key_filtering(options, 1)
         unsafe rocksdb_options_set_max_background_jobs(options, 2)
         unsafe rocksdb_options_set_compression(options, Int32(rocksdb_lz4_compression))
         unsafe rocksdb_options_set_level_compaction_dynamic_level_bytes(options, 1)

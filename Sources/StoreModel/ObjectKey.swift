@@ -25,6 +25,11 @@ package struct ObjectKey: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
 
     package func encode(into writer: inout ByteWriter) { writer.writeBytes(self.bytes) }
 
+    /// All bytes at once: an array hashes its elements one by one.
+    package func hash(into hasher: inout Hasher) {
+        unsafe self.bytes.withUnsafeBytes { unsafe hasher.combine(bytes: $0) }
+    }
+
     package static func < (left: Self, right: Self) -> Bool {
         left.bytes.lexicographicallyPrecedes(right.bytes)
     }
