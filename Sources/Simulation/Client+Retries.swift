@@ -88,14 +88,6 @@ extension Client {
         return await self.execute(Call(call.number, "\(call.what) again", member, call.start), body)
     }
 
-    private static func isUnknown<Value>(_ result: Result<Value, ClusterError>?) -> Bool {
-        switch result {
-        case .success?: false
-        case .failure(let error)?: !Self.provesNoWrite(error)
-        case nil: true
-        }
-    }
-
     private func reportRetry(_ call: Call, _ details: String) {
         self.history.report(Violation(.notIdempotent, "#\(call.number) \(call.what): \(details)"))
     }

@@ -234,7 +234,7 @@ extension Client {
             }
             self.history.end(number, \.refused)
         default:
-            if Self.mayHaveHappened(result.map { $0.map { _ in () } }) {
+            if Self.isUnknown(result) {
                 self.uploads.update(place) { $0.invoked = min($0.invoked ?? start, start) }
             }
             self.recordStep(call, upload.key, place, result.map { $0.map { _ in () } }, closings: 2)
@@ -309,11 +309,6 @@ extension Client {
             self.history.end(call.number, \.failed)
         case .failure?, nil: self.history.end(call.number, \.unknown)
         }
-    }
-
-    private static func mayHaveHappened(_ result: Result<Void, ClusterError>?) -> Bool {
-        guard case .failure(let error)? = result else { return true }
-        return !Self.provesNoWrite(error)
     }
 
     private func reportMismatch(_ call: Call, _ details: String) {

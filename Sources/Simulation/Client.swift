@@ -112,6 +112,15 @@ extension Client {
         }
     }
 
+    /// Whether an operation without a success may have written, or may still write.
+    static func isUnknown<Value>(_ result: Result<Value, ClusterError>?) -> Bool {
+        switch result {
+        case .success?: false
+        case .failure(let error)?: !Self.provesNoWrite(error)
+        case nil: true
+        }
+    }
+
     func add(_ call: Call, _ key: Int, _ action: KeyOperation.Action) {
         let operation = KeyOperation(
             number: call.number,
