@@ -83,16 +83,18 @@ extension WriteRefusal: BinaryRecord {
 extension PutChange.Request: BinaryRecord {
     package init(from reader: inout ByteReader) throws(RecordError) {
         let key = try IdempotencyKey(from: &reader)
+        let began = try HybridTime(from: &reader)
         switch try reader.readOptional(RecentRequest.Effect.init(from:)) {
-        case nil: self = .put(key)
-        case .stored(let source)?: self = .copy(key, source: source)
+        case nil: self.init(.put, key, began: began)
+        case .stored(let source)?: self.init(.copy(source: source), key, began: began)
         default: throw .invalid("effect of a copy")
         }
     }
 
     package func encode(into writer: inout ByteWriter) {
         self.key.encode(into: &writer)
-        writer.writeOptional(self == .put(self.key) ? nil : self.effect) { $1.encode(into: &$0) }
+        self.began.encode(into: &writer)
+        writer.writeOptional(self.kind == .put ? nil : self.effect) { $1.encode(into: &$0) }
     }
 }
 

@@ -15,22 +15,29 @@ package struct PutChange: RegisterChange {
     }
 
     /// The request of a client that may be repeated.
-    package enum Request: Hashable, Sendable {
-        /// With other content it is another request.
-        case put(IdempotencyKey)
-        /// The same request even if its source has changed between two tries.
-        case copy(IdempotencyKey, source: VersionName?)
+    package struct Request: Hashable, Sendable {
+        package enum Kind: Hashable, Sendable {
+            /// With other content it is another request.
+            case put
+            /// The same request even if its source has changed between two tries.
+            case copy(source: VersionName?)
+        }
 
-        var key: IdempotencyKey {
-            switch self {
-            case .put(let key), .copy(let key, _): key
-            }
+        let kind: Kind
+        let key: IdempotencyKey
+        /// When this try arrived: its content may take longer than a key remembers the first one.
+        let began: HybridTime
+
+        package init(_ kind: Kind, _ key: IdempotencyKey, began: HybridTime) {
+            self.kind = kind
+            self.key = key
+            self.began = began
         }
 
         var effect: RecentRequest.Effect {
-            switch self {
+            switch self.kind {
             case .put: .stored(source: nil)
-            case .copy(_, let source): .stored(source: source)
+            case .copy(let source): .stored(source: source)
             }
         }
     }
@@ -53,8 +60,9 @@ package struct PutChange: RegisterChange {
         ballot: Ballot
     ) throws(RecordError) -> ChangeDecision<Outcome> {
         let now = self.version.modified
-        let etag: String? = if case .put? = self.request { self.version.etag } else { nil }
-        if let first = try value.firstTry(of: self.request?.key, etag: etag, at: now) {
+        let etag = self.request?.kind == .put ? self.version.etag : nil
+        let began = min(now, self.request?.began ?? now)
+        if let first = try value.firstTry(of: self.request?.key, etag: etag, at: began) {
             return .keep(.repeated(first))
         }
         var record = try ObjectRecord(value)

@@ -27,27 +27,33 @@ extension Membership {
         }
     }
 
-    /// Refuses a node that could not read the records of the cluster.
-    ///
-    /// A node that does not respond passes: it cannot be migrated to either.
-    func checkFormat(ofNew node: LayoutNode) async throws(ClusterError) {
-        guard let format = await self.newestFormat(of: node.id), format < self.local.clusterFormat
-        else { return }
-        throw ClusterError(
-            .internalError,
-            "node \(node.name) runs an older release than the cluster: upgrade it first"
-        )
+    /// Refuses a change that adds a node which may be unable to read the records of the cluster.
+    func checkFormatsOfNewMembers(_ change: MembershipChange) async throws(ClusterError) {
+        guard let layout = self.metadata.layouts.layout, !change.isDone(in: layout.record) else {
+            return
+        }
+        for node in change.members(after: layout.record) where !layout.members.contains(node.id) {
+            guard let formats = await self.formats(of: node.id) else {
+                throw ClusterError(.notReady, "node \(node.name) does not respond")
+            }
+            guard formats.newest >= .newest else {
+                throw ClusterError(.notReady, "node \(node.name) runs an older release: upgrade it")
+            }
+        }
     }
 
+    /// Adopts the format that all members read, or that one of them knows all to read.
     private func raiseFormat() async {
         guard let layout = self.metadata.layouts.layout else { return }
         let replies = await gather(
             from: layout.members,
             background: self.environment.background,
-            request: { await self.newestFormat(of: $0) },
-            enough: { _ in false }
+            request: { await self.formats(of: $0) },
+            enough: { $0.last?.reply?.cluster == .newest }
         )
-        let format = replies.reduce(ClusterFormat.newest) { min($0, $1.reply ?? .first) }
+        let read = replies.map { $0.reply?.newest ?? .first }.min() ?? .first
+        let known = replies.compactMap { $0.reply?.cluster }.max() ?? .first
+        let format = min(max(read, known), .newest)
         guard format > self.local.clusterFormat, self.metadata.layouts.epoch == layout.epoch
         else { return }
         _ = await self.logger.attempt("raise the cluster format") {
@@ -59,9 +65,10 @@ extension Membership {
         }
     }
 
-    private func newestFormat(of node: NodeID) async -> ClusterFormat? {
+    private func formats(of node: NodeID) async -> (newest: ClusterFormat, cluster: ClusterFormat)?
+    {
         await self.logger.attempt("request the format of \(node.short)") {
-            try await self.metadata.caller.newestFormat(
+            try await self.metadata.caller.formats(
                 of: node,
                 within: self.metadata.settings.registerTimeout
             )

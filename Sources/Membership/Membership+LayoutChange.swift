@@ -59,10 +59,6 @@ extension Membership {
                     nodes: change.members(after: layout.record)
                 )
             } catch { throw ClusterError(.internalError, "\(change)", cause: error) }
-            for node in joint.nodes where node.capacityBytes > 0 && layout.index(of: node.id) == nil
-            {
-                try await self.checkFormat(ofNew: node)
-            }
             let next = try await self.choose(joint, after: layout)
             #if INJECTED_BUGS
             await self.migrateTooEarly(next, before: layout)

@@ -43,6 +43,7 @@ extension Membership {
         waiting timeout: Duration
     ) async throws(ClusterError) -> LayoutRecord? {
         guard self.isMember else { throw ClusterError(.notReady, "\(change)") }
+        try await self.checkFormatsOfNewMembers(change)
         let outcome = LayoutChangeOutcome()
         self.environment.background.runLong {
             do throws(ClusterError) {

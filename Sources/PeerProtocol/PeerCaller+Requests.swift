@@ -34,17 +34,21 @@ extension PeerCaller {
         }
     }
 
-    /// The newest cluster format that a node reads.
-    package func newestFormat(
+    /// The newest cluster format that a node reads, and the one that it knows all members to read.
+    package func formats(
         of node: NodeID,
         within timeout: Duration
-    ) async throws(PeerCallError) -> ClusterFormat {
+    ) async throws(PeerCallError) -> (newest: ClusterFormat, cluster: ClusterFormat) {
         do throws(PeerCallError) {
             let number = try await self.execute(.format, node, nil, timeout)
-            return ClusterFormat(UInt8(clamping: number))
+            return (
+                ClusterFormat(UInt8(number & 0xFF)), ClusterFormat(UInt8(clamping: number >> 8))
+            )
         } catch {
             // Release 0.1.0 does not know the request.
-            if case .failure(let failure) = error, failure.code == .badRequest { return .first }
+            if case .failure(let failure) = error, failure.code == .badRequest {
+                return (.first, .first)
+            }
             throw error
         }
     }

@@ -21,7 +21,7 @@ package enum PeerRequest: Sendable {
     case dropManifest(ManifestID, keeping: [SegmentRun])
     case pushLayout(LayoutRecord)
     case describe
-    /// The newest ``ClusterFormat`` that the node reads; answered in any epoch.
+    /// Which ``ClusterFormat`` the node reads and writes; answered in any epoch.
     case format
     /// The digests of a partition's ranges; nil requests one digest for each partition.
     case digests(PartitionID?)

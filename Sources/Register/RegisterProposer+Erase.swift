@@ -4,7 +4,7 @@ package import StoreModel
 package enum EraseOutcome: Hashable, Sendable {
     /// All replicas were requested to erase their rows, and this many have confirmed it.
     case erased(replicas: Int)
-    /// The register has a value, or no replica has a row.
+    /// The register has a value or a recent request, or no replica has a row.
     case notNeeded
     /// A replica does not reply or has promised a higher ballot: try later.
     case postponed
@@ -24,18 +24,27 @@ extension RegisterProposer {
     ///   - generation: The bucket's generation under which a tombstone that only a minority shows
     ///     may be completed.
     ///   - deadline: No new ballot is tried after it.
+    ///   - recent: A tombstone that remembers a later request stays: it may be newer than the one
+    ///     whose age the caller has checked.
     /// - Returns: The outcome.
     /// - Throws: `unavailable`, `contended`, `fenced`. No row was erased.
     /// Source: docs/protocol/registers.md, "Erasing tombstones".
     package func erase(
         _ key: RegisterKey,
         generation: UInt64,
-        deadline: Duration = Self.defaultDeadline
+        deadline: Duration = Self.defaultDeadline,
+        keepingRequestsAfter recent: HybridTime = HybridTime(microseconds: .max)
     ) async throws(RegisterError) -> EraseOutcome {
         let group = try self.replicas.group(of: key)
         // A joining replica would have to erase the row, too, and may not have it yet.
         guard !group.isJoint else { return .postponed }
-        return try await self.erase(key, of: group, generation: generation, deadline: deadline) {
+        return try await self.erase(
+            key,
+            of: group,
+            generation: generation,
+            deadline: deadline,
+            keepingRequestsAfter: recent
+        ) {
             $0.count == group.count
         }
     }
@@ -47,12 +56,16 @@ extension RegisterProposer {
         of group: ReplicaGroup,
         generation: UInt64,
         deadline: Duration,
+        keepingRequestsAfter recent: HybridTime = HybridTime(microseconds: .max),
         suffice: ([Int]) -> Bool
     ) async throws(RegisterError) -> EraseOutcome {
+        func isErasable(_ value: RegisterValue?) -> Bool {
+            value.map { $0.isTombstone && !$0.recentRequests.hasAny(after: recent) } ?? false
+        }
         // Read first: write nothing while the erasure cannot succeed.
         let shown = ReadTally(await self.gatherAll(.read, about: key, of: group), of: group)
         guard suffice(shown.rows.map(\.replica)) else { return .postponed }
-        guard let newest = shown.newest, newest.value?.isTombstone == true else {
+        guard let newest = shown.newest, isErasable(newest.value) else {
             return .notNeeded
         }
         var rounds = Rounds(
@@ -65,7 +78,7 @@ extension RegisterProposer {
             prepared.ballot > newest.ballot,
             "The tombstone is committed above every ballot seen."
         )
-        guard prepared.recommitValue.isTombstone else { return .notNeeded }
+        guard isErasable(prepared.recommitValue) else { return .notNeeded }
         guard prepared.group == group else { return .postponed }
         let accept = RegisterRequest.accept(
             prepared.ballot,

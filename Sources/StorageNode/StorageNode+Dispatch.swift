@@ -66,7 +66,10 @@ extension StorageNode {
         case .inFlight(let inFlightOperation):
             return .done(self.inFlightOperations.contains(inFlightOperation) ? 1 : 0)
         case .change: throw PeerFailure(.badRequest, "not a request for the storage node")
-        case .format: return .done(UInt64(ClusterFormat.newest.number))
+        case .format:
+            return .done(
+                UInt64(self.clusterFormat.number) << 8 | UInt64(ClusterFormat.newest.number)
+            )
         case .describe:
             let layout = self.layouts.layout?.record
             return .description(NodeDescription(node: self.description, layout: layout))

@@ -35,13 +35,14 @@ package struct RecentRequests: Hashable, Sendable, BinaryRecord {
 
     package var byteCount: Int { self.bytes.count }
 
-    package var count: Int {
-        var (start, count) = (0, 0)
-        while start < self.bytes.count { (start, count) = (self.end(of: start), count + 1) }
-        return count
+    package var count: Int { self.starts.count { _ in true } }
+
+    /// Whether a request has taken effect after this time.
+    package func hasAny(after time: HybridTime) -> Bool {
+        self.starts.contains { self.word(2, of: $0) > time.microseconds }
     }
 
-    /// The first try of a request, unless it has expired.
+    /// The first try of a request, unless it had expired at `now`.
     ///
     /// `etag` is that of the request's content, which the first try must have had, too; nil if it
     /// brings none.
@@ -50,9 +51,7 @@ package struct RecentRequests: Hashable, Sendable, BinaryRecord {
         etag: String? = nil,
         at now: HybridTime
     ) throws(RecordError) -> RecentRequest? {
-        var start = 0
-        while start < self.bytes.count {
-            defer { start = self.end(of: start) }
+        for start in self.starts {
             let found = IdempotencyKey(high: self.word(0, of: start), low: self.word(1, of: start))
             guard found == key, !self.isExpired(start, at: now) else { continue }
             let encoded = Array(self.bytes[(start + 1)..<self.end(of: start)])
@@ -78,6 +77,15 @@ package struct RecentRequests: Hashable, Sendable, BinaryRecord {
         assert(table.count <= Limit.recentRequests, "Recent requests are bounded.")
         assert(table.byteCount <= Self.bytesMax, "The table can be decoded.")
         return table
+    }
+
+    /// The offset of each request.
+    private var starts: some Sequence<Int> {
+        sequence(state: 0) { (next: inout Int) -> Int? in
+            guard next < self.bytes.count else { return nil }
+            defer { next = self.end(of: next) }
+            return next
+        }
     }
 
     private func end(of start: Int) -> Int { start + 1 + Int(self.bytes[start]) }

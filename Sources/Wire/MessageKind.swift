@@ -50,7 +50,7 @@ package enum MessageKind: UInt8, Hashable, Sendable, CaseIterable {
     case floors = 24
     /// A partition and its floors on other nodes → done.
     case raiseFloors = 25
-    /// Nothing → the newest cluster format that the node reads.
+    /// Nothing → the cluster formats that the node reads and writes.
     case format = 31
     /// A forwarded change of a register → changeReply.
     case change = 18

@@ -10,8 +10,17 @@ struct RecentRequestsTests {
 
     private func name(_ number: UInt64) -> IdempotencyKey { IdempotencyKey(high: 1, low: number) }
 
+    private func request(
+        _ kind: PutChange.Request.Kind,
+        _ number: UInt64 = 1,
+        after microseconds: UInt64 = 0
+    ) -> PutChange.Request {
+        let began = HybridTime(microseconds: Self.start.microseconds + microseconds)
+        return PutChange.Request(kind, self.name(number), began: began)
+    }
+
     private func put(_ number: UInt64, _ condition: WriteCondition = .none) -> PutChange {
-        PutChange(version(number), condition: condition, request: .put(self.name(number)))
+        PutChange(version(number), condition: condition, request: self.request(.put, number))
     }
 
     /// Applies a change as a proposer does.
@@ -76,12 +85,14 @@ struct RecentRequestsTests {
     func age() throws {
         var value: RegisterValue?
         try self.apply(self.put(1), to: &value)
-        var again = self.put(1)
-        again.version.modified = HybridTime(microseconds: Self.start.microseconds + 300_000_000)
-        #expect(try self.isRepeated(again, on: value))
-        again.version.modified = HybridTime(microseconds: Self.start.microseconds + 300_000_001)
-        #expect(try !self.isRepeated(again, on: value))
-        try self.apply(DeleteChange(condition: .none, now: again.version.modified), to: &value)
+        // The arrival of the retry counts, not the end of its body.
+        var slow = version(1)
+        slow.modified = HybridTime(microseconds: 3_600_000_000)
+        for (age, isFound) in [(UInt64(300_000_000), true), (300_000_001, false)] {
+            let again = PutChange(slow, condition: .none, request: self.request(.put, after: age))
+            #expect(try self.isRepeated(again, on: value) == isFound)
+        }
+        try self.apply(DeleteChange(condition: .none, now: slow.modified), to: &value)
         #expect(value?.encoded.first == 1)
     }
 
@@ -99,7 +110,7 @@ struct RecentRequestsTests {
         var copied = version(1)
         copied.etag = String(repeating: "a", count: 32) + "-10000"
         var value: RegisterValue?
-        let request = PutChange.Request.copy(self.name(1), source: .id(entry(7)))
+        let request = self.request(.copy(source: .id(entry(7))))
         try self.apply(PutChange(copied, condition: .none, request: request), to: &value)
         #expect(value?.recentRequests.byteCount == 98)
     }
@@ -110,7 +121,7 @@ struct RecentRequestsTests {
     )
     func forwarded(source: VersionName?) throws {
         for request in [
-            nil, PutChange.Request.put(self.name(1)), .copy(self.name(1), source: source),
+            nil, self.request(.put), self.request(.copy(source: source)),
         ] {
             let change = PutChange(version(1), condition: .absent, request: request)
             #expect(try PutChange(decoding: change.encoded).request == request)

@@ -50,9 +50,18 @@ struct CatchUpTests {
         return sums.count == cluster.nodes.count && sums.allSatisfy { $0 == sums[0] }
     }
 
+    /// Nodes compete for the first layout, so one of them may lack the last ballot of its register.
+    private static func converge(_ cluster: TestCluster) async {
+        await cluster.wait()
+        for node in cluster.nodes { _ = await node.coordinator.maintenance.antiEntropy.compare() }
+        await cluster.wait()
+        #expect(await Self.areEqual(cluster))
+    }
+
     @Test("Anti-entropy gives a node that missed 10,000 writes all of them in one comparison")
     func missedWrites() throws {
         try TestCluster.run { cluster in
+            await Self.converge(cluster)
             try await Self.write(10_000, missedBy: 2, in: cluster)
             #expect(await !Self.areEqual(cluster))
             let summary = await cluster[2].maintenance.antiEntropy.compare()
@@ -142,8 +151,9 @@ struct CatchUpTests {
     }
 
     @Test("After a restart anti-entropy starts without a request")
-    func byItself() throws {
+    func afterRestart() throws {
         try TestCluster.run { cluster in
+            await Self.converge(cluster)
             cluster.nodes[2].machine.crash()
             cluster.network.crashed(cluster.nodes[2].storage.id)
             for number in 0..<20 {

@@ -1,13 +1,17 @@
 import Coordinator
+import Maintenance
 import Membership
 import MetadataClient
 import NIOCore
 import ObjectStore
+import PeerProtocol
+import Placement
 import Runtime
 import SimulatedRuntime
 import StorageNode
 import StoreModel
 import Testing
+import Wire
 
 /// A write with a client token takes effect once, and each try gets its answer.
 struct IdempotencyTests {
@@ -204,6 +208,55 @@ struct IdempotencyTests {
                 costs.append(cost)
             }
             #expect(costs[0] == costs[1])
+        }
+    }
+
+    @Test("A replica with an old tombstone does not erase a new one with its requests")
+    func erasure() throws {
+        try Self.run { cluster in
+            try await cluster[0].put(Self.lock, content(1))
+            try await cluster[0].delete(Self.lock)
+            await cluster.wait(.seconds(3_600))
+            cluster.nodes[2].machine.crash()
+            let first = try await Self.put(cluster[0])
+            try await cluster[0].delete(Self.lock)
+            await cluster.wait()
+            let cluster = try await cluster.restarted(2)
+            await cluster.wait()
+            #expect(await cluster[2].maintenance.garbage.collect().erased == 0)
+            #expect(try await Self.put(cluster[1]) == first)
+            await cluster.wait(.seconds(3_600))
+            #expect(await cluster[2].maintenance.garbage.collect().erased == 1)
+        }
+    }
+
+    @Test("A node adopts the format of another member while a third one is down")
+    func adoption() throws {
+        try TestCluster.run { cluster in
+            await cluster[0].membership.negotiateFormat()
+            cluster.nodes[2].machine.crash()
+            await cluster[1].membership.negotiateFormat()
+            let first = try await Self.put(cluster[0])
+            #expect(try await Self.put(cluster[1]) == first)
+        }
+    }
+
+    @Test("A node of release 0.1.0 is not added to the layout")
+    func oldNode() throws {
+        struct OldNode: PeerHandler {
+            func handle(_ request: PeerMessage, from node: NodeID) async -> PeerMessage {
+                PeerReply.failure(PeerFailure(.badRequest, "unknownTag")).message(epoch: 0)
+            }
+        }
+        try Self.run { cluster in
+            let machine = cluster.simulator.machine("n4")
+            let old = try await cluster.adding(machine).nodes[3].storage.description
+            _ = cluster.network.join(machine, as: old.id, address: old.address, handler: OldNode())
+            let error = await #expect(throws: ClusterError.self) {
+                try await cluster[0].membership.beginLayoutChange(.add(old), waiting: .seconds(5))
+            }
+            #expect(error?.detail == "node n4 runs an older release: upgrade it")
+            #expect(cluster[0].layout?.epoch == 1)
         }
     }
 

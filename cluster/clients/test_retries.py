@@ -91,7 +91,7 @@ def test_a_conditional_write_succeeds_although_its_answer_is_lost(
     if operation == "CopyObject":
         assert answer["CopyObjectResult"]["ETag"] == etag(b"old")
     # Two renames at once may abort each other until one gives up.
-    if not (proxy.overlaps and status == 503):
+    if not (operation == "RenameObject" and proxy.overlaps and status == 503):
         assert (status, headers["ETag"]) == (answer["ResponseMetadata"]["HTTPStatusCode"], answer.get("ETag"))
         assert cluster.total(METRIC, op=operation) == before + 1
 

@@ -31,6 +31,7 @@ final class ObjectCopier: Sendable {
         /// The target's version.
         let versionID: VersionID
         let progress: CopyProgress
+        let began: HybridTime
 
         /// The S3 version id of the source; nil in a bucket that never kept versions.
         var sourceName: VersionName? { self.version.name(in: self.source.bucket) }
@@ -136,7 +137,8 @@ final class ObjectCopier: Sendable {
                 target: target,
                 hasCachedBucket: cached != nil,
                 versionID: versionID,
-                progress: progress
+                progress: progress,
+                began: self.metadata.ballots.now()
             )
             if let checksums = try await self.checksums(plan) {
                 plan.checksums = checksums
@@ -231,7 +233,7 @@ final class ObjectCopier: Sendable {
             access: plan.request.access
         )
         let request = self.idempotencyKey(of: plan.request).map {
-            PutChange.Request.copy($0, source: plan.sourceName)
+            PutChange.Request(.copy(source: plan.sourceName), $0, began: plan.began)
         }
         return try await self.manifests.commit(
             PutChange(version, condition: plan.request.condition, request: request),

@@ -36,6 +36,7 @@ final class ObjectWriter: Sendable {
         let key = self.idempotency.key(request.token, .put, request.name) {
             request.condition.encode(into: &$0)
         }
+        let repeatable = key.map { PutChange.Request(.put, $0, began: self.metadata.ballots.now()) }
         try await self.checkEarly(request.condition, key, target, promised)
         // The promise travels while the body arrives.
         async let promise = self.metadata.promise(target.key, unless: promised)
@@ -61,7 +62,7 @@ final class ObjectWriter: Sendable {
             tags: request.tags,
             access: request.access
         )
-        let put = PutChange(version, condition: request.condition, request: key.map { .put($0) })
+        let put = PutChange(version, condition: request.condition, request: repeatable)
         do throws(ClusterError) {
             let committed = try await self.manifests.commit(
                 put,

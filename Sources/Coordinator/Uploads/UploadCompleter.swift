@@ -92,7 +92,13 @@ final class UploadCompleter: Sendable {
                 least: self.partBytesMin,
                 keptBytes: keptBytes
             )
-        } catch { return .refused(error) }
+        } catch {
+            // An earlier try may have closed the upload between the reads of record and parts.
+            if key != nil, try await self.metadata.record(plan.target).upload(upload.id) == nil {
+                throw ClusterError(.uploadNotFound)
+            }
+            return .refused(error)
+        }
         guard assembly.segments.count <= Limit.segmentRuns else {
             throw ClusterError(.tooFragmented, facts: ["runs": "\(assembly.segments.count)"])
         }

@@ -18,12 +18,13 @@ extension GarbageCollector {
         let age = self.metadata.settings.tombstoneAge
         let now = self.environment.time.wallMicroseconds
         guard now > age.wholeMicroseconds else { return }
+        let old = HybridTime(microseconds: now - age.wholeMicroseconds)
         var postponed: Set<PartitionID> = []
         var position = self.tombstonePosition.value
         var rows = 0
         while rows < self.settings.collectionRows, !Task.isCancelled {
             let scan = ScanRequest(
-                .tombstones(before: now - age.wholeMicroseconds + 1),
+                .tombstones(before: old.microseconds + 1),
                 after: position,
                 limit: min(Self.tombstonePage, self.settings.collectionRows - rows)
             )
@@ -33,7 +34,9 @@ extension GarbageCollector {
                 !postponed.contains($0.key.partition)
                     && self.isDue($0.accepted.round, $0.key, after: age)
             }
-            let outcomes = await self.metadata.inParallel(due.map(\.key)) { await self.erase($0) }
+            let outcomes = await self.metadata.inParallel(due.map(\.key)) {
+                await self.erase($0, unusedSince: old)
+            }
             for (key, outcome) in outcomes {
                 switch outcome {
                 case .erased: summary.erased += 1
@@ -49,7 +52,7 @@ extension GarbageCollector {
         self.tombstonePosition.move(to: position)
     }
 
-    private func erase(_ key: RegisterKey) async -> EraseOutcome {
+    private func erase(_ key: RegisterKey, unusedSince old: HybridTime) async -> EraseOutcome {
         await self.logger.attempt("erase tombstone \(key)") {
             try await self.metadata.completing(key) { generation throws(RegisterError) in
                 #if INJECTED_BUGS
@@ -58,7 +61,8 @@ extension GarbageCollector {
                 return try await self.metadata.proposer.erase(
                     key,
                     generation: generation,
-                    deadline: self.metadata.settings.registerTimeout
+                    deadline: self.metadata.settings.registerTimeout,
+                    keepingRequestsAfter: old
                 )
             }
         } ?? .postponed
