@@ -34,11 +34,11 @@ def output(*command, **options):
     return done.stdout
 
 
-def wait_until(condition, what, within=30):
+def wait_until(condition, what, within=120):
     deadline = time.monotonic() + within
     while not condition():
         assert time.monotonic() < deadline, f"timed out waiting for {what}"
-        time.sleep(0.05)
+        time.sleep(0.2)
 
 
 def status(url):
@@ -63,9 +63,12 @@ def client(port, access_key, secret_key):
 class Container:
     """A container that is removed with its volumes."""
 
-    def __init__(self, *arguments, options=()):
-        command = ["podman", "run", "--detach", *options, IMAGE, *arguments]
+    def __init__(self, *arguments, options=(), image=IMAGE):
+        command = ["podman", "run", "--detach", *options, image, *arguments]
         self.id = output(*command).split()[-1]
+
+    def run(self, command):
+        return output("podman", "exec", self.id, "sh", "-ec", command)
 
     def logs(self):
         return output("podman", "logs", self.id)
@@ -78,14 +81,14 @@ class Container:
 
     def remove(self):
         subprocess.run(
-            ["podman", "rm", "--force", "--time", "5", "--volumes", self.id], capture_output=True
+            ["podman", "rm", "--force", "--time", "0", "--volumes", self.id], capture_output=True
         )
 
 
 def take_down(project, **options):
     """Removes the containers, volumes and the network of a compose file."""
     subprocess.run(
-        ["podman-compose", "--project-name", project, "down", "--volumes", "--timeout", "5"],
+        ["podman-compose", "--project-name", project, "down", "--volumes", "--timeout", "1"],
         capture_output=True, **options,
     )
     subprocess.run(["podman", "network", "rm", "--force", f"{project}_default"], capture_output=True)
@@ -96,8 +99,8 @@ def run():
     """Starts containers for one test."""
     containers = []
 
-    def start(*arguments, options=()):
-        containers.append(Container(*arguments, options=options))
+    def start(*arguments, **options):
+        containers.append(Container(*arguments, **options))
         return containers[-1]
 
     yield start

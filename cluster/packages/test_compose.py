@@ -2,13 +2,19 @@
 
 import json
 import os
-import shutil
+import subprocess
 import urllib.parse
 import urllib.request
 
 import pytest
 from conftest import REPOSITORY, client, output, status, take_down, wait_until
 
+PORT = 16600
+# Not the default ports, which a local cluster may use, and an early first scrape.
+REPLACEMENTS = {
+    '"7330:7330"': f'"127.0.0.1:{PORT}:7330"', ":9090:9090": f":{PORT + 1}:9090",
+    "scrape_interval: 15s": "scrape_interval: 3s",
+}
 SECRETS = {
     "PEER_SECRET": "peer-secret-of-the-test", "ROOT_SECRET_KEY": "root-secret-of-the-test",
     "ADMIN_TOKEN": "admin-token-of-the-test", "TRIOLET_IMAGE": "localhost/triolet",
@@ -20,7 +26,10 @@ SECRETS = {
 def compose(tmp_path):
     """Starts the services; returns a function for further commands."""
     for name in ("compose.yaml", "haproxy.cfg", "prometheus.yml"):
-        shutil.copy(REPOSITORY / "deploy" / name, tmp_path)
+        text = (REPOSITORY / "deploy" / name).read_text()
+        for old, new in REPLACEMENTS.items():
+            text = text.replace(old, new)
+        (tmp_path / name).write_text(text)
     (tmp_path / ".env").write_text("".join(f"{name}={value}\n" for name, value in SECRETS.items()))
     command = ["podman-compose", "--project-name", "triolettest"]
 
@@ -38,7 +47,7 @@ def nodes_up():
     """The nodes that Prometheus can scrape."""
     query = urllib.parse.quote('up{job="triolet"} == 1')
     try:
-        with urllib.request.urlopen(f"http://127.0.0.1:9090/api/v1/query?query={query}") as answer:
+        with urllib.request.urlopen(f"http://127.0.0.1:{PORT + 1}/api/v1/query?query={query}") as answer:
             found = json.load(answer)["data"]["result"]
     except OSError:
         return set()
@@ -46,18 +55,22 @@ def nodes_up():
 
 
 def test_clients_are_served_while_a_node_is_down(compose):
-    url = "http://127.0.0.1:7330/minio/health/cluster"
-    wait_until(lambda: status(url) == 200, "the cluster", within=60)
-    s3 = client(7330, "root", SECRETS["ROOT_SECRET_KEY"])
+    url = f"http://127.0.0.1:{PORT}/minio/health/cluster"
+    wait_until(lambda: status(url) == 200, "the cluster")
+    s3 = client(PORT, "root", SECRETS["ROOT_SECRET_KEY"])
     s3.create_bucket(Bucket="photos")
     s3.put_object(Bucket="photos", Key="before", Body=b"1")
-    wait_until(lambda: len(nodes_up()) == 3, "three nodes in Prometheus", within=60)
+    wait_until(lambda: len(nodes_up()) == 3, "three nodes in Prometheus")
 
     name = next(
         name for name in output("podman", "ps", "--format", "{{.Names}}").split()
         if name.startswith("triolettest") and name.replace("-", "_").endswith("_n2_1")
     )
+    for node in ("n1", "n2", "n3"):
+        health = ["podman", "exec", name.replace("n2", node), "triolet", "health"]
+        wait_until(lambda: subprocess.run(health, capture_output=True).returncode == 0, node)
     output("podman", "kill", name)
     for number in range(20):
         s3.put_object(Bucket="photos", Key=f"during-{number}", Body=b"2")
         assert s3.get_object(Bucket="photos", Key="before")["Body"].read() == b"1"
+    assert output("podman", "inspect", "--format", "{{.State.Running}}", name) == "false\n"

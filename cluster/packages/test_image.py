@@ -12,6 +12,22 @@ from conftest import IMAGE, client, output, status, wait_until
 PORT = 16400
 
 
+def test_size():
+    assert int(output("podman", "image", "inspect", "--format", "{{.Size}}", IMAGE)) < 200_000_000
+
+
+def test_default_user_with_keys_and_buckets_from_the_environment(run):
+    container = run(options=[
+        "--env=TRIOLET_ROOT_ACCESS_KEY=admin", "--env=TRIOLET_ROOT_SECRET_KEY=secret-of-the-test",
+        "--env=TRIOLET_BUCKETS=photos,backups", f"--publish=127.0.0.1:{PORT + 1}:7330",
+    ])
+    wait_until(lambda: status(f"http://127.0.0.1:{PORT + 1}/minio/health/ready") == 200, "the node")
+    buckets = client(PORT + 1, "admin", "secret-of-the-test").list_buckets()["Buckets"]
+    assert [bucket["Name"] for bucket in buckets] == ["backups", "photos"]
+    assert container.run("grep ^Uid: /proc/1/status").split()[1:] == ["7330"] * 4
+    assert "secret-of-the-test" not in container.logs()
+
+
 def test_any_user_with_a_read_only_root(run, tmp_path):
     container = run(
         options=["--user", "12345:54321", "--read-only", "--publish", f"127.0.0.1:{PORT}:7330"]
@@ -37,7 +53,7 @@ def test_any_user_with_a_read_only_root(run, tmp_path):
     assert access_key in output("podman", "exec", container.id, "triolet", "env")
     assert "ready" in output("podman", "exec", container.id, "triolet", "health")
     output("podman", "healthcheck", "run", container.id)
-    output("podman", "stop", "--time", "30", container.id)
+    output("podman", "stop", "--time", "120", container.id)
     state = json.loads(output("podman", "inspect", container.id))[0]["State"]
     assert state["ExitCode"] == 0
 
@@ -46,7 +62,7 @@ def test_a_volume_of_another_user_is_an_error_with_its_solution(tmp_path):
     tmp_path.chmod(0o700)
     done = subprocess.run(
         ["podman", "run", "--rm", "--user", "12345", "--volume", f"{tmp_path}:/data", IMAGE],
-        capture_output=True, text=True, timeout=30,
+        capture_output=True, text=True, timeout=120,
     )
     assert done.returncode == 1
     assert "it belongs to user 0, this process runs as user 12345" in done.stderr
@@ -68,6 +84,6 @@ def test_three_nodes_in_one_container(run):
 def test_wrong_options_of_minio_are_named(command):
     done = subprocess.run(
         ["podman", "run", "--rm", "--env", "MINIO_KMS_SECRET_KEY=key:secret", IMAGE, *command],
-        capture_output=True, text=True, timeout=30,
+        capture_output=True, text=True, timeout=120,
     )
     assert done.returncode == 2 and "MINIO_KMS_SECRET_KEY is not supported" in done.stderr

@@ -1,60 +1,28 @@
-"""The life of the Debian package in a new root: install, configure, start, upgrade, remove, purge."""
+"""The Debian package in a new root with systemd: install, configure, start, upgrade, remove, purge."""
 
-import subprocess
-from pathlib import Path
+import re
 
 import pytest
-from conftest import REPOSITORY, client, output, wait_until
+from conftest import REPOSITORY, client, output, status, wait_until
 
 PORT = 16330
-SETTINGS = f"""
-node: {{ name: n1, data: /var/lib/triolet }}
-s3: {{ listen: 127.0.0.1:{PORT} }}
-admin: {{ listen: 127.0.0.1:{PORT + 1} }}
-peer: {{ listen: 127.0.0.1:{PORT + 2} }}
-"""
-
-
-class Root:
-    """A root file system with the packages of Debian's base system."""
-
-    def __init__(self):
-        self.id = output("buildah", "from", "--pull-never", "localhost/triolet-base").split()[-1]
-        self.path = Path(output("buildah", "mount", self.id).strip())
-        mirror = subprocess.run(["apt-config", "dump"], capture_output=True, text=True).stdout
-        lines = [line for line in mirror.splitlines() if line.startswith("Acquire::Check")]
-        (self.path / "etc/apt/apt.conf.d/99mirror").write_text("\n".join(lines) + "\n")
-        # Swift reads a program's arguments there.
-        output("mount", "-t", "proc", "proc", self.path / "proc")
-
-    def run(self, command):
-        return output(
-            "buildah", "run", "--isolation", "chroot", "--env", "DEBIAN_FRONTEND=noninteractive",
-            self.id, "--", "sh", "-ec", command,
-        )
-
-    def start(self):
-        """Starts the node as the service does: as its user, with the installed settings."""
-        node = subprocess.Popen([
-            "chroot", self.path, "setpriv", "--reuid", "triolet", "--regid", "triolet",
-            "--clear-groups", "triolet", "serve", "--config", "/etc/triolet/triolet.yaml",
-        ])
-        health = ["chroot", self.path, "triolet", "health", f"127.0.0.1:{PORT + 1}"]
-        wait_until(
-            lambda: subprocess.run(health, capture_output=True).returncode == 0, "the node"
-        )
-        return node
-
-    def remove(self):
-        output("umount", self.path / "proc")
-        output("buildah", "rm", self.id)
+SETTINGS = "/etc/triolet/triolet.yaml"
 
 
 @pytest.fixture
-def root():
-    root = Root()
-    yield root
-    root.remove()
+def root(run):
+    """Debian's base system, booted in a container."""
+    # Without SYS_ADMIN systemd silently skips the file system sandbox of a service.
+    root = run(image="localhost/systemd", options=[
+        "--systemd=always", "--cap-add=SYS_ADMIN", "--network=host",
+        "--env=DEBIAN_FRONTEND=noninteractive",
+    ])
+    mirror = re.findall(r"^Acquire::(?:Check|http|Retries).*\n", output("apt-config", "dump"), re.M)
+    output("podman", "exec", "-i", root.id, "tee", "/etc/apt/apt.conf.d/99mirror", input="".join(mirror))
+    wait_until(
+        lambda: root.run("systemctl is-active multi-user.target || true") == "active\n", "systemd"
+    )
+    return root
 
 
 def packages():
@@ -73,43 +41,63 @@ def packages():
     return first, second
 
 
+def wait_for_service(root, previous=None):
+    """Waits until a process other than `previous` is ready; returns its id."""
+    def process():
+        return root.run("systemctl show --property MainPID --value triolet").strip()
+
+    wait_until(lambda: process() not in ("0", previous), "a new process of the service")
+    wait_until(lambda: status(f"http://127.0.0.1:{PORT + 1}/health/ready") == 200, "the node")
+    return process()
+
+
 def test_life_of_the_package(root):
     first, second = packages()
+    assert int(output("dpkg-deb", "--field", first, "Installed-Size")) * 1024 <= 100_000_000
     for number, package in enumerate((first, second), 1):
-        output("cp", package, root.path / f"root/{number}.deb")
+        output("podman", "cp", package, f"{root.id}:/root/{number}.deb")
 
     root.run("apt-get update -q && apt-get install -q -y --no-install-recommends /root/1.deb")
-    assert root.run("triolet config check --config /etc/triolet/triolet.yaml").startswith("valid")
+    assert root.run(f"triolet config check --config {SETTINGS}").startswith("valid")
     assert "700 triolet triolet" in root.run("stat -c '%a %U %G' /var/lib/triolet")
-    for path in ("lib/systemd/system/triolet.service", "usr/share/bash-completion/completions/triolet"):
-        assert (root.path / path).exists()
+    manual = root.run("zcat /usr/share/man/man1/triolet.1.gz")
+    assert ".SS triolet serve" in manual and ".B peer.seeds" in manual
+    root.run("bash -ec '. /usr/share/bash-completion/completions/triolet; complete -p triolet'")
+    for path in ("zsh/vendor-completions/_triolet", "fish/vendor_completions.d/triolet.fish"):
+        root.run(f"grep -q serve /usr/share/{path}")
+    assert root.run("systemd-analyze verify triolet.service") == ""
+    root.run("! systemctl is-active triolet && ! systemctl is-enabled triolet")
 
-    settings = root.path / "etc/triolet/triolet.yaml"
-    settings.write_text(SETTINGS)
-    node = root.start()
-    key = (root.path / "var/lib/triolet/root_key").read_text().split()
-    assert f"AWS_ACCESS_KEY_ID={key[0]}" in output("chroot", root.path, "triolet", "env")
-    s3 = client(PORT, *key)
+    root.run(f"sed -i 's/0.0.0.0:7330/127.0.0.1:{PORT}/; s/:7331/:{PORT + 1}/' {SETTINGS}")
+    root.run(f"echo 'peer: {{ listen: 127.0.0.1:{PORT + 2} }}' >> {SETTINGS}")
+    settings = root.run(f"cat {SETTINGS}")
+    root.run("systemctl enable --now triolet")
+    process = wait_for_service(root)
+    assert root.run(f"stat -c %U /proc/{process}") == "triolet\n"
+    assert root.run(f"findmnt --task {process} --noheadings --output OPTIONS /").startswith("ro,")
+    keys = dict(re.findall(r"export (\w+)=(\S+)", root.run("triolet env")))
+    s3 = client(PORT, keys["AWS_ACCESS_KEY_ID"], keys["AWS_SECRET_ACCESS_KEY"])
     s3.create_bucket(Bucket="photos")
     s3.put_object(Bucket="photos", Key="a", Body=b"kept")
-    node.terminate()
-    assert node.wait(timeout=30) == 0
 
-    # An upgrade keeps changed settings (apt asks, and this is its default answer) and all data.
+    # systemd restarts the node after a crash.
+    root.run(f"kill -KILL {process}")
+    process = wait_for_service(root, previous=process)
+
+    # An upgrade restarts the node, and keeps changed settings (apt's default answer) and all data.
     root.run("apt-get install -q -y -o Dpkg::Options::=--force-confold /root/2.deb")
-    assert settings.read_text() == SETTINGS
-    node = root.start()
+    assert root.run(f"cat {SETTINGS}") == settings
+    process = wait_for_service(root, previous=process)
     assert s3.get_object(Bucket="photos", Key="a")["Body"].read() == b"kept"
-    node.terminate()
-    assert node.wait(timeout=30) == 0
 
     # Removal keeps settings and data; so does a purge, unless its question is answered with yes.
     root.run("apt-get remove -q -y triolet")
-    assert settings.exists() and (root.path / "var/lib/triolet/rows").exists()
+    root.run(f"test ! -e /proc/{process}; ! systemctl is-failed triolet")
+    root.run(f"test -e {SETTINGS}; test -e /var/lib/triolet/rows")
     root.run("apt-get purge -q -y triolet")
-    assert not settings.exists() and (root.path / "var/lib/triolet/rows").exists()
+    root.run(f"test ! -e {SETTINGS}; test -e /var/lib/triolet/rows")
 
-    root.run("dpkg --install /root/1.deb")
+    root.run("dpkg --install /root/2.deb")
     root.run("echo 'triolet triolet/purge-data boolean true' | debconf-set-selections")
     root.run("apt-get purge -q -y triolet")
-    assert not (root.path / "var/lib/triolet").exists()
+    root.run("test ! -e /var/lib/triolet")
