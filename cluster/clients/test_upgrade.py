@@ -1,14 +1,25 @@
-"""Upgrades: the current program reads and changes the data of each release."""
+"""Upgrades: the current program serves the data and the peer requests of each release.
+
+The rolling upgrade runs only if TEST_OLD_BINARY is the path of a release's program.
+"""
 
 import json
+import os
+import signal
+import sys
+import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from cluster import QUICK, are_free, started, wait_until
+from cluster import BINARY, QUICK, are_free, content, started, wait_until
 from dataset import ALICE
 from inventory import fingerprint, inventory
 from releases import BASE_PORT, RELEASES, unpack
 
+sys.path.append(str(RELEASES))
+import frames  # noqa: E402
+
+OLD_BINARY = os.environ.get("TEST_OLD_BINARY")
 VERSIONS = sorted(path.stem for path in RELEASES.glob("*.jsonl"))
 assert VERSIONS, f"no data of any release in {RELEASES}"
 
@@ -119,3 +130,93 @@ def test_data_of_a_release_is_read_and_changed(upgraded, version):
     wait_until(
         lambda: upgraded.total("triolet_chunks_stored") == 0, "chunks without an object", within=120
     )
+
+
+def test_recorded_frames_of_a_release_get_its_replies(version):
+    exchanges = json.loads(frames.recording(version).read_text())
+    assert exchanges
+    replies = frames.replay(version, BINARY, exchanges)
+    for exchange, reply in zip(exchanges, replies, strict=True):
+        assert reply[: len(exchange["reply"])] == exchange["reply"], exchange["request"]
+
+
+class Load:
+    """Clients that put, copy, get, list and delete, each request on the next node in service.
+
+    Only a request to a node that has left service meanwhile is retried; any other error ends the test.
+    """
+
+    def __init__(self, cluster):
+        self.clients = {node: cluster.s3(node, attempts=1) for node in (1, 2, 3)}
+        self.drained = None
+        self.stopped = threading.Event()
+        self.sizes = {}
+        self.requests = []
+        self.retried = []
+
+    def call(self, operation, **arguments):
+        nodes = list(self.clients.keys() - {self.drained})
+        node = nodes[len(self.requests) % len(nodes)]
+        self.requests.append(operation)
+        try:
+            response = getattr(self.clients[node], operation)(Bucket="rolling", **arguments)
+            return response["Body"].read() if "Body" in response else response
+        except Exception as error:
+            if node != self.drained:
+                raise
+            self.retried.append(f"{operation}: {error}")
+            return self.call(operation, **arguments)
+
+    def run(self, size):
+        while not self.stopped.is_set():
+            key, source = f"{size}/{len(self.sizes)}/copy", f"{size}/source"
+            body = content(key, size)
+            self.call("put_object", Key=source, Body=body)
+            self.call("copy_object", Key=key, CopySource=f"rolling/{source}")
+            self.call("delete_object", Key=source)
+            assert self.call("get_object", Key=key) == body, key
+            listed = self.call("list_objects_v2", Prefix=key.removesuffix("copy"), Delimiter="/")
+            assert [entry["Key"] for entry in listed["Contents"]] == [key]
+            self.sizes[key] = size
+
+
+@pytest.fixture
+def old_cluster(tmp_path):
+    yield from started(tmp_path, binary=OLD_BINARY)
+
+
+@pytest.mark.skipif(not OLD_BINARY, reason="TEST_OLD_BINARY is not set")
+def test_rolling_upgrade_under_load(old_cluster):
+    cluster, load = old_cluster, Load(old_cluster)
+    load.call("create_bucket")
+    with ThreadPoolExecutor() as threads:
+        workers = [threads.submit(load.run, size) for size in (100, 20_000, 300_000, 5_000_000)]
+
+        def wait_for_objects():
+            goal = len(load.sizes) + 60
+            wait_until(
+                lambda: len(load.sizes) >= goal or any(w.result() for w in workers if w.done()),
+                "clients make no progress",
+            )
+
+        try:
+            wait_for_objects()
+            cluster.binary, cluster.environment = BINARY, QUICK
+            for node in (1, 2, 3):
+                program = cluster.process(node) / "exe"
+                assert program.samefile(OLD_BINARY)
+                load.drained = node
+                os.kill(cluster.pid(node), signal.SIGTERM)
+                wait_until(lambda: not program.exists(), f"n{node} does not stop")
+                wait_for_objects()
+                cluster.serve(node)
+                wait_until(lambda: cluster.readiness(node) == "ready", f"n{node} is not ready")
+                load.drained = None
+                wait_for_objects()
+        finally:
+            load.stopped.set()
+    for worker in workers:
+        worker.result()
+    print(f"{len(load.requests)} requests, {len(load.sizes)} objects, retried: {load.retried}")
+    for key, size in load.sizes.items():
+        assert load.call("get_object", Key=key) == content(key, size), key
