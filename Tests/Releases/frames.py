@@ -141,6 +141,7 @@ def capture(version, program):
     """Returns the requests, and the number of those that background tasks sent before the workload."""
     with running(version, program) as cluster:
         cluster.kill(1)
+        wait_until(lambda: are_free(BASE_PORT, 1), "the ports of n1 are taken")
         socketserver.ThreadingTCPServer.allow_reuse_address = True
         with socketserver.ThreadingTCPServer(PEER, Proxy) as proxy:
             proxy.daemon_threads, proxy.exchanges = True, []
