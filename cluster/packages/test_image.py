@@ -23,8 +23,6 @@ def test_default_user_with_keys_and_buckets_from_the_environment(run):
     ])
     wait_until(lambda: status(f"http://127.0.0.1:{PORT + 1}/minio/health/ready") == 200, "the node")
     s3 = client(PORT + 1, "admin", "secret-of-the-test")
-    # A node reports readiness before it creates the buckets.
-    wait_until(lambda: len(s3.list_buckets()["Buckets"]) == 2, "the buckets")
     buckets = s3.list_buckets()["Buckets"]
     assert [bucket["Name"] for bucket in buckets] == ["backups", "photos"]
     assert container.run("grep ^Uid: /proc/1/status").split()[1:] == ["7330"] * 4

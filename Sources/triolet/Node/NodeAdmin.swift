@@ -51,13 +51,14 @@ struct NodeAdmin: AdminSource {
     /// A quorum read of a bucket that does not exist proves the latter. In a rolling restart the
     /// next node may stop once this one is ready.
     func readiness() async -> NodeReadiness {
-        await Self.readiness(self.node, self.coordinator)
+        await Self.readiness(self.node, self.membership)
     }
 
     static func readiness(
         _ node: StorageNode,
-        _ coordinator: Coordinator
+        _ membership: MembershipService
     ) async -> NodeReadiness {
+        let coordinator = membership.coordinator
         if let outage = node.outageText {
             return .notReady("out of service, the data directory has failed: \(outage)")
         }
@@ -76,6 +77,9 @@ struct NodeAdmin: AdminSource {
         } catch  where error.code != .bucketNotFound {
             return .notReady("no quorum of nodes answers")
         } catch {}
+        guard membership.buckets.isEmpty || membership.startup.hasBuckets else {
+            return .notReady("creating the buckets of the settings")
+        }
         return .ready
     }
 

@@ -95,7 +95,7 @@ enum NodeProcess {
             environment: environment,
             group: group,
             tls: certificate?.handlers,
-            isReady: { await NodeAdmin.readiness(node, coordinator) == .ready }
+            isReady: { await NodeAdmin.readiness(node, membership) == .ready }
         )
         let admin = AdminServer(
             settings: configuration.adminServer,
@@ -141,7 +141,7 @@ enum NodeProcess {
             services.services.append(
                 .init(
                     service: StatusPage(address: address, s3: configuration.s3.listen) {
-                        await NodeAdmin.readiness(node, coordinator)
+                        await NodeAdmin.readiness(node, membership)
                     }
                 )
             )

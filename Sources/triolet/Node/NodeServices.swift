@@ -8,6 +8,7 @@ import Placement
 import Runtime
 import ServiceLifecycle
 import StoreModel
+import Synchronization
 
 /// Closes the peer port at graceful shutdown.
 struct PeerService: Service {
@@ -42,6 +43,14 @@ struct PortService: Service, CustomStringConvertible {
 
 /// Forms or joins the cluster, then runs the background tasks of a member.
 struct MembershipService: Service {
+    /// What readiness waits for.
+    final class Startup: Sendable {
+        fileprivate let isComplete = Atomic(false)
+
+        /// Whether the buckets of the settings have been created.
+        var hasBuckets: Bool { self.isComplete.load(ordering: .relaxed) }
+    }
+
     private static let bucketRetryDelay = Duration.seconds(1)
 
     let coordinator: Coordinator
@@ -51,6 +60,7 @@ struct MembershipService: Service {
     /// Created as soon as the cluster has a layout.
     let buckets: [BucketName]
     let logger: Logger
+    let startup = Startup()
 
     /// Runs until graceful shutdown, which also ends the wait for other nodes.
     func run() async throws {
@@ -84,6 +94,7 @@ struct MembershipService: Service {
                 ]
             )
             for bucket in self.buckets { await self.create(bucket) }
+            self.startup.isComplete.store(true, ordering: .relaxed)
             await withDiscardingTaskGroup { group in
                 group.addTask { await self.coordinator.maintenance.lifecycle.run() }
                 await self.coordinator.runMaintenance()
