@@ -43,8 +43,10 @@ extension Membership {
     }
 
     /// Adopts the format that all members read, or that one of them knows all to read.
-    private func raiseFormat() async {
-        guard let layout = self.metadata.layouts.layout else { return }
+    package func raiseFormat() async {
+        guard self.local.clusterFormat < .newest, let layout = self.metadata.layouts.layout else {
+            return
+        }
         let replies = await gather(
             from: layout.members,
             background: self.environment.background,

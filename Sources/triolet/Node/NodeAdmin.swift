@@ -20,6 +20,7 @@ struct NodeAdmin: AdminSource {
 
     let node: StorageNode
     let coordinator: Coordinator
+    private let membership: MembershipService
     private let caller: PeerCaller
     private let directory: DataDirectory
     /// Peer addresses at which waiting nodes may reply.
@@ -39,6 +40,7 @@ struct NodeAdmin: AdminSource {
     ) {
         self.node = node
         self.coordinator = coordinator
+        self.membership = membership
         self.caller = caller
         self.directory = directory
         self.seeds = membership.seeds
@@ -77,8 +79,9 @@ struct NodeAdmin: AdminSource {
         } catch  where error.code != .bucketNotFound {
             return .notReady("no quorum of nodes answers")
         } catch {}
-        guard membership.buckets.isEmpty || membership.startup.hasBuckets else {
-            return .notReady("creating the buckets of the settings")
+        let needsStartup = !membership.buckets.isEmpty || node.clusterFormat < .newest
+        guard !needsStartup || membership.startup.isComplete else {
+            return .notReady("negotiating the cluster format, and creating buckets")
         }
         return .ready
     }

@@ -45,10 +45,10 @@ struct PortService: Service, CustomStringConvertible {
 struct MembershipService: Service {
     /// What readiness waits for.
     final class Startup: Sendable {
-        fileprivate let isComplete = Atomic(false)
+        fileprivate let flag = Atomic(false)
 
-        /// Whether the buckets of the settings have been created.
-        var hasBuckets: Bool { self.isComplete.load(ordering: .relaxed) }
+        /// Whether the members' formats have been requested, and the buckets created.
+        var isComplete: Bool { self.flag.load(ordering: .relaxed) }
     }
 
     private static let bucketRetryDelay = Duration.seconds(1)
@@ -93,8 +93,9 @@ struct MembershipService: Service {
                     "epoch": "\(self.coordinator.layout?.epoch ?? 0)",
                 ]
             )
+            await self.coordinator.membership.raiseFormat()
             for bucket in self.buckets { await self.create(bucket) }
-            self.startup.isComplete.store(true, ordering: .relaxed)
+            self.startup.flag.store(true, ordering: .relaxed)
             await withDiscardingTaskGroup { group in
                 group.addTask { await self.coordinator.maintenance.lifecycle.run() }
                 await self.coordinator.runMaintenance()
