@@ -24,8 +24,8 @@ struct NodeAdmin: AdminSource {
     private let caller: PeerCaller
     private let directory: DataDirectory
     /// Peer addresses at which waiting nodes may reply.
-    let seeds: [String]
-    let connector: any SeedConnector
+    var seeds: [String] { self.membership.seeds }
+    var connector: any SeedConnector { self.membership.connector }
     /// Connections of the S3 port and the peer port.
     private let connections: [ConnectionLimiter]
     private let gauges = NodeGauges()
@@ -43,8 +43,6 @@ struct NodeAdmin: AdminSource {
         self.membership = membership
         self.caller = caller
         self.directory = directory
-        self.seeds = membership.seeds
-        self.connector = membership.connector
         self.connections = connections
     }
 
