@@ -102,7 +102,7 @@ extension PutChange: ForwardableChange {
     package init(from reader: inout ByteReader) throws(RecordError) {
         let condition = try WriteCondition(from: &reader)
         let version = try Version(from: &reader)
-        let request = reader.left > 0 ? try Request(from: &reader) : nil
+        let request = reader.hasIdempotencyKey ? try Request(from: &reader) : nil
         self.init(version, condition: condition, request: request)
     }
 
@@ -169,7 +169,7 @@ extension DeleteChange: ForwardableChange {
         let condition = try WriteCondition(from: &reader)
         let deletion = try Deletion(from: &reader)
         let now = try HybridTime(from: &reader)
-        let key = reader.left > 0 ? try IdempotencyKey(from: &reader) : nil
+        let key = reader.hasIdempotencyKey ? try IdempotencyKey(from: &reader) : nil
         self.init(deletion, condition: condition, now: now, idempotencyKey: key)
     }
 
@@ -210,4 +210,9 @@ extension DeleteChange.Outcome: BinaryRecord {
             first.encode(into: &writer)
         }
     }
+}
+
+extension ByteReader {
+    /// Whether a change goes on with the 16 bytes of a key; those of release 0.1.0 end before.
+    fileprivate var hasIdempotencyKey: Bool { self.left >= 16 }
 }
