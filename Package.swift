@@ -220,7 +220,7 @@ let package = Package(
                 "ChunkClient", "Content", "MetadataClient", "ObjectStore", "PeerProtocol",
                 "Placement", "Register", "Runtime", "StoreModel",
             ],
-            using: [logging]
+            using: [logging, metrics]
         ),
         module(
             "Maintenance",
@@ -277,7 +277,8 @@ let package = Package(
             "triolet",
             on: [
                 "AdminAPI", "ChunkClient", "ChunkStore", "Content", "Coordinator", "Cryptography",
-                "HTTPServer", "LoadGenerator", "Maintenance", "Membership", "MetadataClient",
+                "Content", "HTTPServer", "LoadGenerator", "Maintenance", "Membership",
+                "MetadataClient",
                 "MetadataStore", "ObjectStore", "PeerProtocol", "Peering", "Placement", "Platform",
                 "Runtime", "S3Client", "S3Gateway", "S3Protocol", "StorageNode", "StoreModel",
                 "CYAML",
@@ -471,17 +472,31 @@ if Context.environment["TRIOLET_BENCHMARKS"] != nil {
     )
 }
 
-// What a simulated cluster needs: `cluster/test simulation`, in release builds.
+/// Tests that run several times as fast with optimized modules.
+let optimizedTests: Set = [
+    "StoreModelTests", "PlacementTests", "RegisterTests", "ContentTests", "WireTests",
+    "SimulatedRuntimeTests", "ChunkStoreTests", "MetadataStoreTests", "StorageNodeTests",
+    "CoordinatorTests", "SimulationTests",
+]
+
+// What these and the simulation need: `cluster/test simulation`, in release builds.
 if isSimulated {
     let others: Set = [
         "HTTPServer", "S3Protocol", "S3Gateway", "AdminAPI", "S3Client", "LoadGenerator",
-        "Platform", "CPlatform", "Peering", "EventLoopSupport", "triolet", "triolet-chaos",
+        "Peering", "EventLoopSupport", "triolet", "triolet-chaos",
     ]
-    let simulated: Set = ["CoordinatorTests", "SimulationTests"]
     package.products = []
     package.targets.removeAll { target in
-        others.contains(target.name) || target.type == .test && !simulated.contains(target.name)
+        others.contains(target.name)
+            || target.type == .test && !optimizedTests.contains(target.name)
     }
+}
+
+// All the rest, so that `cluster/test` compiles no test twice.
+if Context.environment["TRIOLET_UNSIMULATED"] != nil {
+    let simulated = optimizedTests.union(["Simulation", "triolet-sim"])
+    package.products.removeAll { simulated.contains($0.name) }
+    package.targets.removeAll { simulated.contains($0.name) }
 }
 
 // The pure core and its tests, without any other package: `cluster/core`.

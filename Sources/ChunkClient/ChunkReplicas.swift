@@ -1,5 +1,5 @@
 package import Logging
-import ObjectStore
+package import ObjectStore
 package import PeerProtocol
 package import Placement
 package import Runtime
@@ -133,7 +133,7 @@ package final class ChunkReplicas: Sendable {
     // MARK: - Logging
 
     /// Warns of content that still exists, but that no node has returned.
-    func reportUnavailable(_ error: ClusterError) {
+    package func reportUnavailable(_ error: ClusterError) {
         guard let suppressed = self.unavailableLog.admit() else { return }
         self.logger.warning(
             "content unavailable: no node returns an intact copy; start the nodes that are down",

@@ -16,7 +16,7 @@ package enum Deletion: Hashable, Sendable {
 ///
 /// The condition applies to the version that is removed, or to the current one that is hidden.
 /// Source: docs/protocol/versions.md.
-package struct DeleteChange: RegisterChange {
+package struct DeleteChange: RegisterChange, PagedChange {
     package enum Outcome: Hashable, Sendable {
         case deleted
         /// The removed version was a delete marker.
@@ -29,6 +29,8 @@ package struct DeleteChange: RegisterChange {
         /// An earlier try of the request has taken effect; nothing changes.
         case repeated(RecentRequest)
         case refused(WriteRefusal)
+        /// The deletion concerns archive pages, and has to be executed with them; nothing changes.
+        case needsPages
     }
 
     package let deletion: Deletion
@@ -52,14 +54,22 @@ package struct DeleteChange: RegisterChange {
         to value: RegisterValue?,
         ballot: Ballot
     ) throws(RecordError) -> ChangeDecision<Outcome> {
+        try ChangeWithPages(self, PageSet()).apply(to: value, ballot: ballot).map {
+            if case .executed(let outcome) = $0 { outcome } else { .needsPages }
+        }
+    }
+
+    package func apply(to value: RegisterValue?, ballot: Ballot, pages: inout PageSet)
+        throws(RecordError) -> ChangeDecision<Outcome>
+    {
         if let first = try value.firstTry(of: self.idempotencyKey, at: self.now) {
             return .keep(.repeated(first))
         }
         var record = try ObjectRecord(value)
-        let request = self.request(on: record)
+        let request = self.request(on: record, &pages)
         let isHidden = record.isHidden
         let decision: ChangeDecision<Outcome> =
-            switch self.apply(to: &record, at: ballot) {
+            switch self.apply(to: &record, at: ballot, &pages) {
             case .unchanged(let outcome): .keep(outcome)
             case .above(let ceiling): .retry(above: ceiling)
             case .changed(let outcome):
@@ -76,13 +86,13 @@ package struct DeleteChange: RegisterChange {
     }
 
     /// What the key remembers if the deletion changes this record.
-    private func request(on record: ObjectRecord) -> RecentRequest? {
+    private func request(on record: ObjectRecord, _ pages: inout PageSet) -> RecentRequest? {
         guard let key = self.idempotencyKey else { return nil }
         let removed: Version?
         switch self.deletion {
         case .hide(let marker): return RecentRequest(key, .hidden, marker, at: self.now)
         case .null: removed = record[.null]
-        case .version(let id): removed = record[.id(id)]
+        case .version(let id): removed = pages.version(.id(id), of: record)
         }
         return removed.map {
             RecentRequest(key, $0.isMarker ? .markerDeleted : .deleted, $0, at: self.now)
@@ -98,25 +108,27 @@ package struct DeleteChange: RegisterChange {
     }
 
     /// Applies the deletion to a record.
-    func apply(to record: inout ObjectRecord, at ballot: Ballot) -> Effect {
+    func apply(to record: inout ObjectRecord, at ballot: Ballot, _ pages: inout PageSet) -> Effect {
         switch self.deletion {
         case .hide(let marker): self.hide(&record, behind: marker, ballot)
-        case .null: self.remove(record[.null], from: &record, ballot)
-        case .version(let id): self.remove(record[.id(id)], from: &record, ballot)
+        case .null: self.remove(.null, from: &record, ballot, &pages)
+        case .version(let id): self.remove(.id(id), from: &record, ballot, &pages)
         }
     }
 
     private func remove(
-        _ version: Version?,
+        _ name: VersionName,
         from record: inout ObjectRecord,
-        _ ballot: Ballot
+        _ ballot: Ballot,
+        _ pages: inout PageSet
     ) -> Effect {
+        let version = pages.version(name, of: record)
         let subject = version.flatMap { $0.isMarker ? nil : $0 }
         if let refusal = self.condition.refusal(on: subject) {
             return .unchanged(.refused(refusal))
         }
         guard let version else { return .unchanged(.absent) }
-        switch record.drop(version, at: ballot) {
+        switch record.delete(version, at: ballot, &pages) {
         case .dropped: break
         case .above(let ceiling): return .above(ceiling)
         case .refused(let refusal): return .unchanged(.refused(refusal))

@@ -5,7 +5,7 @@ package import StoreModel
 ///
 /// A record with many versions is large: this reads, sends and writes it once. The change is not
 /// forwarded to other nodes, since release 0.1.0 does not know it.
-package struct DeleteVersionsChange: RegisterChange {
+package struct DeleteVersionsChange: PagedChange {
     /// Most versions deleted by one change: the garbage list keeps room for other changes.
     package static let countMax = 200
 
@@ -24,13 +24,14 @@ package struct DeleteVersionsChange: RegisterChange {
     /// - Returns: the outcome of each deletion, in order.
     package func apply(
         to value: RegisterValue?,
-        ballot: Ballot
+        ballot: Ballot,
+        pages: inout PageSet
     ) throws(RecordError) -> ChangeDecision<[DeleteChange.Outcome]> {
         var record = try ObjectRecord(value)
         var outcomes: [DeleteChange.Outcome] = []
         var (isChanged, ceiling) = (false, Ballot.zero)
         for deletion in self.deletions {
-            switch deletion.apply(to: &record, at: ballot) {
+            switch deletion.apply(to: &record, at: ballot, &pages) {
             case .changed(let outcome):
                 outcomes.append(outcome)
                 isChanged = true

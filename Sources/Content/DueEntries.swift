@@ -24,8 +24,11 @@ package struct DueEntries: Hashable, Sendable {
     package var versions: [VersionID] = []
     package var uploads: [UploadID] = []
 
+    /// Whether archived versions may be due; ``versions`` is empty then.
+    package var needsPages = false
+
     package var isEmpty: Bool {
-        self.current == nil && self.versions.isEmpty && self.uploads.isEmpty
+        self.current == nil && self.versions.isEmpty && self.uploads.isEmpty && !self.needsPages
     }
 }
 
@@ -62,6 +65,12 @@ extension LifecycleRules {
         {
             due.current = current.id
         }
+        due.uploads = record.uploads.filter { self.aborts(key, initiated: $0.initiated, at: clock) }
+            .map(\.id)
+        guard record.archive == nil else {
+            due.needsPages = record.current == nil || rules.contains { $0.noncurrent != nil }
+            return due
+        }
         if let newest = record.newest, newest.isMarker, record.versions.count == 1,
             rules.contains(where: { $0.expiresMarker(newest, key, clock) })
         {
@@ -77,10 +86,47 @@ extension LifecycleRules {
             else { continue }
             due.versions.append(version.id)
         }
-        due.uploads = record.uploads.filter { upload in
-            rules.contains { $0.aborts(upload, clock) }
-        }.map(\.id)
         return due
+    }
+
+    /// Whether an upload of a key is due.
+    package func aborts(_ key: ObjectKey, initiated: HybridTime, at clock: LifecycleClock) -> Bool {
+        self.rules.contains {
+            $0.isEnabled && $0.filter.matches(key) && $0.aborts(initiated, clock)
+        }
+    }
+
+    /// Evaluates the oldest `limit` versions from the number `start` on, of a key with pages.
+    ///
+    /// - Returns: those that are due, and the number from which further ones may be; nil if none.
+    func dueVersions(
+        in record: ObjectRecord,
+        of key: ObjectKey,
+        from start: UInt64,
+        limit: Int,
+        at clock: LifecycleClock,
+        _ pages: inout PageSet
+    ) -> (due: [Version], next: UInt64?) {
+        let rules = self.rules.filter { $0.isEnabled && $0.filter.matches(key) }.compactMap(
+            \.noncurrent
+        )
+        // With so many newer ones they are evaluated as among all versions of the key.
+        let newer = min(Limit.versions, Int(rules.compactMap(\.kept).max() ?? 0)) + 1
+        let window = pages.versions(
+            of: record,
+            in: start..<UInt64.max,
+            .oldestFirst,
+            limit: limit + newer
+        )
+        // A delete marker expires only if no version is older.
+        guard pages.missing.isEmpty, start == 0 || window.count > 1 else { return ([], nil) }
+        let part = ObjectRecord(versions: window.reversed(), garbage: [], modified: record.modified)
+        let due = Set(self.evaluate(part, of: key, at: clock).versions)
+        let next = window.dropFirst(limit).first.flatMap { next in
+            rules.contains { clock.hasPassed($0.days, since: next.modified) } ? next.sequence : nil
+        }
+        assert(next ?? .max > start, "The evaluation makes progress.")
+        return (window.prefix(limit).filter { due.contains($0.id) }, next)
     }
 }
 
@@ -131,9 +177,9 @@ extension LifecycleRule {
             && clock.hasPassed(noncurrent.days, since: replaced)
     }
 
-    fileprivate func aborts(_ upload: Upload, _ clock: LifecycleClock) -> Bool {
+    fileprivate func aborts(_ initiated: HybridTime, _ clock: LifecycleClock) -> Bool {
         assert(self.isEnabled, "Only enabled rules are evaluated.")
         guard let days = self.abortDays, !self.filter.isAboutContent else { return false }
-        return clock.hasPassed(days, since: upload.initiated)
+        return clock.hasPassed(days, since: initiated)
     }
 }

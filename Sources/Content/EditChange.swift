@@ -2,7 +2,7 @@ package import Register
 package import StoreModel
 
 /// Changes tags or access control list of one version.
-package struct EditChange: RegisterChange {
+package struct EditChange: PagedChange {
     package enum Outcome: Hashable, Sendable {
         case edited(Version)
         /// The key has no such version.
@@ -36,23 +36,21 @@ package struct EditChange: RegisterChange {
 
     package func apply(
         to value: RegisterValue?,
-        ballot: Ballot
+        ballot: Ballot,
+        pages: inout PageSet
     ) throws(RecordError) -> ChangeDecision<Outcome> {
         var record = try ObjectRecord(value)
-        guard
-            let index = record.versions.firstIndex(where: {
-                self.name == nil || $0.name == self.name
-            })
-        else { return .keep(.absent) }
-        let before = record.versions[index]
+        let found = self.name.map { pages.version($0, of: record) } ?? record.newest
+        guard let before = found else { return .keep(.absent) }
         if let expected = self.expected, before.id != expected { return .keep(.replaced) }
         guard !before.isMarker else { return .keep(.marker(before)) }
+        var after = before
         switch self.edit {
-        case .tags(let tags): record.versions[index].tags = tags
-        case .access(let access): record.versions[index].access = access
+        case .tags(let tags): after.tags = tags
+        case .access(let access): after.access = access
         }
-        let after = record.versions[index]
         guard after != before else { return .keep(.edited(after)) }
+        guard record.update(after) else { return .keep(.full) }
         let most = Limit.registerValueBytes - Self.reservedBytes
         return record.decision(
             Outcome.edited(after),

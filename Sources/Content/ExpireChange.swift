@@ -6,7 +6,7 @@ package import StoreModel
 ///
 /// The rules are evaluated on the record that the change finds, not on an earlier read: newer
 /// writes have their own age. Idempotent. Source: docs/protocol/content.md, "Lifecycle rules".
-package struct ExpireChange: RegisterChange {
+package struct ExpireChange: PagedChange {
     /// Most versions and uploads removed by one change: the garbage list keeps room for clients.
     package static let entriesMax = 200
 
@@ -18,12 +18,14 @@ package struct ExpireChange: RegisterChange {
         package var uploads = 0
         /// More entries are due than one change may remove.
         package var isMoreDue = false
+        /// ``ExpireChange/start`` of the next change; nil if it stays the same.
+        package var next: UInt64?
         /// Why a due entry was not removed.
         package var refusal: WriteRefusal?
 
         package init() {}
 
-        var isEmpty: Bool { self.objects == 0 && self.versions == 0 && self.uploads == 0 }
+        package var isEmpty: Bool { self.objects == 0 && self.versions == 0 && self.uploads == 0 }
     }
 
     package let key: ObjectKey
@@ -31,6 +33,8 @@ package struct ExpireChange: RegisterChange {
     package let clock: LifecycleClock
     /// The delete marker that hides the current version; nil if the bucket was never versioned.
     package let marker: Version?
+    /// The least sequence number that is evaluated, if the key has archive pages.
+    package var start: UInt64 = 0
 
     package init(
         _ key: ObjectKey,
@@ -47,18 +51,19 @@ package struct ExpireChange: RegisterChange {
 
     package func apply(
         to value: RegisterValue?,
-        ballot: Ballot
+        ballot: Ballot,
+        pages: inout PageSet
     ) throws(RecordError) -> ChangeDecision<Outcome> {
         let record = try ObjectRecord(value)
         var due = self.rules.dueEntries(in: record, of: self.key, at: self.clock)
-        let decision = self.remove(due, from: record, ballot)
+        let decision = self.remove(due, from: record, ballot, &pages)
             .checked(after: value, at: ballot)
         // A record of the largest size has no room for a marker; the other entries can be removed.
         guard case .keep(let outcome) = decision, outcome.refusal == .tooManyVersions,
             due.current != nil
         else { return decision }
         due.current = nil
-        return self.remove(due, from: record, ballot, after: .tooManyVersions).checked(
+        return self.remove(due, from: record, ballot, &pages, after: .tooManyVersions).checked(
             after: value,
             at: ballot
         )
@@ -68,6 +73,7 @@ package struct ExpireChange: RegisterChange {
         _ due: DueEntries,
         from record: ObjectRecord,
         _ ballot: Ballot,
+        _ pages: inout PageSet,
         after refusal: WriteRefusal? = nil
     ) -> ChangeDecision<Outcome> {
         var removal = Removal(record: record, ballot: ballot)
@@ -79,9 +85,12 @@ package struct ExpireChange: RegisterChange {
             guard let version = record.versions.first(where: { $0.id == id }) else { continue }
             removal.remove(\.versions) { $0.drop(version, at: $1) }
         }
+        if due.needsPages { self.removeArchived(&removal, &pages) }
         if let id = due.current, let current = record.current, current.id == id {
             removal.remove(\.objects) { record, ballot in
-                guard let marker = self.marker else { return record.drop(current, at: ballot) }
+                guard let marker = self.marker else {
+                    return record.delete(current, at: ballot, &pages)
+                }
                 let dropping = record.makeRoom(for: marker, at: ballot)
                 if case .dropped = dropping { _ = record.add(marker, at: ballot) }
                 return dropping
@@ -101,6 +110,21 @@ package struct ExpireChange: RegisterChange {
             orIfTooLong: tooLong,
             bytesMax: Limit.registerValueBytes
         )
+    }
+
+    private func removeArchived(_ removal: inout Removal, _ pages: inout PageSet) {
+        assert(removal.record.archive != nil, "The key has pages.")
+        let (due, next) = self.rules.dueVersions(
+            in: removal.record,
+            of: self.key,
+            from: self.start,
+            limit: Self.entriesMax,
+            at: self.clock,
+            &pages
+        )
+        for version in due { removal.remove(\.versions) { $0.delete(version, at: $1, &pages) } }
+        guard let next, removal.outcome.versions == due.count else { return }
+        (removal.outcome.next, removal.outcome.isMoreDue) = (next, true)
     }
 }
 

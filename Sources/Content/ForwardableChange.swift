@@ -190,6 +190,7 @@ extension DeleteChange.Outcome: BinaryRecord {
         case 4: self = .markerDeleted
         case 5: self = .hidden(isNull: try reader.readBool())
         case 6: self = .repeated(try RecentRequest(from: &reader))
+        case 7: self = .needsPages
         case let tag: throw .unknownTag(tag)
         }
     }
@@ -201,6 +202,7 @@ extension DeleteChange.Outcome: BinaryRecord {
             writer.write(UInt8(2))
             refusal.encode(into: &writer)
         case .absent: writer.write(UInt8(3))
+        case .needsPages: writer.write(UInt8(7))
         case .markerDeleted: writer.write(UInt8(4))
         case .hidden(let isNull):
             writer.write(UInt8(5))

@@ -59,7 +59,12 @@ package struct ReleaseChange: RegisterChange {
     /// See ``ManifestRecord/release(_:fence:)``.
     package let fence: Ballot
 
-    package init(_ owner: ReferenceOwner, fence: Ballot) {
+    /// Whether a confirmed reference stays: its owner may have moved to an archive page since the
+    /// caller read the manifest (rule V14).
+    private let sparesConfirmed: Bool
+
+    package init(_ owner: ReferenceOwner, fence: Ballot, sparesConfirmed: Bool = false) {
+        self.sparesConfirmed = sparesConfirmed
         self.owner = owner
         self.fence = fence
     }
@@ -70,6 +75,12 @@ package struct ReleaseChange: RegisterChange {
     ) throws(RecordError) -> ChangeDecision<ManifestRecord.ReleaseOutcome> {
         guard let body = value?.body else { return .keep(.gone) }
         var record = try ManifestRecord(decoding: body)
+        if self.sparesConfirmed,
+            let reference = record.references.first(where: { $0.owner == self.owner }),
+            reference.confirmed
+        {
+            return .keep(.kept(ceiling: reference.ceiling))
+        }
         let outcome = record.release(self.owner, fence: self.fence)
         assert(record.follows(try? ManifestRecord(decoding: body)))
         switch outcome {

@@ -6,7 +6,6 @@ package import StoreModel
 /// It is proposed only to the replicas of the layout that it follows: each layout is decided once,
 /// by the system replica set of the one before, so the layouts form a single chain. Earlier layouts
 /// in the register do not matter. Source: docs/protocol/layout.md, "Changing the layout".
-/// the layout".
 package struct NextLayoutChange: RegisterChange {
     package let layout: LayoutRecord
 

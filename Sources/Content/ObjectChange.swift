@@ -97,7 +97,8 @@ package struct RemoveGarbageChange: RegisterChange {
     ) throws(RecordError) -> ChangeDecision<Void> {
         var record = try ObjectRecord(value)
         let before = record.garbage.count
-        record.garbage.removeAll { self.released.contains($0) }
+        let released = Set(self.released)
+        record.garbage.removeAll { released.contains($0) }
         guard record.garbage.count < before else { return .keep(()) }
         return record.decision(()).checked(after: value, at: ballot)
     }
@@ -125,6 +126,8 @@ extension ObjectRecord {
     ///
     /// The last place of ``Limit/versions`` is reserved for a delete marker.
     mutating func makeRoom(for version: Version, at ballot: Ballot) -> Dropping {
+        // Only a damaged record has used all numbers.
+        if self.archive?.last == SequenceSet.highest { return .refused(.tooManyVersions) }
         if version.isNull, let old = self[.null] { return self.drop(old, at: ballot) }
         let most = version.isMarker ? Limit.versions : Limit.objectVersions
         return self.versions.count < most ? .dropped : .refused(.tooManyVersions)
@@ -161,7 +164,7 @@ extension ObjectRecord {
         self.advance(to: version.modified)
         version.modified = self.modified
         version.content = version.content.withCeiling(for: ballot)
-        self.versions.insert(version, at: 0)
+        self.insertNewest(version)
         return version
     }
 
@@ -213,7 +216,7 @@ extension ObjectRecord {
     private var body: [UInt8]? {
         let isEmpty =
             self.versions.isEmpty && self.uploads.isEmpty && self.garbage.isEmpty
-            && self.pending == nil
+            && self.pending == nil && self.archive == nil
         return isEmpty ? nil : self.encoded
     }
 }
@@ -233,5 +236,16 @@ extension ObjectRecord {
                 return true
             }
         }
+    }
+}
+
+extension RegisterValue? {
+    /// Whether the record of an object or of an upload names the manifest under this entry.
+    package func names(_ manifest: ManifestID, entry: Entry) throws(RecordError) -> Bool {
+        guard entry.registeredUpload != nil else {
+            return try ObjectRecord(self).names(manifest, entry: entry)
+        }
+        return try UploadRecord(self).map { !$0.isClosed && $0.upload.manifest == manifest }
+            ?? false
     }
 }

@@ -91,6 +91,9 @@ extension ObjectRecord {
         }
         var older = old.versions[...]
         for version in self.versions.dropFirst(isNew ? 1 : 0) {
+            let mayHaveReturned =
+                old.archive.map { version.sequence <= $0.highestArchived } ?? false
+            if mayHaveReturned { continue }
             let place = older.firstIndex { $0.id == version.id }
             assert(
                 place != nil,
@@ -140,7 +143,10 @@ extension ObjectRecord {
         }
         for entry in dropped {
             let name = Name(entry: entry.entry, manifest: entry.manifest)
-            assert(before[name] != nil, "Only existing entries are dropped.")
+            assert(
+                before[name] != nil || old.archive != nil || entry.entry.registeredUpload != nil,
+                "Only existing entries are dropped."
+            )
             // Another node may forward a version again that exists already.
             assert(
                 after[name] == nil || entry.entry == self.newest.map { .version($0.id) },

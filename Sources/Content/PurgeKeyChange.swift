@@ -16,7 +16,12 @@ package struct PurgeKeyChange: RegisterChange {
         let before = try ObjectRecord(value)
         var record = before
         var isComplete = true
-        for version in before.holders {
+        switch record.replacePages(by: [], at: ballot) {
+        case .dropped: break
+        case .above(let ceiling): return .retry(above: ceiling)
+        case .refused: return .keep(())
+        }
+        for version in record.holders {
             switch record.drop(version, at: ballot) {
             case .dropped:
                 // Dropped only once, even if another entry finds no room.

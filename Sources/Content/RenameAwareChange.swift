@@ -24,18 +24,7 @@ package struct RenameAwareChange<Base: RegisterChange>: RegisterChange {
         if let pending = try ObjectRecord.pending(in: value?.body) {
             return .keep(.pending(pending))
         }
-        switch try self.base.apply(to: value, ballot: ballot) {
-        case .write(let body, let hasGarbage, let nextAbove, let requests, let outcome):
-            return .write(
-                body: body,
-                hasGarbage: hasGarbage,
-                nextAbove: nextAbove,
-                requests: requests,
-                .executed(outcome)
-            )
-        case .keep(let outcome): return .keep(.executed(outcome))
-        case .retry(let ceiling): return .retry(above: ceiling)
-        }
+        return try self.base.apply(to: value, ballot: ballot).map { .executed($0) }
     }
 }
 

@@ -197,7 +197,7 @@ package struct ApplyRenameChange: RegisterChange {
             }
         }
         record.pending = nil
-        if self.isCommitted { record.versions.insert(incoming.version, at: 0) }
+        if self.isCommitted { record.insertNewest(incoming.version) }
         assert(
             record.holders.contains { $0.id == self.arrival } == self.isCommitted,
             "The version exists exactly if the rename was committed."

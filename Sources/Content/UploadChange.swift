@@ -1,7 +1,7 @@
 package import Register
 package import StoreModel
 
-/// Opens a multipart upload of a key.
+/// Opens a multipart upload in the record of its key, before ``ClusterFormat/archives``.
 ///
 /// Its manifest exists and has the upload's reference when the change is proposed (rule R1).
 /// Source: docs/protocol/content.md, "Multipart uploads".
@@ -65,6 +65,8 @@ package struct CompleteUploadChange: RegisterChange {
     package var version: Version
     package let condition: WriteCondition
     package var idempotencyKey: IdempotencyKey?
+    /// The manifest of an upload with a register, in which the completion is entered (rule U2).
+    package var registered: ManifestID?
 
     /// - Precondition: the version has the id of an upload.
     package init?(_ version: Version, condition: WriteCondition) {
@@ -84,14 +86,17 @@ package struct CompleteUploadChange: RegisterChange {
         }
         var record = try ObjectRecord(value)
         assert(self.version.upload == self.upload, "The version remembers its upload.")
-        guard record.upload(self.upload) != nil else {
+        let isOpen =
+            self.registered == nil
+            ? record.upload(self.upload) != nil : !record.hasClosed(self.upload)
+        guard isOpen else {
             return .keep(record.completion(of: self.version).map { .completed($0) } ?? .notOpen)
         }
         if let refusal = self.condition.refusal(on: record.current) {
             return .keep(.refused(refusal))
         }
         for dropping in [
-            record.closeUpload(self.upload, at: ballot),
+            self.close(in: &record, at: ballot),
             record.makeRoom(for: self.version, at: ballot),
         ] {
             switch dropping {
@@ -101,7 +106,10 @@ package struct CompleteUploadChange: RegisterChange {
             }
         }
         let version = record.add(self.version, at: ballot)
-        assert(record.completion(of: self.version) == version, "A repeated completion finds it.")
+        assert(
+            record.completion(of: self.version)?.id == version.id,
+            "A repeated completion finds it."
+        )
         let request = self.idempotencyKey.map {
             RecentRequest($0, .stored(source: nil), version, at: version.modified)
         }
@@ -110,9 +118,22 @@ package struct CompleteUploadChange: RegisterChange {
             orIfTooLong: .refused(.tooManyVersions)
         ).checked(after: value, at: ballot).recording(request, after: value, at: now)
     }
+
+    /// Adds the upload to the garbage list, where it proves the completion (rule U3).
+    private func close(in record: inout ObjectRecord, at ballot: Ballot) -> ObjectRecord.Dropping {
+        guard let manifest = self.registered else {
+            return record.closeUpload(self.upload, at: ballot)
+        }
+        assert(self.upload.hasRegister, "Garbage collection closes the register.")
+        guard record.garbage.count < Limit.garbage else { return .refused(.garbageFull) }
+        record.garbage.append(
+            Garbage(entry: .upload(self.upload), manifest: manifest, fence: ballot)
+        )
+        return .dropped
+    }
 }
 
-/// Aborts a multipart upload.
+/// Aborts a multipart upload in the record of its key.
 package struct AbortUploadChange: RegisterChange {
     package enum Outcome: Hashable, Sendable {
         case aborted
@@ -148,6 +169,11 @@ package struct AbortUploadChange: RegisterChange {
 extension ObjectRecord {
     /// The upload with this id, if it is open.
     package func upload(_ id: UploadID) -> Upload? { self.uploads.first { $0.id == id } }
+
+    /// Whether the upload is in the garbage list.
+    package func hasClosed(_ upload: UploadID) -> Bool {
+        self.garbage.contains { $0.entry == .upload(upload) }
+    }
 
     /// The version that an earlier completion of the same upload with the same parts has created.
     package func completion(of version: Version) -> Version? {

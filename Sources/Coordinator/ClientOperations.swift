@@ -1,6 +1,7 @@
 import Maintenance
 import Manifests
 import MetadataClient
+import PeerProtocol
 
 /// The parts of a coordinator that execute client requests, one for each subject.
 ///
@@ -23,21 +24,22 @@ struct ClientOperations: Sendable {
     init(
         manifests: ManifestStore,
         maintenance: Maintenance,
-        idempotency: Idempotency,
+        local: any LocalStorage,
         settings: CoordinatorSettings
     ) {
         let metadata = manifests.metadata
+        let idempotency = Idempotency(metadata: metadata, local: local)
         let lifecycleDay = maintenance.lifecycle.lifecycleDay
         self.copies = CopyTable(metadata.environment)
         self.buckets = BucketRegistry(metadata: metadata)
-        self.lister = ObjectLister(metadata: metadata)
+        self.lister = ObjectLister(archive: manifests.archive)
         self.opener = ObjectOpener(manifests: manifests, lifecycleDay: lifecycleDay)
         self.writer = ObjectWriter(
             manifests: manifests,
             idempotency: idempotency,
             lifecycleDay: lifecycleDay
         )
-        self.deleter = ObjectDeleter(metadata: metadata, idempotency: idempotency)
+        self.deleter = ObjectDeleter(archive: manifests.archive, idempotency: idempotency)
         self.copier = ObjectCopier(
             writer: self.writer,
             table: self.copies,
@@ -48,7 +50,11 @@ struct ClientOperations: Sendable {
             idempotency: idempotency,
             lifecycleDay: lifecycleDay
         )
-        self.uploads = MultipartUploads(manifests: manifests, idempotency: idempotency)
+        self.uploads = MultipartUploads(
+            manifests: manifests,
+            local: local,
+            idempotency: idempotency
+        )
         self.partWriter = PartWriter(manifests: manifests, cleaner: maintenance.uploads)
         self.partCopier = PartCopier(
             writer: self.partWriter,

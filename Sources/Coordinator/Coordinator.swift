@@ -96,7 +96,7 @@ package final class Coordinator: Sendable {
         self.operations = ClientOperations(
             manifests: self.manifests,
             maintenance: self.maintenance,
-            idempotency: Idempotency(metadata: self.metadata, local: local),
+            local: local,
             settings: settings
         )
         // After a restart requests may arrive before the node has joined the cluster again.

@@ -59,7 +59,7 @@ extension UploadCompleter {
         if outcome == .added, settings.injects(.sealRemovesUploadReference) {
             _ = try? await self.manifests.release(
                 upload.manifest,
-                .upload(target.key, upload.id),
+                ManifestReference(upload, of: target).owner,
                 fence: Ballot(highestOf: upload.ceiling)
             )
         }

@@ -3,10 +3,13 @@ package import Manifests
 import MetadataClient
 package import PeerProtocol
 import Runtime
+package import StoreModel
 
 /// Background work of one node on its own rows and chunks.
 ///
 ///     GarbageCollector     deletes what committed changes have dropped
+///     ArchiveCompactor     moves old versions of keys to archive pages
+///     TombstoneSettler     hides chosen tombstones from listings
 ///     OrphanSearch         deletes what crashed operations have left
 ///     AntiEntropy          fetches rows that the node has missed, repairs damaged ones
 ///     ChunkRepair          replaces missing and damaged copies of chunks; scrubber
@@ -17,6 +20,8 @@ import Runtime
 package final class Maintenance: Sendable {
     package let garbage: GarbageCollector
     package let orphans: OrphanSearch
+    package let compactor: ArchiveCompactor
+    package let tombstones: TombstoneSettler
     package let antiEntropy: AntiEntropy
     package let repair: ChunkRepair
     package let lifecycle: LifecycleExpiration
@@ -39,7 +44,9 @@ package final class Maintenance: Sendable {
         let repairState = RepairState()
         self.context = context
         self.uploads = UploadCleaner(context)
-        self.orphans = OrphanSearch(context, uploads: self.uploads)
+        self.compactor = ArchiveCompactor(context)
+        self.tombstones = TombstoneSettler(context)
+        self.orphans = OrphanSearch(context, uploads: self.uploads, compactor: self.compactor)
         self.antiEntropy = AntiEntropy(context, repairState: repairState)
         self.garbage = GarbageCollector(
             context,
@@ -48,6 +55,7 @@ package final class Maintenance: Sendable {
         )
         self.repair = ChunkRepair(context, state: repairState)
         self.lifecycle = LifecycleExpiration(context)
+        manifests.metadata.writer.compactor = self
     }
 
     /// Runs everything but lifecycle rules; returns when the task is cancelled.
@@ -56,6 +64,7 @@ package final class Maintenance: Sendable {
             group.addTask { await self.antiEntropy.run() }
             group.addTask { await self.orphans.run() }
             group.addTask { await self.repair.run() }
+            group.addTask { await self.tombstones.run() }
             let settings = self.context.settings
             var isBehind = false
             while !Task.isCancelled {
@@ -65,5 +74,16 @@ package final class Maintenance: Sendable {
                 isBehind = summary.isBehind(rowsMax: settings.collectionRows)
             }
         }
+    }
+}
+
+extension Maintenance: RecordCompactor {
+    package func recordChanged(_ key: RegisterKey, to body: [UInt8], generation: UInt64) {
+        self.compactor.recordChanged(key, to: body, generation: generation)
+    }
+
+    package func makeRoom(in key: RegisterKey, generation: UInt64) async {
+        await self.garbage.collectCrowded(key, generation: generation)
+        await self.compactor.compact(key, generation: generation)
     }
 }

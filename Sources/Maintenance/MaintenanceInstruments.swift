@@ -17,6 +17,16 @@ struct MaintenanceInstruments: Sendable {
     private let garbageSeconds = Gauge(label: "garbage_waiting_seconds")
     private let manifestsDeleted = Counter(label: "manifests_deleted_total")
     private let tombstonesErased = Counter(label: "tombstones_erased_total")
+    let tombstonesSettled = Counter(label: "tombstones_settled_total")
+    let compactions = Counter(
+        label: "archive_compactions_total",
+        dimensions: [("result", "committed")]
+    )
+    let abandonedCompactions = Counter(
+        label: "archive_compactions_total",
+        dimensions: [("result", "abandoned")]
+    )
+    let pagesWritten = Counter(label: "archive_pages_written_total")
     private let rowsFetched = Counter(label: "anti_entropy_rows_total")
     private let completeComparisons = Counter(
         label: "row_comparisons_total",

@@ -1,3 +1,5 @@
+package import Content
+
 #if INJECTED_BUGS
 package import Runtime
 #endif
@@ -12,6 +14,9 @@ package struct MaintenanceSettings: Sendable {
     package var collectionInterval: Duration = .seconds(5)
     /// Rows with garbage that one pass reads.
     package var collectionRows = 1_000
+    package var compaction = CompactionThresholds()
+    /// Pause between two comparisons of new tombstones, and their least age.
+    package var settlingInterval: Duration = .seconds(1)
     /// Pause between two comparisons of the own rows with those of other replicas.
     package var antiEntropyInterval: Duration = .seconds(3_600)
     /// Pause between two searches of all own rows for damage.

@@ -37,7 +37,7 @@ package struct ManifestReference: Sendable {
     package init(_ upload: Upload, of target: ObjectLocation) {
         self.init(
             manifest: upload.manifest,
-            owner: .upload(target.key, upload.id),
+            owner: .upload(target.upload(upload.id).key, upload.id),
             digest: ManifestRecord.digest(of: []),
             ceiling: upload.ceiling
         )

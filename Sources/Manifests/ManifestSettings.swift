@@ -10,6 +10,8 @@ package struct ManifestSettings: Sendable {
     ///
     /// Only tests and the simulation lower it.
     package var versionReferences = Limit.versionReferences
+    /// Encoded bytes of cached archive pages; decoded they take about four times as much.
+    package var pageCacheBytes = 2 << 20
     #if INJECTED_BUGS
     package var injectedBugs: CoordinatorBugs = []
     #endif

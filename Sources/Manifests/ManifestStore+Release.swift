@@ -14,19 +14,24 @@ extension ManifestStore {
 
     /// Releases a reference; the last one deletes the manifest (rule R6).
     ///
+    /// `sparesConfirmed`: see ``ReleaseChange``. With `leavesChunks` those of a deleted manifest
+    /// are left to garbage collection, unless it borrows from others.
+    ///
     /// - Returns: nil if the reference is gone; its ceiling if it stays, because that is not below
     ///   the fence.
     @discardableResult
     package func release(
         _ manifest: ManifestID,
         _ owner: ReferenceOwner,
-        fence: Ballot
+        fence: Ballot,
+        sparesConfirmed: Bool = false,
+        leavesChunks: Bool = false
     ) async throws(ClusterError) -> Ballot? {
         #if INJECTED_BUGS
         if try await self.releaseWithBugs(manifest, owner, fence: fence) { return nil }
         #endif
         await self.environment.failpoint(.release)
-        let change = ReleaseChange(owner, fence: fence)
+        let change = ReleaseChange(owner, fence: fence, sparesConfirmed: sparesConfirmed)
         let changed = try await self.change(manifest, change)
         switch changed.outcome {
         case .removed, .absent, .gone: return nil
@@ -34,8 +39,9 @@ extension ManifestStore {
         case .deleted:
             // If it fails, garbage collection finds the deleted manifest in its row.
             await self.bestEffort("finish deletion", manifest) { () throws(ClusterError) in
-                let record = try Self.record(in: changed.state)
-                try await self.finishDeletion(of: manifest, borrows: record?.borrows ?? [])
+                let borrows = try Self.record(in: changed.state)?.borrows ?? []
+                if leavesChunks, borrows.isEmpty { return }
+                try await self.finishDeletion(of: manifest, borrows: borrows)
             }
             return nil
         }
@@ -111,7 +117,7 @@ extension ManifestStore {
     }
 
     /// The same, for an operation on a bucket of this generation.
-    func abandon(_ reference: ManifestReference, generation: UInt64) async {
+    package func abandon(_ reference: ManifestReference, generation: UInt64) async {
         guard let (key, entry) = reference.owner.entry else { return }
         await self.environment.failpoint(.discard)
         var above = reference.ceiling
@@ -120,38 +126,39 @@ extension ManifestStore {
                 () throws(ClusterError) -> Ballot? in
                 // Evidence (rule R4): a value chosen at a ballot above the ceiling that does not
                 // name the manifest.
-                let (record, ballot) = try await self.recommit(key, generation, above: above)
-                guard !record.names(reference.manifest, entry: entry) else { return nil }
+                let state = try await self.recommit(key, generation, above: above)
+                let isNamed = try decoding {
+                    try state.value.names(reference.manifest, entry: entry)
+                }
+                guard !isNamed else { return nil }
                 let ceiling = try await self.release(
                     reference.manifest,
                     reference.owner,
-                    fence: ballot
+                    fence: state.ballot,
+                    sparesConfirmed: true
                 )
-                return ceiling.map { max($0, ballot) }
+                return ceiling.map { max($0, state.ballot) }
             }
             guard case let ceiling?? = kept else { return }
             above = ceiling
         }
     }
 
-    /// Recommits an object's register at a ballot above another.
+    /// Recommits a register at a ballot above another.
     private func recommit(
         _ key: RegisterKey,
         _ generation: UInt64,
         above ballot: Ballot
-    ) async throws(ClusterError) -> (ObjectRecord, Ballot) {
-        let state: RegisterState
+    ) async throws(ClusterError) -> RegisterState {
         do throws(RegisterError) {
-            state = try await self.metadata.writer.proposer.recommit(
+            return try await self.metadata.writer.proposer.recommit(
                 key,
                 generation: generation,
                 above: ballot,
                 deadline: self.metadata.settings.changeDeadline
             )
         } catch { throw ClusterError(error) }
-        do throws(RecordError) { return (try ObjectRecord(state.value), state.ballot) } catch {
-            throw ClusterError(.internalError, cause: error)
-        }
+
     }
 
     /// Deletes the chunks of a manifest that was never created, and never will be.

@@ -16,6 +16,7 @@ package import StoreModel
 package final class ManifestStore: Sendable {
     package let metadata: MetadataClient
     package let chunks: ChunkReplicas
+    package let archive: VersionArchive
     /// Operations of this node that orphan searches of all nodes skip.
     let inFlightOperations: InFlightOperations
     let environment: Environment
@@ -33,6 +34,11 @@ package final class ManifestStore: Sendable {
     ) {
         self.metadata = metadata
         self.chunks = chunks
+        self.archive = VersionArchive(
+            metadata: metadata,
+            chunks: chunks,
+            cacheBytes: settings.pageCacheBytes
+        )
         self.inFlightOperations = inFlightOperations
         self.environment = metadata.environment
         self.settings = settings
@@ -178,7 +184,7 @@ extension ManifestStore {
         ).outcome
     }
 
-    /// Records the references that the orphan search has found in use.
+    /// Records references whose owners were found in a chosen record.
     package func confirm(_ manifest: ManifestID, _ owners: [ReferenceOwner])
         async throws(ClusterError)
     {

@@ -15,23 +15,12 @@ extension MetadataClient {
         _ keys: [RegisterKey],
         _ body: @escaping @Sendable (RegisterKey) async -> Outcome
     ) async -> [(key: RegisterKey, outcome: Outcome)] {
-        var outcomes: [(key: RegisterKey, outcome: Outcome)] = []
-        var left = keys[...]
-        while !left.isEmpty {
-            let batch = Array(left.prefix(self.settings.parallelRepairs))
-            left = left.dropFirst(batch.count)
-            let replies = await gather(
-                from: batch,
-                background: self.environment.background,
-                request: { key -> Outcome? in await body(key) },
-                enough: { _ in false }
-            )
-            for key in batch {
-                guard let reply = replies.first(where: { $0.node == key })?.reply else { continue }
-                outcomes.append((key: key, outcome: reply))
-            }
-        }
-        return outcomes
+        let outcomes = await self.environment.background.map(
+            keys,
+            width: self.settings.parallelRepairs,
+            body
+        )
+        return zip(keys, outcomes).compactMap { key, outcome in outcome.map { (key, $0) } }
     }
 
     /// The members that are up, this one included.
@@ -63,12 +52,18 @@ extension MetadataClient {
     package func changeDespiteFence<Change: RegisterChange>(
         _ key: RegisterKey,
         _ change: Change,
-        generation: UInt64
+        generation: UInt64,
+        reference: ReferenceGuard? = nil
     ) async throws(ClusterError) -> Change.Outcome {
         var generation = generation
         for _ in 0..<2 {
             do throws(ClusterError) {
-                return try await self.writer.change(key, generation: generation, change).outcome
+                return try await self.writer.change(
+                    key,
+                    generation: generation,
+                    change,
+                    reference: reference
+                ).outcome
             } catch {
                 guard case .fenced(let least)? = error.cause as? RegisterError else { throw error }
                 generation = try await self.generation(of: key, atLeast: least)
@@ -88,6 +83,12 @@ extension MetadataClient {
         guard let record = buckets.first(where: { $0.1.id == id })?.1 else {
             if case .object = key {
                 _ = try await self.writer.change(key, generation: .max, PurgeKeyChange())
+            } else if case .upload = key {
+                _ = try await self.writer.change(
+                    key,
+                    generation: .max,
+                    UploadRegisterChange.close(at: self.ballots.now())
+                )
             }
             return .max
         }

@@ -81,12 +81,9 @@ package final class MetadataClient: Sendable {
     /// How this coordinator has changed registers since its start.
     package var writeCounts: WriteCounts { self.instruments.writes.value }
 
-    /// A random version id.
+    /// The id of a new version or archive page.
     package func newVersion() -> VersionID {
-        VersionID(
-            high: self.environment.random.next(),
-            low: self.environment.random.next()
-        )
+        VersionID(at: self.ballots.now(), random: self.environment.random.next())
     }
 
     /// Reads one register: linearizable, see ``RegisterProposer/read(_:generation:deadline:)``.

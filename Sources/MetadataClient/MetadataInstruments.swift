@@ -15,6 +15,7 @@ package final class MetadataInstruments: Sendable {
     private let prepares = Counter(label: "meta_rounds_total", dimensions: [("phase", "prepare")])
     private let accepts = Counter(label: "meta_rounds_total", dimensions: [("phase", "accept")])
     private let reads = Counter(label: "meta_rounds_total", dimensions: [("phase", "read")])
+    private let scans = Counter(label: "meta_rounds_total", dimensions: [("phase", "scan")])
     private let proposals = Counter(label: "meta_proposals_total")
     private let changes = Counter(label: "meta_changes_total")
     private let received = Counter(label: "meta_changes_received_total")
@@ -22,6 +23,8 @@ package final class MetadataInstruments: Sendable {
     let logger: Logger
 
     init(logger: Logger) { self.logger = logger }
+
+    func sentScans() { self.scans.increment() }
 
     /// Counts a round of requests to the replicas of a register.
     func sent(_ request: RegisterRequest) {

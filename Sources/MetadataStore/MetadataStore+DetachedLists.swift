@@ -118,7 +118,7 @@ extension MetadataStore {
 
     /// - Returns: an empty row if there is none, nil if there is one but it is damaged.
     func wholeRow(_ key: [UInt8]) async throws(MetadataError) -> AcceptorRow? {
-        guard let value = try await self.value(of: key) else { return AcceptorRow() }
+        guard let value = try await self.tombstoneStore.value(of: key) else { return AcceptorRow() }
         if let row = try await self.wholeRow(key, value) { return row }
         #if INJECTED_BUGS
         if self.injects(.corruptRowIsAbsent) { return AcceptorRow() }
@@ -140,7 +140,9 @@ extension MetadataStore {
             if row.value?.detachedList == nil { return row }
             if self.isKnownDamaged(row, key) { return nil }
             if let whole = try await self.joined(row, key) { return whole }
-            guard let now = try await self.value(of: key) else { return AcceptorRow() }
+            guard let now = try await self.tombstoneStore.value(of: key) else {
+                return AcceptorRow()
+            }
             if now == value { return nil }
             value = now
         }

@@ -173,7 +173,7 @@ private enum StateLoader {
     /// Rows of one page while indexing; each may take 4 MiB.
     private static let indexedRows = 32
 
-    /// Builds the index of a directory whose release had none.
+    /// Builds the indexes that the release which wrote the directory did not have.
     ///
     /// After a crash it starts again: the row that marks the index as complete is written last.
     static func completeIndex(
@@ -183,7 +183,7 @@ private enum StateLoader {
         let done = try await onEngine { () async throws(EngineError) in
             try await engine.get(.node, NodeRow.index)
         }
-        guard done == nil else { return }
+        guard done != NodeRow.indexVersion else { return }
         var start: [UInt8] = []
         var count = 0
         while true {
@@ -196,6 +196,10 @@ private enum StateLoader {
                 guard let register = try? RegisterKey(row: key),
                     let row = try? AcceptorRow(sealed: value, under: key), row.accepted != .zero
                 else { continue }
+                if case .object = register, row.value?.hasUploads == true {
+                    batch.put(.partitions, UploadMark.key(of: key), [])
+                }
+                guard done == nil else { continue }
                 let index = PartitionRow.key(of: key, in: register.partition)
                 batch.put(.partitions, index, row.accepted.sealed(under: index))
                 if row.isTombstone {
@@ -205,10 +209,12 @@ private enum StateLoader {
             }
             count += page.count
             let isLast = page.count < Self.indexedRows
-            if isLast { batch.put(.node, NodeRow.index, []) }
+            if isLast { batch.put(.node, NodeRow.index, NodeRow.indexVersion) }
             let changes = batch
-            try await onEngine { () async throws(EngineError) in
-                try await engine.commit(changes, durable: isLast)
+            if !changes.changes.isEmpty {
+                try await onEngine { () async throws(EngineError) in
+                    try await engine.commit(changes, durable: isLast)
+                }
             }
             guard !isLast, let last = page.last else { break }
             start = last.key + [0]

@@ -128,6 +128,19 @@ extension MetadataStore {
         }
     }
 
+    /// The first object with `start <= key < end` that may have uploads in its record.
+    package func firstWithUploads(from start: [UInt8], to end: [UInt8]) async throws(MetadataError)
+        -> StoredRow?
+    {
+        guard start.lexicographicallyPrecedes(end) else { return nil }
+        return try await self.indexed(
+            from: UploadMark.key(of: start),
+            to: UploadMark.key(of: end),
+            limit: 1,
+            row: UploadMark.row
+        ) { _ in true }.first
+    }
+
     /// The rows of the entries in a range of a secondary index.
     ///
     /// Rows that have changed since their entry was read are left out.
@@ -147,7 +160,7 @@ extension MetadataStore {
             var rows: [StoredRow] = []
             for entry in entries {
                 let key = row(entry.key)
-                guard let value = try await self.value(of: key) else { continue }
+                guard let value = try await self.tombstoneStore.value(of: key) else { continue }
                 let stored = try await self.stored(key, value)
                 if isWanted(stored.content) { rows.append(stored) }
             }

@@ -16,7 +16,11 @@ extension MetadataStore {
         var batch = RowBatch()
         batch.put(.rows, key.row, after.sealed(under: key.row))
         self.changeDetachedList(of: key.row, from: before, to: after, detachedList, in: &batch)
-        batch.updateIndexes(of: key.row, from: before, to: after)
+        batch.updateIndexes(of: key, from: before, to: after)
+        let mayBeSettled = before.isTombstone && key.canSettle
+        if mayBeSettled { self.tombstoneStore.beginReturn(of: key.row, in: &batch) }
+        defer { if mayBeSettled { self.tombstoneStore.endReturn() } }
+        self.tombstoneStore.enqueue(after, of: key)
         guard before.accepted != after.accepted else {
             try await self.commit(batch, promising: after.promised)
             return self.promises.forget(key)
@@ -28,6 +32,29 @@ extension MetadataStore {
             try await self.commit(batch, promising: after.promised)
         }
         self.promises.forget(key)
+    }
+
+    /// Rows that are locked together while their tombstones are settled.
+    private static let settledAtOnce = 64
+
+    /// Hides tombstones that are chosen from scans (rule L3), unless the layout has changed.
+    ///
+    /// - Returns: the number of rows that still had these ballots.
+    package func settle(_ tombstones: [IndexedRow], under epoch: UInt64) async throws(MetadataError)
+        -> Int
+    {
+        var settled = 0
+        for start in stride(from: 0, to: tombstones.count, by: Self.settledAtOnce) {
+            let some = tombstones[start...].prefix(Self.settledAtOnce)
+            settled += try await self.locks.run(rows: some.map(\.row)) {
+                () async throws(MetadataError) in
+                guard self.stored.withLock({ $0.epoch == epoch && !$0.isClosed }) else { return 0 }
+                return try await onEngine { () async throws(EngineError) in
+                    try await self.tombstoneStore.move(some)
+                }
+            }
+        }
+        return settled
     }
 
     /// Erases a tombstone and raises the floor of its domain, in one batch.
@@ -55,7 +82,8 @@ extension MetadataStore {
             let index = PartitionRow.key(of: key.row, in: key.partition)
             var batch = RowBatch()
             batch.delete(.rows, key.row)
-            batch.updateIndexes(of: key.row, from: before, to: row)
+            if key.canSettle { batch.delete(.deleted, key.row) }
+            batch.updateIndexes(of: key, from: before, to: row)
             batch.delete(.partitions, index)
             batch.put(.node, NodeRow.floor(domain), floor.sealed(under: NodeRow.floor(domain)))
             try await self.change(index, in: key.partition, before.accepted, .zero) {
@@ -90,6 +118,8 @@ extension MetadataStore {
         let index = PartitionRow.key(of: key.row, in: key.partition)
         var batch = RowBatch()
         batch.put(.rows, key.row, row.sealed(under: key.row))
+        self.tombstoneStore.beginReturn(of: key.row, in: &batch)
+        defer { self.tombstoneStore.endReturn() }
         if let name = row.value?.detachedList, let detachedList = split?.detachedList {
             batch.put(
                 .detachedLists,
@@ -100,7 +130,7 @@ extension MetadataStore {
             batch.delete(.detachedLists, key.row)
         }
         // Index entries of the damaged row may be left; readers of the index skip them.
-        batch.updateIndexes(of: key.row, from: AcceptorRow(), to: row)
+        batch.updateIndexes(of: key, from: AcceptorRow(), to: row)
         batch.put(.partitions, index, row.accepted.sealed(under: index))
         try await self.commit(batch, promising: row.promised)
         self.promises.forget(key)
@@ -167,18 +197,26 @@ extension MetadataStore {
 }
 
 extension RowBatch {
-    /// Updates the secondary indexes of garbage and tombstones along with a row.
+    /// Updates the secondary indexes of garbage, uploads and tombstones along with a row.
     fileprivate mutating func updateIndexes(
-        of row: [UInt8],
+        of key: RegisterKey,
         from before: AcceptorRow,
         to after: AcceptorRow
     ) {
+        let row = key.row
         if after.hasGarbage {
             self.put(.partitions, GarbageRow.key(of: row), [])
         } else if before.hasGarbage {
             self.delete(.partitions, GarbageRow.key(of: row))
         }
         guard before.accepted != after.accepted else { return }
+        if case .object = key {
+            if after.value?.hasUploads == true {
+                self.put(.partitions, UploadMark.key(of: row), [])
+            } else if before.hasGarbage, before.value?.hasUploads == true {
+                self.delete(.partitions, UploadMark.key(of: row))
+            }
+        }
         if before.isTombstone {
             self.delete(.partitions, TombstoneRow.key(of: row, round: before.accepted.round))
         }

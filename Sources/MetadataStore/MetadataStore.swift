@@ -23,6 +23,7 @@ package final class MetadataStore: Sendable {
 
     let engine: any KeyValueEngine
     let locks = RowLocks()
+    package let tombstoneStore: TombstoneStore
     let layoutLock = AsyncMutex()
     private let floorLocks = (0..<64).map { _ in AsyncMutex() }
     let fenceLock = AsyncMutex()
@@ -45,6 +46,7 @@ package final class MetadataStore: Sendable {
         logger: Logger
     ) {
         self.engine = engine
+        self.tombstoneStore = TombstoneStore(engine: engine, locks: self.locks)
         self.node = identity.node
         self.incarnation = identity.incarnation
         self.start = start
@@ -233,18 +235,14 @@ package final class MetadataStore: Sendable {
 }
 
 extension MetadataStore {
-    /// The bytes of a row; nil if there is none.
-    func value(of key: [UInt8]) async throws(MetadataError) -> [UInt8]? {
-        try await onEngine { () async throws(EngineError) in
-            try await self.engine.get(.rows, key)
-        }
-    }
 
-    /// The row as stored: a detached segment list is only named.
+    /// A locked row as stored: a detached segment list is only named.
     ///
     /// - Returns: an empty row if there is none, nil if there is one but it is damaged.
     func row(_ key: [UInt8]) async throws(MetadataError) -> AcceptorRow? {
-        guard let value = try await self.value(of: key) else { return AcceptorRow() }
+        guard let value = try await self.tombstoneStore.lockedValue(of: key) else {
+            return AcceptorRow()
+        }
         if let row = try? AcceptorRow(sealed: value, under: key), !self.isKnownDamaged(row, key) {
             return row
         }

@@ -105,6 +105,7 @@ extension ColumnFamily {
         case .chunks: "chunks"
         case .node: "node"
         case .detachedLists: "tails"
+        case .deleted: "deleted"
         }
     }
 }

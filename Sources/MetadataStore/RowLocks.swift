@@ -15,9 +15,23 @@ final class RowLocks: Sendable {
         row: [UInt8],
         _ body: () async throws(Failure) -> Value
     ) async throws(Failure) -> Value {
+        try await self.locks[Self.stripe(of: row)].run(body)
+    }
+
+    /// Runs `body` with several rows locked; in order of stripes, so that there is no deadlock.
+    func run<Value, Failure: Error>(rows: [[UInt8]], _ body: () async throws(Failure) -> Value)
+        async throws(Failure) -> Value
+    {
+        let stripes = Set(rows.map(Self.stripe)).sorted()
+        for stripe in stripes { await self.locks[stripe].acquire() }
+        defer { for stripe in stripes { self.locks[stripe].release() } }
+        return try await body()
+    }
+
+    private static func stripe(of row: [UInt8]) -> Int {
         var hash = StableHash()
         hash.combine(row)
-        return try await self.locks[Int(hash.value % UInt64(Self.count))].run(body)
+        return Int(hash.value % UInt64(Self.count))
     }
 
     /// Waits for all tasks that hold a lock at the time of the call.

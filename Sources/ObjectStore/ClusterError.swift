@@ -43,7 +43,7 @@ package struct ClusterError: Error, Sendable, CustomStringConvertible {
         case sourcePreconditionFailed
         /// The object or part exceeds the limit for one request.
         case entityTooLarge
-        /// The key has the maximum number of versions, or its record has no room for another.
+        /// The record of the key is full, and its old versions cannot be archived now. Retry.
         case tooManyVersions
         /// The bucket keeps versions, or did: its objects cannot be renamed.
         case bucketKeepsVersions
@@ -51,7 +51,7 @@ package struct ClusterError: Error, Sendable, CustomStringConvertible {
         case tokenReused
         /// The upload is not open: it never existed, or was completed or aborted.
         case uploadNotFound
-        /// The key has the maximum number of open uploads.
+        /// The record of the key has no room for another upload, before ``ClusterFormat/archives``.
         case tooManyUploads
         /// An interrupted completion of the upload has sealed another list of parts.
         ///
@@ -154,7 +154,7 @@ extension ClusterError.Code {
         case .preconditionFailed: "a condition on the target is false"
         case .sourcePreconditionFailed: "a condition on the source is false"
         case .entityTooLarge: "the object exceeds the size limit of one request"
-        case .tooManyVersions: "the key has too many versions"
+        case .tooManyVersions: "old versions of the key cannot be archived now"
         case .bucketKeepsVersions: "objects of a bucket with versions cannot be renamed"
         case .tokenReused: "the client token was used with other parameters"
         case .uploadNotFound: "the upload is not open"
@@ -170,6 +170,29 @@ extension ClusterError.Code {
         case .storageFull: "too few nodes have free disk space"
         case .notReady: "the node has no layout yet"
         case .internalError: "internal error"
+        }
+    }
+}
+
+/// Returns the result of `decode`; a record that cannot be decoded is an `internalError`.
+package func decoding<Value>(_ decode: () throws -> Value) throws(ClusterError) -> Value {
+    do {
+        return try decode()
+    } catch {
+        throw ClusterError(.internalError, "a record cannot be decoded", cause: error)
+    }
+}
+
+extension Sequence {
+    /// The values of concurrent operations; nil stands for one whose caller was cancelled.
+    ///
+    /// - Throws: the first error.
+    @discardableResult
+    package func values<Value>() throws(ClusterError) -> [Value]
+    where Element == Result<Value, ClusterError>? {
+        try self.map { result throws(ClusterError) in
+            guard let result else { throw ClusterError(.cancelled) }
+            return try result.get()
         }
     }
 }

@@ -23,6 +23,14 @@ package protocol LocalStorage: Sendable {
     /// Records durably that all members read this format.
     func raiseClusterFormat(to format: ClusterFormat) async throws(PeerCallError)
 
+    /// Returns the tombstones that were written or listed before the previous call, each once.
+    func takeUnsettledTombstones() -> [RowBallot]
+
+    /// Hides tombstones from scans, since a quorum of that layout has accepted their ballots.
+    ///
+    /// - Returns: the number of rows that still had these ballots.
+    func settle(_ tombstones: [RowBallot], under epoch: UInt64) async throws(PeerCallError) -> Int
+
     /// Executes one request on the own node.
     ///
     /// - Parameters:

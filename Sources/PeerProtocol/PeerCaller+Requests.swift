@@ -150,6 +150,18 @@ extension PeerCaller {
             if case .ballots(let page) = $0 { page } else { nil }
         }
     }
+
+    /// For each row, whether a replica has accepted that very ballot.
+    package func compare(
+        _ rows: [RowBallot],
+        on node: NodeID,
+        under epoch: UInt64,
+        within timeout: Duration
+    ) async throws(PeerCallError) -> [Bool] {
+        try await self.request(.compareRows(rows), node, epoch, timeout) {
+            if case .equalRows(let equal) = $0, equal.count == rows.count { equal } else { nil }
+        }
+    }
 }
 
 // MARK: - Partition migration

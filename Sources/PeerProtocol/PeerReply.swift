@@ -23,6 +23,8 @@ package enum PeerReply: Sendable {
     /// Of the ranges of a partition, or of all partitions of the ring and, last, the system's.
     case digests([RowDigest])
     case ballots(BallotPage)
+    /// For each compared row, in order, whether the node has accepted that very ballot.
+    case equalRows([Bool])
     /// In the order of the request, or in that of their names.
     case chunkNames([ChunkName])
     case scrubbed(ScrubbedPage)
@@ -75,6 +77,9 @@ extension PeerReply {
         case .ballots(let page):
             kind = .ballotPage
             page.encode(into: &writer)
+        case .equalRows(let rows):
+            kind = .equalRows
+            writer.writeList(rows) { $0.write($1) }
         case .chunkNames(let names):
             kind = .chunkNames
             writer.writeList(names) { $1.encode(into: &$0) }
@@ -139,6 +144,12 @@ extension PeerReply {
                 }
             )
         case .ballotPage: self = .ballots(try BallotPage(from: &reader))
+        case .equalRows:
+            self = .equalRows(
+                try reader.readList(limit: BallotPage.rowsMax) { reader throws(RecordError) in
+                    try reader.readBool()
+                }
+            )
         case .changeReply: self = .change(try ChangeReply(from: &reader))
         case .chunkNames: self = .chunkNames(try PeerRequest.names(&reader))
         case .scrubPage: self = .scrubbed(try ScrubbedPage(from: &reader))
@@ -161,7 +172,7 @@ extension PeerReply {
         case .register, .scan, .fence, .writeChunk, .readChunk, .pullChunk, .dropManifest,
             .pushLayout, .describe, .digests, .ballots, .announce, .inFlight, .haveChunks,
             .listChunks, .dropCopies, .scrubChunks, .heldRows, .install, .fences, .raiseFences,
-            .floors, .raiseFloors, .change, .composeChunk, .format:
+            .floors, .raiseFloors, .change, .composeChunk, .format, .compareRows:
             throw .unknownTag(message.kind)
         }
         try reader.finish()

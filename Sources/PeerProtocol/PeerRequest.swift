@@ -26,6 +26,8 @@ package enum PeerRequest: Sendable {
     /// The digests of a partition's ranges; nil requests one digest for each partition.
     case digests(PartitionID?)
     case ballots(BallotRequest)
+    /// Whether the node has accepted these very ballots; at most ``BallotPage/rowsMax``.
+    case compareRows([RowBallot])
     /// The sender has restarted: record its start if the last one seen is `after`, otherwise return
     /// that one.
     case announce(NodeIncarnation, after: NodeIncarnation?)
@@ -83,6 +85,7 @@ extension PeerRequest {
         case .describe, .format: break
         case .digests(let partition): writer.writeOptional(partition) { $1.encode(into: &$0) }
         case .ballots(let request): request.encode(into: &writer)
+        case .compareRows(let rows): writer.writeList(rows) { $1.encode(into: &$0) }
         case .announce(let start, let previous):
             start.encode(into: &writer)
             writer.writeOptional(previous) { $1.encode(into: &$0) }
@@ -127,6 +130,7 @@ extension PeerRequest {
         case .format: .format
         case .digests: .digests
         case .ballots: .ballots
+        case .compareRows: .compareRows
         case .announce: .announce
         case .inFlight: .inFlight
         case .haveChunks: .haveChunks
@@ -185,6 +189,10 @@ extension PeerRequest {
                 }
             )
         case .ballots: self = .ballots(try BallotRequest(from: &reader))
+        case .compareRows:
+            self = .compareRows(
+                try reader.readList(limit: BallotPage.rowsMax, RowBallot.init(from:))
+            )
         case .announce:
             let start = try NodeIncarnation(from: &reader)
             self = .announce(
@@ -227,7 +235,7 @@ extension PeerRequest {
             )
         case .done, .registerReply, .rows, .blocks, .description, .staleLayout, .needLayout,
             .failure, .digestList, .ballotPage, .chunkNames, .scrubPage, .heldRowList, .installed,
-            .fenceList, .floorPair, .changeReply, .composedChunk, .seenStart:
+            .fenceList, .floorPair, .changeReply, .composedChunk, .seenStart, .equalRows:
             throw .unknownTag(message.kind)
         }
         try reader.finish()

@@ -4,7 +4,7 @@ package import StoreModel
 ///
 ///     what u8 (1 objects, 2 buckets, 3 garbage, 4 tombstones, 5 damaged, 6 unconfirmed,
 ///     7 contents, 8 chunk manifests, 9 uploads, 10 parts, 11 part rows, 12 manifests, 13 versions,
-///     14 judged), plus 128 if the reply has to prove absence
+///     14 judged, 19 upload registers), plus 128 if the reply has to prove absence
 ///     | parameters of the subject | after? | limit u32
 ///
 /// Byte strings have a u32 length; optional ones a u8 for presence first.
@@ -15,8 +15,12 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
         /// With a delimiter only the first live key of each group that shares a common prefix is
         /// reported, and nothing of a group that `after` is the prefix of.
         case objects(BucketID, prefix: [UInt8], delimiter: [UInt8]?)
-        /// Objects of a bucket with open uploads, selected as ``objects(_:prefix:delimiter:)``.
+        /// Objects of a bucket with uploads in their records, selected likewise.
         case uploads(BucketID, prefix: [UInt8], delimiter: [UInt8]?)
+        /// Uploads of a bucket with registers of their own, selected likewise.
+        ///
+        /// Prefix, delimiter and names are encoded (``UploadRowName``).
+        case uploadRegisters(BucketID, prefix: [UInt8], delimiter: [UInt8]?)
         /// Objects of a bucket with versions, delete markers among them, selected as
         /// ``objects(_:prefix:delimiter:)``.
         case versions(BucketID, prefix: [UInt8], delimiter: [UInt8]?)
@@ -37,7 +41,7 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
         /// Manifests with references that no orphan search has confirmed; their records are
         /// reported.
         case unconfirmed
-        /// Objects of any bucket with a version whose content has a manifest.
+        /// Objects of any bucket that name a manifest, or have several versions.
         case contents
         /// Manifests of which the node has chunks; these are no register rows.
         case chunkManifests
@@ -49,8 +53,18 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
             switch self {
             case .objects(let bucket, _, _): .objects(bucket, prefix: prefix, delimiter: nil)
             case .uploads(let bucket, _, _): .uploads(bucket, prefix: prefix, delimiter: nil)
+            case .uploadRegisters(let bucket, _, _):
+                .uploadRegisters(bucket, prefix: prefix, delimiter: nil)
             case .versions(let bucket, _, _): .versions(bucket, prefix: prefix, delimiter: nil)
             default: self
+            }
+        }
+
+        /// Whether clients list these rows.
+        package var isListing: Bool {
+            switch self {
+            case .objects, .versions, .uploads, .uploadRegisters: true
+            default: false
             }
         }
 
@@ -58,7 +72,9 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
         fileprivate var hidesTombstones: Bool {
             switch self {
             case .uploads: true
-            case .objects(_, _, let delimiter), .versions(_, _, let delimiter): delimiter != nil
+            case .objects(_, _, let delimiter), .versions(_, _, let delimiter),
+                .uploadRegisters(_, _, let delimiter):
+                delimiter != nil
             default: false
             }
         }
@@ -70,6 +86,8 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
                 .objects(bucket, prefix: prefix.bounded, delimiter: delimiter?.bounded)
             case .uploads(let bucket, let prefix, let delimiter):
                 .uploads(bucket, prefix: prefix.bounded, delimiter: delimiter?.bounded)
+            case .uploadRegisters(let bucket, let prefix, let delimiter):
+                .uploadRegisters(bucket, prefix: prefix.bounded, delimiter: delimiter?.bounded)
             case .versions(let bucket, let prefix, let delimiter):
                 .versions(bucket, prefix: prefix.bounded, delimiter: delimiter?.bounded)
             default: self
@@ -98,12 +116,14 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
     /// Added to the first byte of a request that ``provesAbsence``.
     private static let proofFlag: UInt8 = 0x80
 
-    /// How keys are grouped, if the subject is objects: a prefix and a delimiter.
-    package var grouping: (prefix: [UInt8], delimiter: [UInt8])? {
+    /// The common prefix of a row's name; nil if the row is an entry of its own.
+    package func group(of name: [UInt8]) -> [UInt8]? {
         switch self.subject {
         case .objects(_, let prefix, let delimiter?), .uploads(_, let prefix, let delimiter?),
             .versions(_, let prefix, let delimiter?):
-            (prefix, delimiter)
+            CommonPrefix.of(name, prefix: prefix, delimiter: delimiter)
+        case .uploadRegisters(_, let prefix, let delimiter?):
+            CommonPrefix.of(UploadRowName.key(of: name), prefix: prefix, delimiter: delimiter)
         default: nil
         }
     }
@@ -150,6 +170,12 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
                 prefix: try text(&reader),
                 delimiter: try reader.readOptional(text)
             )
+        case 19:
+            self.subject = .uploadRegisters(
+                try BucketID(from: &reader),
+                prefix: try text(&reader),
+                delimiter: try reader.readOptional(text)
+            )
         case 14:
             self.subject = .judged(try BucketID(from: &reader), prefix: try text(&reader))
         case 11: self.subject = .partRows
@@ -172,23 +198,18 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
     }
 
     package func encode(into writer: inout ByteWriter) {
-        let flag = self.provesAbsence ? Self.proofFlag : 0
+        func write(_ tag: UInt8, _ bucket: BucketID, _ prefix: [UInt8], _ delimiter: [UInt8]?) {
+            writer.write(self.provesAbsence ? tag | Self.proofFlag : tag)
+            bucket.encode(into: &writer)
+            writer.writeBytes(prefix)
+            writer.writeOptional(delimiter) { $0.writeBytes($1) }
+        }
         switch self.subject {
-        case .objects(let bucket, let prefix, let delimiter):
-            writer.write(1 | flag)
-            bucket.encode(into: &writer)
-            writer.writeBytes(prefix)
-            writer.writeOptional(delimiter) { $0.writeBytes($1) }
-        case .uploads(let bucket, let prefix, let delimiter):
-            writer.write(9 | flag)
-            bucket.encode(into: &writer)
-            writer.writeBytes(prefix)
-            writer.writeOptional(delimiter) { $0.writeBytes($1) }
-        case .versions(let bucket, let prefix, let delimiter):
-            writer.write(13 | flag)
-            bucket.encode(into: &writer)
-            writer.writeBytes(prefix)
-            writer.writeOptional(delimiter) { $0.writeBytes($1) }
+        case .objects(let bucket, let prefix, let delimiter): write(1, bucket, prefix, delimiter)
+        case .uploads(let bucket, let prefix, let delimiter): write(9, bucket, prefix, delimiter)
+        case .versions(let bucket, let prefix, let delimiter): write(13, bucket, prefix, delimiter)
+        case .uploadRegisters(let bucket, let prefix, let delimiter):
+            write(19, bucket, prefix, delimiter)
         case .judged(let bucket, let prefix):
             writer.write(UInt8(14))
             bucket.encode(into: &writer)
@@ -234,7 +255,7 @@ package struct ScannedRow: Hashable, Sendable, BinaryRecord {
         case live([UInt8])
         /// This replica's row is damaged.
         case corrupt
-        /// A rename to this key is pending: what clients see of it depends on another key.
+        /// A rename or a completion is pending: what clients see depends on another register.
         case undecided
     }
 

@@ -36,6 +36,22 @@ package enum ChangeDecision<Outcome: Sendable>: Sendable {
     case keep(Outcome)
     /// Try again above this ballot, for example the ceiling of a reference that the change drops.
     case retry(above: Ballot)
+
+    /// The same decision with another outcome.
+    package func map<Other>(_ transform: (Outcome) -> Other) -> ChangeDecision<Other> {
+        switch self {
+        case .write(let body, let hasGarbage, let nextAbove, let requests, let outcome):
+            .write(
+                body: body,
+                hasGarbage: hasGarbage,
+                nextAbove: nextAbove,
+                requests: requests,
+                transform(outcome)
+            )
+        case .keep(let outcome): .keep(transform(outcome))
+        case .retry(let ceiling): .retry(above: ceiling)
+        }
+    }
 }
 
 /// The result of a committed change, or of one that was not needed.

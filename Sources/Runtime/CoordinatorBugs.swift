@@ -2,9 +2,9 @@
 
 /// Injected bugs of a coordinator: the simulation breaks rules to prove that its checkers notice.
 package struct CoordinatorBugs: OptionSet, Hashable, Sendable {
-    package let rawValue: Int
+    package let rawValue: UInt128
 
-    package init(rawValue: Int) { self.rawValue = rawValue }
+    package init(rawValue: UInt128) { self.rawValue = rawValue }
 
     /// One replica's reply counts as a majority.
     package static let registerQuorumOfOne = CoordinatorBugs(rawValue: 1 << 0)
@@ -126,6 +126,57 @@ package struct CoordinatorBugs: OptionSet, Hashable, Sendable {
     package static let idempotencyKeyPerNode = CoordinatorBugs(rawValue: 1 << 38)
     /// A request is refused before its change without a search for its first try.
     package static let refusalIgnoresFirstTry = CoordinatorBugs(rawValue: 1 << 39)
+
+    /// A version that is deleted during its compaction gets no mask (V6).
+    package static let movedVersionDeletedMeanwhile = CoordinatorBugs(rawValue: 1 << 64)
+    /// A change trusts a page that the record no longer names (V7).
+    package static let editByOldPage = CoordinatorBugs(rawValue: 1 << 65)
+    /// A deleted version that had returned gets no mask (V8).
+    package static let returnedVersionDeletedInRecordOnly = CoordinatorBugs(rawValue: 1 << 66)
+    /// A compaction removes masks that it has not applied (V10).
+    package static let allDeletionsForgotten = CoordinatorBugs(rawValue: 1 << 67)
+    /// The null version moves to a page (V3).
+    package static let nullVersionArchived = CoordinatorBugs(rawValue: 1 << 68)
+    /// A compaction commits after another one (V5).
+    package static let pagesChangedMeanwhile = CoordinatorBugs(rawValue: 1 << 69)
+    /// A version that is edited during its compaction leaves the record (V6).
+    package static let movedVersionEditedMeanwhile = CoordinatorBugs(rawValue: 1 << 70)
+    /// A compaction commits above the ceilings of its pages (V4).
+    package static let pageNamedAboveItsCeiling = CoordinatorBugs(rawValue: 1 << 71)
+    /// A compaction commits before its pages are stored (V4).
+    package static let pageNamedBeforeDurable = CoordinatorBugs(rawValue: 1 << 73)
+    /// An index page has no references to the pages below it (V9).
+    package static let pageBelowWithoutReference = CoordinatorBugs(rawValue: 1 << 74)
+    /// A rewritten page releases the content of its versions (V9).
+    package static let replacedPageReleasesVersions = CoordinatorBugs(rawValue: 1 << 75)
+    /// A version is archived with an unconfirmed reference (V14).
+    package static let versionMovedUnconfirmed = CoordinatorBugs(rawValue: 1 << 76)
+    /// The orphan search releases a reference confirmed meanwhile (V14).
+    package static let confirmedReferenceReleased = CoordinatorBugs(rawValue: 1 << 77)
+    /// The next version stays archived when the newest is deleted (V3).
+    package static let recordWithoutNewestVersion = CoordinatorBugs(rawValue: 1 << 78)
+    /// A compaction removes the version that is newest by now (V6).
+    package static let newestVersionMoved = CoordinatorBugs(rawValue: 1 << 79)
+    /// A version counts as deleted because its page was replaced (V11).
+    package static let readerTrustsOldRecord = CoordinatorBugs(rawValue: 1 << 80)
+    /// A first compaction commits after all versions were deleted (V5).
+    package static let recordEmptiedMeanwhile = CoordinatorBugs(rawValue: 1 << 81)
+    /// A record keeps its pages when its last version is deleted (V9).
+    package static let pagesOfAnEmptyRecordKept = CoordinatorBugs(rawValue: 1 << 82)
+    /// A completion is not entered in the upload's register (U2).
+    package static let completionWithoutEntry = CoordinatorBugs(rawValue: 1 << 83)
+    /// A completion counts as failed after a plain read (U5).
+    package static let completionJudgedWithoutFence = CoordinatorBugs(rawValue: 1 << 84)
+    /// An abort closes an upload that is being completed (U6).
+    package static let abortOfACompletingUpload = CoordinatorBugs(rawValue: 1 << 85)
+    /// Garbage collection leaves a completed upload open (U4).
+    package static let entryRemovedBeforeUploadIsClosed = CoordinatorBugs(rawValue: 1 << 86)
+    /// Listings ignore all tombstones (L4).
+    package static let tombstonesNeverReported = CoordinatorBugs(rawValue: 1 << 87)
+    /// A tombstone is settled without a quorum (L2).
+    package static let tombstoneSettledByOneReplica = CoordinatorBugs(rawValue: 1 << 88)
+    /// A listing takes any tombstones for agreement (L5).
+    package static let differentTombstonesAreAgreement = CoordinatorBugs(rawValue: 1 << 89)
 }
 
 /// Settings of a part of a coordinator that bugs can be injected into.

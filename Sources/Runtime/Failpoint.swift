@@ -32,4 +32,10 @@ package enum Failpoint: String, Hashable, Sendable, CaseIterable {
     case discard
     /// Before the next step of a rename, or before a pending one is resolved.
     case rename
+    /// Before a compaction changes the record of its key.
+    case compaction
+    /// Before archive pages are read, and before a change that relies on them.
+    case readPages, changeWithPages
+    /// Before the orphan search reads the owner of an unconfirmed reference.
+    case checkReference
 }

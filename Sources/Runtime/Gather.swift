@@ -31,3 +31,27 @@ package func gather<Node: Sendable, Reply: Sendable>(
     }
     return replies
 }
+
+extension Background {
+    /// Runs `work` for each item, `width` of them at the same time.
+    ///
+    /// - Returns: the results in the order of the items; nil for those that a cancelled task has
+    ///   not waited for.
+    package func map<Item: Sendable, Value: Sendable>(
+        _ items: [Item],
+        width: Int,
+        _ work: @escaping @Sendable (Item) async -> Value
+    ) async -> [Value?] {
+        var values = [Value?](repeating: nil, count: items.count)
+        for start in stride(from: 0, to: items.count, by: width) where !Task.isCancelled {
+            let replies = await gather(
+                from: Array(items.indices[start...].prefix(width)),
+                background: self,
+                request: { index -> Value? in await work(items[index]) },
+                enough: { _ in false }
+            )
+            for (index, value) in replies { values[index] = value }
+        }
+        return values
+    }
+}

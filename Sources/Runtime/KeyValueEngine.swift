@@ -17,6 +17,8 @@ package enum ColumnFamily: UInt8, Hashable, Sendable, CaseIterable {
     case node = 3
     /// Segment lists of register rows that are long and never change, by register key.
     case detachedLists = 4
+    /// Register rows with a settled tombstone, which scans do not read.
+    case deleted = 5
 }
 
 /// Write batch: changes that become visible and durable together, applied in order.

@@ -204,6 +204,7 @@ extension Client {
         switch result {
         case .success(.completed(let summary))?:
             self.check(summary, tag: upload.tag, call)
+            self.uploads.close(place, as: summary.version).map(self.history.report)
             if summary.etag != body.etag {
                 self.reportMismatch(call, "completed with another list of parts")
             }
@@ -279,6 +280,7 @@ extension Client {
         let result = await self.execute(call) { coordinator throws(ClusterError) in
             try await coordinator.abortUpload(upload.name)
         }
+        if case .success? = result { self.uploads.close(place, as: nil).map(self.history.report) }
         self.recordStep(call, upload.key, place, result, closings: 2)
     }
 

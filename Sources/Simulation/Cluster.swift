@@ -31,7 +31,11 @@ final class Cluster: Sendable {
         self.network = SimulatedNetwork(simulator)
         self.joined = Mutex(
             (1...scenario.nodes).map { number in
-                Member(simulator.machine("n\(number)"), zone: "z\(number)")
+                Member(
+                    simulator.machine("n\(number)"),
+                    zone: "z\(number)",
+                    isLagging: number == 1 && scenario.hasLaggingNode && !scenario.hasRetries
+                )
             }
         )
         guard let bucket = BucketName("bucket") else { preconditionFailure("The name is valid.") }

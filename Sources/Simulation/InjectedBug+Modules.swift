@@ -66,6 +66,39 @@ extension InjectedBug {
         case .idempotencyKeyWithoutUser: .idempotencyKeyWithoutUser
         case .idempotencyKeyPerNode: .idempotencyKeyPerNode
         case .refusalIgnoresFirstTry: .refusalIgnoresFirstTry
+        default: self.archiveBugs
+        }
+    }
+
+    private var archiveBugs: CoordinatorBugs {
+        switch self {
+        case .movedVersionDeletedMeanwhile: .movedVersionDeletedMeanwhile
+        case .editByOldPage: .editByOldPage
+        case .returnedVersionDeletedInRecordOnly: .returnedVersionDeletedInRecordOnly
+        case .allDeletionsForgotten: .allDeletionsForgotten
+        case .nullVersionArchived: .nullVersionArchived
+        case .pagesChangedMeanwhile: .pagesChangedMeanwhile
+        case .movedVersionEditedMeanwhile: .movedVersionEditedMeanwhile
+        case .pageNamedAboveItsCeiling: .pageNamedAboveItsCeiling
+        // In its scenario only pages have manifests.
+        case .orphanPageWithoutFence: .orphanSearchWithoutFence
+        case .pageNamedBeforeDurable: .pageNamedBeforeDurable
+        case .pageBelowWithoutReference: .pageBelowWithoutReference
+        case .replacedPageReleasesVersions: .replacedPageReleasesVersions
+        case .versionMovedUnconfirmed: .versionMovedUnconfirmed
+        case .confirmedReferenceReleased: .confirmedReferenceReleased
+        case .recordWithoutNewestVersion: .recordWithoutNewestVersion
+        case .newestVersionMoved: .newestVersionMoved
+        case .readerTrustsOldRecord: .readerTrustsOldRecord
+        case .recordEmptiedMeanwhile: .recordEmptiedMeanwhile
+        case .pagesOfAnEmptyRecordKept: .pagesOfAnEmptyRecordKept
+        case .completionWithoutEntry: .completionWithoutEntry
+        case .completionJudgedWithoutFence: .completionJudgedWithoutFence
+        case .abortOfACompletingUpload: .abortOfACompletingUpload
+        case .entryRemovedBeforeUploadIsClosed: .entryRemovedBeforeUploadIsClosed
+        case .tombstonesNeverReported: .tombstonesNeverReported
+        case .tombstoneSettledByOneReplica: .tombstoneSettledByOneReplica
+        case .differentTombstonesAreAgreement: .differentTombstonesAreAgreement
         default: []
         }
     }

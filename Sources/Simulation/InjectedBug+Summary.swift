@@ -94,6 +94,36 @@ extension InjectedBug {
         case .idempotencyKeyPerNode: "a retry through another node is not recognized"
         case .refusalIgnoresFirstTry:
             "a retry is refused because its first try has moved the source"
+        case .movedVersionDeletedMeanwhile:
+            "a version that is deleted during its compaction gets no mask"
+        case .editByOldPage: "a change trusts a page that the record no longer names"
+        case .returnedVersionDeletedInRecordOnly: "a deleted version that had returned gets no mask"
+        case .allDeletionsForgotten: "a compaction removes masks that it has not applied"
+        case .nullVersionArchived: "the null version moves to a page"
+        case .pagesChangedMeanwhile: "a compaction commits after another one"
+        case .movedVersionEditedMeanwhile:
+            "a version that is edited during its compaction leaves the record"
+        case .pageNamedAboveItsCeiling: "a compaction commits above the ceilings of its pages"
+        case .orphanPageWithoutFence: "the orphan search releases a page after a plain read"
+        case .pageNamedBeforeDurable: "a compaction commits before its pages are stored"
+        case .pageBelowWithoutReference: "an index page has no references to the pages below it"
+        case .replacedPageReleasesVersions: "a rewritten page releases the content of its versions"
+        case .versionMovedUnconfirmed: "a version is archived with an unconfirmed reference"
+        case .confirmedReferenceReleased:
+            "the orphan search releases a reference confirmed meanwhile"
+        case .recordWithoutNewestVersion:
+            "the next version stays archived when the newest is deleted"
+        case .newestVersionMoved: "a compaction removes the version that is newest by now"
+        case .readerTrustsOldRecord: "a version counts as deleted because its page was replaced"
+        case .recordEmptiedMeanwhile: "a first compaction commits after all versions were deleted"
+        case .pagesOfAnEmptyRecordKept: "a record keeps its pages when its last version is deleted"
+        case .completionWithoutEntry: "a completion is not entered in the upload's register"
+        case .completionJudgedWithoutFence: "a completion counts as failed after a plain read"
+        case .abortOfACompletingUpload: "an abort closes an upload that is being completed"
+        case .entryRemovedBeforeUploadIsClosed: "garbage collection leaves a completed upload open"
+        case .tombstonesNeverReported: "listings ignore all tombstones"
+        case .tombstoneSettledByOneReplica: "a tombstone is settled without a quorum"
+        case .differentTombstonesAreAgreement: "a listing takes any tombstones for agreement"
         }
     }
 }

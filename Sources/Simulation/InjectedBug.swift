@@ -39,6 +39,20 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
     case renameWithoutFence, renameWithoutSecondRead, writeBeforeRenameFinishes
     // Repeated requests.
     case idempotencyKeyWithoutUser, idempotencyKeyPerNode, refusalIgnoresFirstTry
+    // Archive pages, upload registers and settled tombstones.
+    case movedVersionDeletedMeanwhile, editByOldPage
+    case returnedVersionDeletedInRecordOnly, allDeletionsForgotten
+    case nullVersionArchived, pagesChangedMeanwhile
+    case movedVersionEditedMeanwhile, pageNamedAboveItsCeiling
+    case orphanPageWithoutFence, pageNamedBeforeDurable
+    case pageBelowWithoutReference, replacedPageReleasesVersions
+    case versionMovedUnconfirmed, confirmedReferenceReleased
+    case recordWithoutNewestVersion, newestVersionMoved
+    case readerTrustsOldRecord, recordEmptiedMeanwhile
+    case pagesOfAnEmptyRecordKept, completionWithoutEntry
+    case completionJudgedWithoutFence, abortOfACompletingUpload
+    case entryRemovedBeforeUploadIsClosed, tombstonesNeverReported
+    case tombstoneSettledByOneReplica, differentTombstonesAreAgreement
 
     /// The bug, if it is injected from outside of the node's code.
     package var nodeBugs: NodeBugs {

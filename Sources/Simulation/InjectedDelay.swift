@@ -28,9 +28,7 @@ package struct InjectedDelay: Hashable, Sendable {
     /// Failpoints that seeds draw from.
     ///
     /// Later ones are left out, so that a seed keeps its run: scenarios set them explicitly.
-    private static let drawn = Failpoint.allCases.filter { failpoint in
-        ![.switchLayout, .leave, .migration, .install, .discard, .rename].contains(failpoint)
-    }
+    private static let drawn = Failpoint.allCases.prefix { $0 != .switchLayout }
 
     /// Draws the delays of a run; most runs have none.
     static func draw(_ random: inout SplitMix64) -> [Failpoint: InjectedDelay] {

@@ -1,5 +1,6 @@
 import ChunkStore
 import Coordinator
+import ObjectStore
 import PeerProtocol
 import Register
 import Runtime
@@ -15,11 +16,13 @@ extension Inspection {
     func leaks(keys: Int) async -> [String] {
         var holders: [ManifestID: [ReferenceOwner]] = [:]
         var chunks: Set<ChunkName> = []
+        for (register, upload) in await self.openUploads(keys: keys) {
+            holders[upload.manifest, default: []].append(.upload(register, upload.id))
+        }
         for (_, register, record) in await self.objects(keys: keys, isChosen: true) {
-            for upload in record.uploads {
-                holders[upload.manifest, default: []].append(.upload(register, upload.id))
-            }
-            for version in record.versions {
+            let archive = await self.archive(of: record)
+            chunks.formUnion(archive.pages.map { $0.segment.chunk(0) })
+            for version in record.holders + archive.versions {
                 guard case .manifest(let manifest, _, _, _) = version.content else { continue }
                 let segments = await self.segments(of: version.content)
                 holders[manifest, default: []].append(.version(register, version.id))
@@ -36,8 +39,9 @@ extension Inspection {
     private func leakedObjects() async -> [String] {
         guard let bucket = await self.bucket() else { return [] }
         var problems: [String] = []
-        for key in self.keys(where: { $0.bucket != nil && $0.bucket != bucket }) {
-            guard case .object = key, await self.chosen(key)?.body != nil else { continue }
+        let existing = [nil, bucket, await self.bucket(VersionWorkload.copies.bucket)]
+        for key in self.keys(where: { !existing.contains($0.bucket) }) {
+            guard await self.chosen(key)?.body != nil else { continue }
             problems.append("\(key) still exists, its bucket does not")
         }
         return problems

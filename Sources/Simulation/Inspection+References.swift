@@ -113,15 +113,13 @@ extension Inspection {
 
     /// Checks that the manifests of open uploads are not deleted (I6).
     func checkOpenManifests(keys: Int) async {
-        for (key, register, record) in await self.objects(keys: keys, isChosen: true) {
-            for upload in record.uploads {
-                guard let value = await self.agreed(.manifest(upload.manifest)),
-                    self.isDeleted(value), let now = await self.agreed(register),
-                    let record = try? ObjectRecord(now), record.uploads.contains(upload)
-                else { continue }
-                let details = "manifest \(upload.manifest) of an open upload of k\(key) is deleted"
-                self.history.report(Violation(.contentAtRisk, details))
-            }
+        for (register, upload) in await self.openUploads(keys: keys) {
+            guard let value = await self.agreed(.manifest(upload.manifest)), self.isDeleted(value),
+                (try? await self.agreed(register).names(upload.manifest, entry: .upload(upload.id)))
+                    == true
+            else { continue }
+            let details = "manifest \(upload.manifest) of an open upload in \(register) is deleted"
+            self.history.report(Violation(.contentAtRisk, details))
         }
     }
 

@@ -20,6 +20,9 @@ struct Inspection: Sendable {
     /// Replicas of each chunk that may be corrupt or missing at the moment.
     let damage: @Sendable () -> Int
 
+    /// Whether archived versions count as live: slow.
+    var readsPages = true
+
     var damagedReplicas: Int { self.damage() }
 
     func request(_ member: Member, _ request: PeerRequest) async -> PeerReply? {
@@ -65,9 +68,13 @@ struct Inspection: Sendable {
         keys: Int,
         isChosen: Bool = false
     ) async -> [(key: Int, register: RegisterKey, version: Version)] {
-        await self.objects(keys: keys, isChosen: isChosen).flatMap { object in
-            object.record.holders.map { (object.key, object.register, $0) }
+        var live: [(key: Int, register: RegisterKey, version: Version)] = []
+        for (key, register, record) in await self.objects(keys: keys, isChosen: isChosen) {
+            let archived =
+                isChosen || self.readsPages ? await self.archive(of: record).versions : []
+            live += (record.holders + archived).map { (key, register, $0) }
         }
+        return live
     }
 
     /// The records of all keys that have one.
@@ -75,15 +82,17 @@ struct Inspection: Sendable {
         keys: Int,
         isChosen: Bool
     ) async -> [(key: Int, register: RegisterKey, record: ObjectRecord)] {
-        guard let bucket = await self.bucket() else { return [] }
+
         var live: [(key: Int, register: RegisterKey, record: ObjectRecord)] = []
-        for key in 0..<keys {
-            let register = RegisterKey.object(bucket, self.cluster.name(key).key)
+        for (key, register) in await self.registers(keys: keys) {
             guard let value = isChosen ? await self.chosen(register) : await self.newest(register)
             else { continue }
             guard let record = try? ObjectRecord(value) else {
                 self.history.report(Violation(.wrongBytes, "the record of k\(key) is corrupt"))
                 continue
+            }
+            if record.versions.isEmpty, record.archive != nil {
+                self.history.report(Violation(.leak, "k\(key) has pages, but no newest version"))
             }
             live.append((key, register, record))
         }
@@ -154,8 +163,8 @@ struct Inspection: Sendable {
     }
 
     /// The bucket of the run; nil if it does not exist.
-    func bucket() async -> BucketID? {
-        let body = await self.newest(.bucket(self.cluster.bucket))?.body
+    func bucket(_ name: BucketName? = nil) async -> BucketID? {
+        let body = await self.newest(.bucket(name ?? self.cluster.bucket))?.body
         return body.flatMap { try? BucketRecord(decoding: $0) }?.id
     }
 
@@ -190,10 +199,7 @@ struct Inspection: Sendable {
 
     /// Parts of uploads that are open by the chosen value.
     private func openParts(keys: Int) async -> [(row: RegisterKey, part: PartRecord)] {
-        var open: Set<UploadID> = []
-        for (_, _, record) in await self.objects(keys: keys, isChosen: true) {
-            open.formUnion(record.uploads.map(\.id))
-        }
+        let open = Set(await self.openUploads(keys: keys).map(\.upload.id))
         var found: [(row: RegisterKey, part: PartRecord)] = []
         for row in self.partRows() {
             guard case .part(_, _, let upload, _) = row, open.contains(upload),

@@ -29,6 +29,8 @@ final class KnownUploads: Sendable {
         var invoked: UInt64?
         /// End of the first successful completion.
         var responded: UInt64?
+        /// The versions that completions have returned; nil for a successful abort.
+        var results: Set<VersionID?> = []
     }
 
     private let state = Mutex<[Known]>([])
@@ -53,6 +55,14 @@ final class KnownUploads: Sendable {
             change(&known[place])
             return known[place]
         }
+    }
+
+    /// Records how an upload was closed.
+    ///
+    /// - Returns: A violation if it was closed in another way, too.
+    func close(_ place: Int, as version: VersionID?) -> Violation? {
+        let known = self.update(place) { $0.results.insert(version) }
+        return known.results.count > 1 ? Violation(.uploadClosedTwice, "upload #\(known.tag)") : nil
     }
 
     var all: [Known] { self.state.withLock { $0 } }

@@ -40,9 +40,12 @@ final class Member: Sendable {
     let machine: SimulatedMachine
     let address: String
     private let zone: String
+    /// See ``LaggingStorage``.
+    private let isLagging: Bool
     private let state = Mutex(State())
 
-    init(_ machine: SimulatedMachine, zone: String) {
+    init(_ machine: SimulatedMachine, zone: String, isLagging: Bool = false) {
+        self.isLagging = isLagging
         self.machine = machine
         self.address = "\(machine.name):7332"
         self.zone = zone
@@ -121,7 +124,7 @@ final class Member: Sendable {
                 node.attach(own)
                 let coordinator = Coordinator(
                     network: own,
-                    local: node,
+                    local: self.isLagging ? LaggingStorage(node: node) : node,
                     layouts: node.layouts,
                     environment: environment,
                     ballots: BallotGenerator(

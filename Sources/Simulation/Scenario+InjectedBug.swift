@@ -12,11 +12,14 @@ extension Scenario {
         self.layoutChanges = nil
         self.injectedDelays = [:]
         self.workload.retryPermille = 0
+        self.workload.versions.clients = 0
+        self.hasLaggingNode = false
         let isExposed =
             self.exposeRegisterBug(bug) || self.exposeDiskBug(bug) || self.exposeReferenceBug(bug)
             || self.exposeManifestBug(bug) || self.exposeUploadBug(bug)
             || self.exposeLayoutBug(bug) || self.exposeForwardingBug(bug)
-            || self.exposeRetryBug(bug)
+            || self.exposeRetryBug(bug) || self.exposeArchiveBug(bug)
+            || self.exposeRegisterRangeBug(bug)
         precondition(isExposed, "\(bug) has no scenario.")
     }
 

@@ -44,6 +44,8 @@ package struct Scenario: Sendable {
     package var forwardAfter: Int
     /// Whether the run ends with checks of repair and garbage collection.
     package var checksCleanup: Bool
+    /// Whether the first node keeps storing uploads in records, as during a rolling upgrade.
+    package var hasLaggingNode = false
     /// Length of each of the three phases, in virtual time.
     package var phase: Duration
 
@@ -75,6 +77,7 @@ package struct Scenario: Sendable {
         self.drawRenames()
         self.drawRetries()
         self.drawLayoutChanges()
+        self.drawVersions()
         var delays = SplitMix64(seed: seed ^ 0x7261_7265_0000_0001)
         self.injectedDelays = InjectedDelay.draw(&delays)
     }

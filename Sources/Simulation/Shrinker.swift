@@ -197,6 +197,8 @@ extension Scenario {
             "scenario.workload.affinityPermille = \(workload.affinityPermille)",
             "scenario.workload.bodyPauseMicroseconds = \(workload.bodyPauseMicroseconds)",
             "scenario.workload.retryPermille = \(workload.retryPermille)",
+            "scenario.workload.versions.clients = \(workload.versions.clients)",
+            "scenario.hasLaggingNode = \(self.hasLaggingNode)",
             "scenario.workload.abortPercent = \(workload.abortPercent)",
             "scenario.workload.weights = [\(weights)]",
         ]

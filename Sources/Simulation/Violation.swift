@@ -9,6 +9,10 @@ package struct Violation: Hashable, Sendable, CustomStringConvertible {
         case phantomKey
         /// A page of a listing is out of order or out of bounds.
         case wrongPage
+        /// A version is lost, has lost an edit, is out of order, or exists after its deletion.
+        case wrongVersions
+        /// An upload was completed twice, or both completed and aborted.
+        case uploadClosedTwice
         /// Two tries of one request took effect, or one was refused after another had succeeded.
         case notIdempotent
         /// A node serves with a disk that was rolled back or emptied.
@@ -46,6 +50,8 @@ extension Violation.Kind {
         case .bucketNotLinearizable: "a bucket disappears or reappears"
         case .phantomKey: "a listing shows deleted objects"
         case .notIdempotent: "a retried write takes effect twice, or conflicts with its first try"
+        case .wrongVersions: "a version is lost, or a deleted one returns"
+        case .uploadClosedTwice: "an aborted upload becomes an object, or one becomes two"
         case .wrongPage: "a listing skips or repeats objects"
         case .servesRolledBackDisk: "a node with an old disk serves old data"
         case .wrongBytes: "a client reads wrong bytes"

@@ -49,6 +49,7 @@ package struct Workload: Sendable {
     package var retryPermille = 0
     /// Steps of uploads per 100 that abort instead of completing.
     package var abortPercent = 7
+    package var versions = VersionWorkload()
 
     package init() {}
 

@@ -1,4 +1,5 @@
 import ChunkClient
+import Content
 import Coordinator
 import Maintenance
 import Manifests
@@ -25,6 +26,7 @@ package struct World: Sendable {
     private let faults: FaultInjector
     private let clients: [Client]
     private let changer: LayoutChanger?
+    private let versions = VersionModel()
 
     private init(_ scenario: Scenario, _ simulator: Simulator, _ log: EventLog) {
         let cluster = Cluster(
@@ -93,6 +95,10 @@ package struct World: Sendable {
         if scenario.hasRetries { settings.metadata.tombstoneAge = .seconds(60) }
         settings.maintenance.antiEntropyInterval = .seconds(4)
         settings.partBytesMin = 0
+        settings.maintenance.compaction.versions = 4
+        settings.maintenance.compaction.pages = 2
+        settings.maintenance.compaction.masks = 2
+        settings.manifests.pageCacheBytes = scenario.seed.isMultiple(of: 2) ? 4_096 : 0
         settings.shortPartBytes = 20_000
         settings.maintenance.orphanSearchInterval = .seconds(3)
         settings.maintenance.orphanAge = .zero
@@ -172,6 +178,10 @@ package struct World: Sendable {
     /// The client that checks everything at the end.
     private var finalClient: Client { self.clients[self.clients.count - 1] }
 
+    private var versionClient: VersionClient {
+        VersionClient(client: self.finalClient, model: self.versions)
+    }
+
     private func play() async {
         let plan = self.scenario.faults
         self.cluster.log.record(
@@ -233,6 +243,9 @@ package struct World: Sendable {
     private func createBucket() async -> Bool {
         for _ in 0..<Int(Self.timeout.components.seconds) {
             for member in self.cluster.members where member.coordinator != nil {
+                if self.workload.versions.clients > 0, await !self.versionClient.createBucket() {
+                    continue
+                }
                 if await self.finalClient.createBucket(at: member) { return true }
             }
             await self.simulator.sleep(nanoseconds: 1_000_000_000)
@@ -246,7 +259,13 @@ package struct World: Sendable {
         let phase = UInt64(self.scenario.phase.milliseconds) * 1_000_000
         let start = self.simulator.nanoseconds
         let environment = self.simulator.environment()
-        let finished = CompletionCount(self.scenario.workload.clients)
+        let finished = CompletionCount(self.workload.clients + self.workload.versions.clients)
+        for _ in 0..<self.workload.versions.clients {
+            environment.background.run {
+                await self.versionClient.run(until: start + 3 * phase)
+                finished.add()
+            }
+        }
         for client in self.clients.prefix(self.scenario.workload.clients) {
             environment.background.run {
                 await client.run(until: start + 3 * phase)
@@ -254,9 +273,11 @@ package struct World: Sendable {
             }
         }
         if self.scenario.searchesOrphans {
+            var inspection = self.inspection
+            inspection.readsPages = false
             let searcher = OrphanSearcher(
                 cluster: self.cluster,
-                inspection: self.inspection,
+                inspection: inspection,
                 keys: self.scenario.workload.allKeys
             )
             environment.background.run { await searcher.run(until: start + 3 * phase) }
@@ -265,6 +286,7 @@ package struct World: Sendable {
             environment.background.run {
                 await self.runMaintenance(every: pause, until: start + 3 * phase) {
                     _ = await $0.maintenance.garbage.collect()
+                    await $0.maintenance.tombstones.settle()
                 }
             }
         }
@@ -346,6 +368,9 @@ package struct World: Sendable {
 
     /// Reads every key through every node, and lists the bucket: nothing may fail.
     private func readEverything() async {
+        if await !self.versionClient.readEverything() {
+            self.history.report(Violation(.contentAtRisk, "old versions cannot be read"))
+        }
         for member in self.cluster.members {
             for key in 0..<self.scenario.workload.allKeys {
                 guard await !self.finalClient.get(key, at: member, isWhole: true) else { continue }

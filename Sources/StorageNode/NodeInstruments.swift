@@ -12,6 +12,7 @@ final class NodeInstruments: Sendable {
     private let served = Counter(label: "node_chunk_bytes_served_total")
     private let written = Counter(label: "node_chunk_bytes_written_total")
     private let pulledBytes = Counter(label: "node_chunk_bytes_pulled_total")
+    private let listedRows = Counter(label: "node_list_rows_read_total")
     private let pulls = Counter(label: "node_pulls_total")
     private let emptiedVolumes = Counter(label: "node_volumes_emptied_total")
     private let refusedStarts = Counter(label: "node_starts_refused_total")
@@ -36,6 +37,8 @@ final class NodeInstruments: Sendable {
     /// Another node refused this node's incarnation: the directory was restored to an earlier
     /// state.
     func refusedStart() { self.refusedStarts.increment() }
+
+    func scanned(rows: Int) { self.listedRows.increment(by: rows) }
 
     func served(storedBytes: Int) { self.served.increment(by: storedBytes) }
 

@@ -13,6 +13,8 @@ enum RowRange {
 
     static func objects(of bucket: BucketID) -> [UInt8] { Self.objects + bucket.encoded }
 
+    static func uploads(of bucket: BucketID) -> [UInt8] { [0x14] + bucket.encoded }
+
     static func parts(of upload: UploadID, in bucket: BucketID) -> [UInt8] {
         Self.parts + bucket.encoded + upload.encoded
     }

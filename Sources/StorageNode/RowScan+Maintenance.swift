@@ -103,26 +103,15 @@ extension RowScan {
         return record.references.contains { !$0.confirmed } ? body : nil
     }
 
-    /// Whether the object has neither an open upload nor one closed recently.
-    ///
-    /// A change that closes an upload adds it to the garbage until the change is known to be
-    /// chosen. Without either, the row is not the only trace of a failed change.
-    static func neverHadUploads(_ value: RegisterValue) -> Bool {
-        guard let body = value.body else { return true }
-        guard let record = try? ObjectRecord(decoding: body) else { return false }
-        return record.uploads.isEmpty
-            && !record.garbage.contains { garbage in
-                if case .upload = garbage.entry { true } else { false }
-            }
-    }
-
-    static func namesManifest(_ value: RegisterValue) -> Bool {
+    /// Whether an object has references to check, or may have versions to archive.
+    static func needsCheck(_ value: RegisterValue) -> Bool {
         // A record that cannot be decoded has no reference to check; reads report it.
         guard let body = value.body, let record = try? ObjectRecord(decoding: body) else {
             return false
         }
-        return record.holders.contains { version in
-            if case .manifest = version.content { true } else { false }
-        }
+        return record.versions.count > 2
+            || record.holders.contains { version in
+                if case .manifest = version.content { true } else { false }
+            }
     }
 }

@@ -46,12 +46,11 @@ struct RowScan: Sendable {
 
     mutating func run() async throws(MetadataError) -> ScanPage {
         switch self.request.subject {
-        case .objects(let bucket, let prefix, let delimiter),
-            .uploads(let bucket, let prefix, let delimiter),
-            .versions(let bucket, let prefix, let delimiter):
-            return try await self.objects(of: bucket, prefix, delimiter)
-        case .judged(let bucket, let prefix):
-            return try await self.objects(of: bucket, prefix, nil)
+        case .objects(let bucket, let prefix, _), .uploads(let bucket, let prefix, _),
+            .versions(let bucket, let prefix, _), .judged(let bucket, let prefix):
+            return try await self.names(in: RowRange.objects(of: bucket), prefix)
+        case .uploadRegisters(let bucket, let prefix, _):
+            return try await self.names(in: RowRange.uploads(of: bucket), prefix)
         case .parts(let bucket, let upload):
             let rowPrefix = RowRange.parts(of: upload, in: bucket)
             return try await self.range(
@@ -77,29 +76,41 @@ struct RowScan: Sendable {
         }
     }
 
-    private mutating func objects(
-        of bucket: BucketID,
-        _ prefix: [UInt8],
-        _ delimiter: [UInt8]?
-    ) async throws(MetadataError) -> ScanPage {
-        let rowPrefix = RowRange.objects(of: bucket)
-        guard let first = self.first(prefix, delimiter) else {
-            return ScanPage(rows: [], next: nil)
+    /// The rows with `rowPrefix` whose names begin with `prefix`.
+    private mutating func names(in rowPrefix: [UInt8], _ prefix: [UInt8])
+        async throws(MetadataError) -> ScanPage
+    {
+        guard let first = self.first(prefix) else { return ScanPage(rows: [], next: nil) }
+        let (start, end) = (rowPrefix + first, CommonPrefix.end(of: rowPrefix + prefix))
+        guard case .uploads = self.request.subject, self.request.provesAbsence, let end else {
+            return try await self.range(from: start, to: end, nameStart: rowPrefix.count)
         }
-        return try await self.range(
-            from: rowPrefix + first,
-            to: CommonPrefix.end(of: rowPrefix + prefix),
-            nameStart: rowPrefix.count
-        )
+        self.nameStart = rowPrefix.count
+        return try await self.recordsWithUploads(from: start, to: end)
+    }
+
+    /// Visits the objects of a range that have uploads in their records, through their index.
+    private mutating func recordsWithUploads(from start: [UInt8], to end: [UInt8])
+        async throws(MetadataError) -> ScanPage
+    {
+        var next: [UInt8]? = start
+        while let start = next, let row = try await self.rows.firstWithUploads(from: start, to: end)
+        {
+            if self.isFull { return ScanPage(rows: self.page, next: self.last) }
+            _ = self.visit(row)
+            next = row.key + [0]
+            if let group = self.doneGroup.take() {
+                next = CommonPrefix.end(of: row.key[..<self.nameStart] + group)
+            }
+        }
+        return ScanPage(rows: self.page, next: nil)
     }
 
     /// The first key of the page; nil if there can be none.
-    private func first(_ prefix: [UInt8], _ delimiter: [UInt8]?) -> [UInt8]? {
+    private func first(_ prefix: [UInt8]) -> [UInt8]? {
         guard let after = self.request.after else { return prefix }
-        let isGroup = delimiter.map { delimiter in
-            CommonPrefix.of(after, prefix: prefix, delimiter: delimiter) == after
-        }
-        guard let next = isGroup == true ? CommonPrefix.end(of: after) : after + [0] else {
+        let isGroup = self.request.group(of: after) == after
+        guard let next = isGroup ? CommonPrefix.end(of: after) : after + [0] else {
             return nil
         }
         return next.lexicographicallyPrecedes(prefix) ? prefix : next
@@ -154,9 +165,10 @@ struct RowScan: Sendable {
         let name = Array(row.key[self.nameStart...])
         self.last = name
         guard let scanned = self.scanned(row) else { return .next }
-        if let (prefix, delimiter) = self.request.grouping,
-            let group = CommonPrefix.of(name, prefix: prefix, delimiter: delimiter)
-        {
+        if case .row(let content) = row.content {
+            self.rows.tombstoneStore.enqueue(content, of: scanned.key)
+        }
+        if let group = self.request.group(of: name) {
             switch scanned.content {
             case .deleted where !self.request.provesAbsence: return .next
             case .live:
@@ -191,10 +203,10 @@ struct RowScan: Sendable {
                 guard let record = Self.unconfirmed(value) else { return nil }
                 reported = .live(record)
             case .contents:
-                guard Self.namesManifest(value) else { return nil }
+                guard Self.needsCheck(value) else { return nil }
                 reported = .live([])
             case .manifests: reported = value.body.map { .live($0) } ?? .deleted
-            case .uploads where self.request.provesAbsence && Self.neverHadUploads(value):
+            case .uploads where self.request.provesAbsence && !value.hasUploads:
                 return nil
             default: reported = self.content(of: key, value)
             }
@@ -206,6 +218,7 @@ struct RowScan: Sendable {
         guard let body = value.body else { return .deleted }
         switch key {
         case .bucket, .part: return .live(body)
+        case .upload: return Self.listedUpload(body)
         case .manifest, .layout, .accessKeys: return .live([])
         case .object:
             if case .objects = self.request.subject { return Self.listed(body) }
@@ -219,6 +232,15 @@ struct RowScan: Sendable {
                 return isEmpty ? .deleted : .live(record.lifecycleFields.encoded)
             default: return record.current.map { .live($0.withoutContent.encoded) } ?? .deleted
             }
+        }
+    }
+
+    private static func listedUpload(_ body: [UInt8]) -> ScannedRow.Content {
+        guard let record = try? UploadRecord(decoding: body) else { return .corrupt }
+        return switch record.state {
+        case .open: .live(record.upload.withoutMetadata.encoded)
+        case .completing: .undecided
+        case .closed: .deleted
         }
     }
 

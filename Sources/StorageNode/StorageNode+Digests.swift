@@ -34,6 +34,25 @@ extension StorageNode {
         )
     }
 
+    /// Whether the node is a replica of each row, and has accepted that very ballot.
+    func comparisonReply(_ compared: [RowBallot]) async throws(PeerFailure) -> PeerReply {
+        guard let layout = self.layouts.layout else { return .needLayout }
+        let local = LocalPartitions(layout, of: self.id)
+        var equal: [Bool] = []
+        for row in compared {
+            // An unreadable key belongs to no register.
+            guard let key = try? RegisterKey(row: row.row), local.contains(key.partition) else {
+                equal.append(false)
+                continue
+            }
+            let own = try await self.onRows { () async throws(MetadataError) in
+                try await self.rows.rows([row.row])[0].row
+            }
+            equal.append(own?.value != nil && own?.accepted == row.accepted)
+        }
+        return .equalRows(equal)
+    }
+
     /// One page of rows with their accepted ballots.
     func ballotReply(_ request: BallotRequest) async throws(PeerFailure) -> PeerReply {
         guard let layout = self.layouts.layout else { return .needLayout }

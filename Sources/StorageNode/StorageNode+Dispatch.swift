@@ -61,6 +61,7 @@ extension StorageNode {
         case .pushLayout(let layout): return try await self.switchLayout(to: layout)
         case .digests(let partition): return try await self.digestReply(partition)
         case .ballots(let request): return try await self.ballotReply(request)
+        case .compareRows(let rows): return try await self.comparisonReply(rows)
         case .announce(let start, let previous):
             return try await self.observe(start, after: previous, of: node)
         case .inFlight(let inFlightOperation):
@@ -112,7 +113,9 @@ extension StorageNode {
                 local: LocalPartitions(layout, of: self.id),
                 request
             )
-            return try await scan.run()
+            let page = try await scan.run()
+            if request.subject.isListing { self.instruments.scanned(rows: scan.visited) }
+            return page
         }
         if request.subject == .damaged(all: true), page.next == nil {
             self.rows.scrubbed = HybridTime(microseconds: self.environment.time.wallMicroseconds)

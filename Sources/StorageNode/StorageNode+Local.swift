@@ -14,6 +14,26 @@ extension StorageNode: LocalStorage {
         }
     }
 
+    package func takeUnsettledTombstones() -> [RowBallot] {
+        self.rows.tombstoneStore.takeUnsettled().map {
+            RowBallot(row: $0.row, accepted: $0.accepted)
+        }
+    }
+
+    package func settle(_ tombstones: [RowBallot], under epoch: UInt64) async throws(PeerCallError)
+        -> Int
+    {
+        guard self.isInService else { return 0 }
+        do throws(MetadataError) {
+            return try await self.rows.settle(
+                tombstones.map { IndexedRow(row: $0.row, accepted: $0.accepted) },
+                under: epoch
+            )
+        } catch {
+            throw .failure(PeerFailure(error))
+        }
+    }
+
     package func perform(
         _ request: PeerRequest,
         under epoch: UInt64?

@@ -9,8 +9,10 @@ package struct ClusterFormat: Hashable, Comparable, Sendable, BinaryRecord {
     package static let first = ClusterFormat(1)
     /// Register values with recent requests, and uploads with an idempotency key.
     package static let recentRequests = ClusterFormat(2)
+    /// Archive pages of old versions, and a register for each upload.
+    package static let archives = ClusterFormat(3)
     /// The newest one that this release reads.
-    package static let newest = recentRequests
+    package static let newest = archives
 
     package let number: UInt8
 

@@ -16,6 +16,8 @@ package struct HybridTime: Hashable, Comparable, Sendable, BinaryRecord {
         left.microseconds < right.microseconds
     }
 
+    package var milliseconds: UInt64 { self.microseconds / 1_000 }
+
     /// Whole seconds since 1970, as S3 shows times.
     package var seconds: UInt64 { self.microseconds / 1_000_000 }
 }

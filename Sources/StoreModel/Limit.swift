@@ -76,19 +76,34 @@ package enum Limit {
     package static let partSizes = 32
     /// Manifests referenced for one part, over all its uploads.
     package static let partBorrows = 16
-    /// Open uploads of one key.
+    /// Open uploads in the record of a key, before ``ClusterFormat/archives``.
     ///
     /// 100 × 31 KiB (headers of at most 7 × 4 KiB, metadata of 2 KiB, ids) fit into one value.
     package static let uploads = 100
     /// Checksums of one version or part.
     package static let checksums = 8
-    /// Versions of one key, delete markers included.
+    /// Versions in the record of a key, delete markers included; archived ones have no limit.
     ///
     /// Release 0.1.0 cannot decode a record with more.
     package static let versions = 1_000
-    /// Versions of one key up to which clients may add an object: the last place is reserved for a
+    /// Versions in a record up to which clients may add an object: the last place is reserved for a
     /// delete marker, so that every key can be deleted.
     package static let objectVersions = versions - 1
+    /// Pages that a record names: 15 of each of six heights, for 400 million versions or more.
+    package static let recordPages = 96
+
+    /// Ranges of deleted versions in a record; further deletions wait for a compaction.
+    package static let masks = 256
+
+    /// Versions, or pages, that one archive page lists.
+    package static let pageEntries = 256
+
+    /// Bytes of versions with which an archive page is full (256 KiB).
+    package static let pageBytes = 256 << 10
+
+    /// Levels of index pages.
+    package static let pageHeight: UInt8 = 32
+
     /// Tags of one object.
     ///
     /// Source: S3, "Categorizing your storage using tags".

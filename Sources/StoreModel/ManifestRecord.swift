@@ -4,8 +4,8 @@ package enum ReferenceOwner: Hashable, Comparable, Sendable, BinaryRecord {
     case version(RegisterKey, VersionID)
     /// Another manifest that borrows chunks from this one.
     case manifest(ManifestID)
-    /// A multipart upload in the object record of this register: it references the manifest of its
-    /// parts while it is open.
+    /// A multipart upload in this register: it references the manifest of its parts while it is
+    /// open.
     case upload(RegisterKey, UploadID)
 
     package init(from reader: inout ByteReader) throws(RecordError) {

@@ -72,8 +72,7 @@ extension Version {
     /// Skips the fields before the content.
     ///
     /// - Returns: false if the version must be decoded, for example a delete marker.
-    fileprivate static func skipDescription(_ reader: inout ByteReader) throws(RecordError) -> Bool
-    {
+    static func skipDescription(_ reader: inout ByteReader) throws(RecordError) -> Bool {
         _ = try VersionID(from: &reader)
         guard try reader.read(UInt8.self) < 2 else { return false }
         try reader.skipASCII(limit: Self.etagBytes)

@@ -22,6 +22,11 @@ package enum Entry: Hashable, Sendable, BinaryRecord {
         }
     }
 
+    /// The id of an upload that has a register of its own; nil for other entries.
+    package var registeredUpload: UploadID? {
+        if case .upload(let id) = self, id.hasRegister { id } else { nil }
+    }
+
     /// The owner of the entry's reference, as the manifest stores it.
     package func owner(in key: RegisterKey) -> ReferenceOwner {
         let owner: ReferenceOwner =
@@ -65,7 +70,9 @@ package struct Garbage: Hashable, Sendable, BinaryRecord {
 ///     version u8 = 1 | versions: u32 count, each | uploads: u32 count, each
 ///     | garbage: u32 count, each | last modified u64
 ///
-/// or, if a rename concerns it, `version u8 = 2`, the same, and `fence u64 | pending?`.
+/// or, if a rename concerns it, `version u8 = 2`, the same, and `fence u64 | pending?`. With
+/// archive pages: `version u8 = 4 | fence u64 | pending? | archive root`, and then the fields of
+/// version 1, each version after its sequence number.
 ///
 /// Versions are newest first and include delete markers; at most one is the null version, and a
 /// bucket that was never versioned has no other. A record without versions and uploads exists only
@@ -82,6 +89,8 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
     package var fence: UInt64 = 0
     /// A rename from or to this key that has not finished.
     package var pending: PendingRename?
+    /// The pages of older versions; nil if ``versions`` are all.
+    package var archive: ArchiveRoot?
 
     package init(
         versions: [Version],
@@ -97,11 +106,21 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         let version: UInt8 = try reader.read()
-        guard version == 1 || version == Self.renamingVersion else {
-            throw .unsupportedVersion(version)
-        }
-        self.versions = try reader.readList(limit: Limit.versions) {
-            reader throws(RecordError) in try Version(from: &reader)
+        switch version {
+        case 1, Self.renamingVersion:
+            self.versions = try reader.readList(limit: Limit.versions) {
+                reader throws(RecordError) in
+                try Version(from: &reader)
+            }
+        case Self.archiveVersion:
+            (self.fence, self.pending) = try Self.rename(from: &reader)
+            let archive = try ArchiveRoot(from: &reader)
+            let versions = try reader.readNumberedVersions(limit: Limit.versions)
+            guard versions.first?.sequence ?? 0 <= archive.last else {
+                throw .invalid("last sequence number")
+            }
+            (self.archive, self.versions) = (archive, versions)
+        default: throw .unsupportedVersion(version)
         }
         guard self.versions.count(where: \.isNull) <= 1 else { throw .invalid("null versions") }
         self.uploads = try reader.readList(limit: Limit.uploads) {
@@ -112,20 +131,29 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
         }
         self.modified = try HybridTime(from: &reader)
         guard version == Self.renamingVersion else { return }
-        self.fence = try reader.read()
-        self.pending = try reader.readOptional {
-            reader throws(RecordError) in try PendingRename(from: &reader)
-        }
+        (self.fence, self.pending) = try Self.rename(from: &reader)
         guard self.isRenaming else { throw .invalid("no rename") }
     }
 
     /// The format version of a record with a rename.
     private static let renamingVersion: UInt8 = 2
+    /// The format version of a record with archive pages.
+    static let archiveVersion: UInt8 = 4
+
+    static func rename(from reader: inout ByteReader) throws(RecordError) -> (
+        fence: UInt64, pending: PendingRename?
+    ) {
+        (try reader.read(), try reader.readOptional(PendingRename.init(from:)))
+    }
 
     private var isRenaming: Bool { self.fence > 0 || self.pending != nil }
 
     /// The pending rename of an encoded record; decodes only records of the rename format.
     package static func pending(in body: [UInt8]?) throws(RecordError) -> PendingRename? {
+        if let body, body.first == Self.archiveVersion {
+            var reader = ByteReader(body.dropFirst())
+            return try Self.rename(from: &reader).pending
+        }
         guard let body, body.first == Self.renamingVersion else {
             assert(
                 body.flatMap { try? Self(decoding: $0) }?.pending == nil,
@@ -139,14 +167,31 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
     package func encode(into writer: inout ByteWriter) {
         assert(self.versions.count <= Limit.versions, "Versions are bounded.")
         assert(self.uploads.count <= Limit.uploads, "Open uploads are bounded.")
-        writer.write(self.isRenaming ? Self.renamingVersion : UInt8(1))
-        writer.writeList(self.versions) { $1.encode(into: &$0) }
+        if let archive = self.archive {
+            writer.write(Self.archiveVersion)
+            self.encodeRename(into: &writer)
+            archive.encode(into: &writer)
+            writer.writeNumbered(self.versions)
+        } else {
+            writer.write(self.isRenaming ? Self.renamingVersion : UInt8(1))
+            writer.writeList(self.versions) { $1.encode(into: &$0) }
+        }
         writer.writeList(self.uploads) { $1.encode(into: &$0) }
         writer.writeList(self.garbage) { $1.encode(into: &$0) }
         self.modified.encode(into: &writer)
-        guard self.isRenaming else { return }
+        if self.isRenaming, self.archive == nil { self.encodeRename(into: &writer) }
+    }
+
+    private func encodeRename(into writer: inout ByteWriter) {
         writer.write(self.fence)
         writer.writeOptional(self.pending) { $1.encode(into: &$0) }
+    }
+
+    /// Inserts a version as the newest one, with the next sequence number.
+    package mutating func insertNewest(_ version: Version) {
+        var version = version
+        version.sequence = self.archive?.number(version) ?? 0
+        self.versions.insert(version, at: 0)
     }
 
     /// The newest version; it may be a delete marker.

@@ -2,7 +2,6 @@
 ///
 /// A rename is identified by the id of the version that it creates at the target. Source:
 /// docs/protocol/renaming.md.
-/// docs/protocol/renaming.md.
 package enum PendingRename: Hashable, Sendable, BinaryRecord {
     /// Write intent at the target: the source decides whether the version becomes current.
     case incoming(IncomingVersion)
@@ -81,10 +80,12 @@ extension ObjectRecord {
         return incoming
     }
 
-    /// All versions that reference manifests: those of the key, and that of a pending rename.
+    /// All that references manifests: the record's versions, that of a pending rename, and pages.
     package var holders: [Version] {
-        guard let incoming = self.incoming else { return self.versions }
-        return self.versions + [incoming.version]
+        var holders = self.versions
+        if let incoming = self.incoming { holders.append(incoming.version) }
+        if let archive = self.archive { holders += archive.pages.map(\.holder) }
+        return holders
     }
 
     /// The record after the pending rename to this key has been applied.
@@ -92,7 +93,7 @@ extension ObjectRecord {
         guard let incoming = self.incoming else { return self }
         var record = self
         record.versions.removeAll { $0.isNull }
-        record.versions.insert(incoming.version, at: 0)
+        record.insertNewest(incoming.version)
         record.pending = nil
         assert(record.versions.count(where: \.isNull) == 1, "A key has one null version.")
         return record

@@ -32,6 +32,8 @@ package struct RecentRequest: Hashable, Sendable, BinaryRecord {
         case markerDeleted
         /// A delete marker was added.
         case hidden
+        /// An upload got its id: ``RecentRequest/upload``.
+        case opened
     }
 
     package let key: IdempotencyKey
@@ -52,6 +54,19 @@ package struct RecentRequest: Hashable, Sendable, BinaryRecord {
         self.etag = effect == .deleted ? "" : version.etag
         self.effect = effect
     }
+
+    package init(_ key: IdempotencyKey, opened upload: UploadID) {
+        assert(upload.hasRegister, "Other uploads store their idempotency key.")
+        self.key = key
+        self.time = upload.time
+        self.version = VersionID(high: upload.high, low: upload.low)
+        self.isNull = false
+        self.etag = ""
+        self.effect = .opened
+    }
+
+    /// The id of the upload that was opened, in the place of a version's.
+    package var upload: UploadID { UploadID(high: self.version.high, low: self.version.low) }
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         self.key = try IdempotencyKey(from: &reader)
@@ -91,6 +106,7 @@ extension RecentRequest.Effect: BinaryRecord {
         case 5: self = .deleted
         case 6: self = .markerDeleted
         case 7: self = .hidden
+        case 8: self = .opened
         case let tag: throw .unknownTag(tag)
         }
     }
@@ -108,6 +124,7 @@ extension RecentRequest.Effect: BinaryRecord {
         case .deleted: writer.write(UInt8(5))
         case .markerDeleted: writer.write(UInt8(6))
         case .hidden: writer.write(UInt8(7))
+        case .opened: writer.write(UInt8(8))
         }
     }
 }

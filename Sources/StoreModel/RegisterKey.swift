@@ -4,6 +4,7 @@
 /// one range:
 ///
 ///     object   0x10 | bucket u64 | key bytes
+///     upload   0x14 | bucket u64 | key and upload id (``UploadRowName``)
 ///     part     0x18 | bucket u64 | upload id (16 bytes) | part number u16 | key bytes
 ///     manifest 0x20 | partition u16 | creation ballot (16 bytes)
 ///     bucket   0x40 | name bytes
@@ -11,6 +12,8 @@
 ///     access keys 0x60
 package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomStringConvertible {
     case object(BucketID, ObjectKey)
+    /// A multipart upload: in the partition of its object, on the same replicas.
+    case upload(BucketID, ObjectKey, UploadID)
     /// A part of an upload: in the partition of its object, on the same replicas.
     case part(BucketID, ObjectKey, UploadID, PartNumber)
     case manifest(ManifestID)
@@ -32,6 +35,10 @@ package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
         switch self {
         case .object(let bucket, let key):
             Self.writeObject(bucket, key, into: &writer)
+        case .upload(let bucket, let key, let upload):
+            writer.write(UInt8(0x14))
+            bucket.encode(into: &writer)
+            writer.writeRaw(UploadRowName.name(key.bytes, upload))
         case .part(let bucket, let key, let upload, let number):
             writer.write(UInt8(0x18))
             bucket.encode(into: &writer)
@@ -63,6 +70,13 @@ package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
         case Self.objectTag:
             let bucket = try BucketID(from: &reader)
             self = .object(bucket, try Self.key(&reader))
+        case 0x14:
+            let bucket = try BucketID(from: &reader)
+            let name = UploadRowName.parts(of: try reader.readRaw(reader.left))
+            guard let key = ObjectKey(name.key), let upload = name.upload else {
+                throw .invalid("name of an upload")
+            }
+            self = .upload(bucket, key, upload)
         case 0x18:
             let bucket = try BucketID(from: &reader)
             let upload = try UploadID(from: &reader)
@@ -133,7 +147,8 @@ package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
             hash.combine(bigEndian: bucket.number)
             hash.combine(key.bytes)
             return PartitionID(hash: hash.value)
-        case .part(let bucket, let key, _, _): return RegisterKey.object(bucket, key).partition
+        case .upload(let bucket, let key, _), .part(let bucket, let key, _, _):
+            return RegisterKey.object(bucket, key).partition
         case .manifest(let manifest): return manifest.partition
         case .bucket, .layout, .accessKeys: return .system
         }
@@ -151,14 +166,21 @@ package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
     /// The bucket whose generation accepts must carry; nil for other registers.
     package var bucket: BucketID? {
         switch self {
-        case .object(let bucket, _), .part(let bucket, _, _, _): bucket
+        case .object(let bucket, _), .upload(let bucket, _, _), .part(let bucket, _, _, _): bucket
         case .manifest, .bucket, .layout, .accessKeys: nil
         }
+    }
+
+    /// The register that stores an upload of this object: its own, or the object's.
+    package func register(of upload: UploadID) -> RegisterKey {
+        guard upload.hasRegister, case .object(let bucket, let key) = self else { return self }
+        return .upload(bucket, key, upload)
     }
 
     package var description: String {
         switch self {
         case .object(let bucket, let key): "object \(bucket)/\(key)"
+        case .upload(let bucket, let key, let upload): "upload \(upload) of \(bucket)/\(key)"
         case .part(let bucket, let key, let upload, let number):
             "part \(number) of upload \(upload) of \(bucket)/\(key)"
         case .manifest(let manifest): "manifest \(manifest)"

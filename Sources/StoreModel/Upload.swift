@@ -48,7 +48,7 @@ package struct UploadList: Hashable, Sendable, BinaryRecord {
     }
 }
 
-/// An open multipart upload: an entry of its object's record.
+/// A multipart upload, in a register of its own (``UploadRecord``) or in its object's record.
 ///
 ///     upload id | manifest id | ceiling ballot | storage class u8 | initiated u64
 ///     | flags u8 | checksum kind, if bit 0 | idempotency key, if bit 1 | metadata
@@ -131,7 +131,7 @@ package struct Upload: Hashable, Sendable, BinaryRecord {
         self.access.encode(into: &writer)
     }
 
-    var withoutMetadata: Upload {
+    package var withoutMetadata: Upload {
         Upload(
             id: self.id,
             manifest: self.manifest,
@@ -140,7 +140,8 @@ package struct Upload: Hashable, Sendable, BinaryRecord {
             initiated: self.initiated,
             checksum: self.checksum,
             metadata: ObjectMetadata(),
-            access: AccessList(owner: self.access.owner)
+            access: AccessList(owner: self.access.owner),
+            idempotencyKey: self.id.hasRegister ? self.idempotencyKey : nil
         )
     }
 }

@@ -1,7 +1,9 @@
-/// Random 128-bit id of a multipart upload, drawn by the operation that creates it and never
-/// reused.
+/// The id of a multipart upload, drawn by the operation that creates it and never reused.
 ///
-/// So a closed upload stays closed.
+///     microseconds since 1970 (64 bits) | 0x75706C | 40 random bits
+///
+/// So a closed upload stays closed, and uploads are listed in order of initiation. Uploads in the
+/// record of their key, as release 0.1.0 stores them, have 128 random bits.
 package struct UploadID: Hashable, Comparable, Sendable, BinaryRecord, CustomStringConvertible {
     package static let byteCount = 16
 
@@ -12,6 +14,26 @@ package struct UploadID: Hashable, Comparable, Sendable, BinaryRecord, CustomStr
         self.high = high
         self.low = low
     }
+
+    private static let registerMark: UInt64 = 0x75_706C
+    private static let timeMax: UInt64 = 1 << 53 - 1
+
+    /// The id of an upload with a register of its own.
+    package init(at time: HybridTime, random: UInt64) {
+        self.init(
+            high: min(time.microseconds, Self.timeMax),
+            low: Self.registerMark << 40 | random >> 24
+        )
+        assert(self.hasRegister, "The id shows where the upload is stored.")
+    }
+
+    /// Whether the upload has a register of its own; true for one random id in 2³⁵.
+    package var hasRegister: Bool {
+        self.high <= Self.timeMax && self.low >> 40 == Self.registerMark
+    }
+
+    /// When an upload with a register was initiated.
+    package var time: HybridTime { HybridTime(microseconds: self.high) }
 
     /// Parses ``description``, the form that clients send.
     ///

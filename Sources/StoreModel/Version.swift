@@ -78,6 +78,10 @@ package struct Version: Hashable, Sendable, BinaryRecord {
     /// At most ``Limit/objectTags``.
     package var tags: [Tag]
     package var access: AccessList
+    /// Sequence number: the position among the versions of a key with archive pages; otherwise 0.
+    ///
+    /// Not part of the binary form: records and pages store it before the version.
+    package var sequence: UInt64 = 0
 
     package init(
         id: VersionID,

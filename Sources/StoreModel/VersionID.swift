@@ -1,4 +1,9 @@
-/// Random 128-bit id of an object version, drawn by the operation that creates it and never reused.
+/// The id of an object version, drawn by the operation that creates it and never reused.
+///
+///     milliseconds since 1970 (48 bits) | 0x7472 | 64 random bits
+///
+/// The time selects the archive pages that may have the version (rule V13). Ids of release 0.1.0
+/// are 128 random bits.
 package struct VersionID: Hashable, Sendable, BinaryRecord, CustomStringConvertible {
     package let high: UInt64
     package let low: UInt64
@@ -6,6 +11,18 @@ package struct VersionID: Hashable, Sendable, BinaryRecord, CustomStringConverti
     package init(high: UInt64, low: UInt64) {
         self.high = high
         self.low = low
+    }
+
+    private static let timeMark: UInt64 = 0x7472
+
+    package init(at time: HybridTime, random: UInt64) {
+        self.init(high: time.milliseconds << 16 | Self.timeMark, low: random)
+        assert(self.milliseconds != nil, "A new id has a time.")
+    }
+
+    /// When the id was drawn; nil for a random one.
+    package var milliseconds: UInt64? {
+        self.high & 0xFFFF == Self.timeMark ? self.high >> 16 : nil
     }
 
     package init(from reader: inout ByteReader) throws(RecordError) {

@@ -33,7 +33,7 @@ extension Version {
 }
 
 extension ObjectRecord {
-    /// The version with this id; it may be a delete marker.
+    /// The version with this id, unless it is archived; it may be a delete marker.
     package subscript(name: VersionName) -> Version? {
         self.versions.first { $0.name == name }
     }
@@ -41,15 +41,18 @@ extension ObjectRecord {
 
 /// The versions of one key in a listing, without their content.
 ///
-///     u32 count, each
+///     u32 count, each | u8 = 1, if the key has archive pages
 package struct VersionList: Hashable, Sendable, BinaryRecord {
     /// Newest first, with delete markers, never empty.
     package let versions: [Version]
+    /// Whether further versions are in archive pages.
+    package let hasArchive: Bool
 
     /// - Returns: nil if there is none.
     package init?(_ record: ObjectRecord) {
         guard !record.versions.isEmpty else { return nil }
         self.versions = record.versions.map(\.asListed)
+        self.hasArchive = record.archive != nil
     }
 
     package init(from reader: inout ByteReader) throws(RecordError) {
@@ -57,11 +60,14 @@ package struct VersionList: Hashable, Sendable, BinaryRecord {
             reader throws(RecordError) in try Version(from: &reader)
         }
         guard !self.versions.isEmpty else { throw .invalid("empty list of versions") }
+        self.hasArchive = reader.left > 0
+        if self.hasArchive, try !reader.readBool() { throw .trailingBytes(1) }
     }
 
     package func encode(into writer: inout ByteWriter) {
         assert(self.versions.count <= Limit.versions, "Versions are bounded.")
         writer.writeList(self.versions) { $1.encode(into: &$0) }
+        if self.hasArchive { writer.write(true) }
     }
 }
 
@@ -71,6 +77,7 @@ extension Version {
         var version = self.withoutContent
         version.metadata = ObjectMetadata()
         version.parts = []
+        version.sequence = 0
         return version
     }
 }

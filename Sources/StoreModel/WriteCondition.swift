@@ -75,8 +75,11 @@ package enum WriteRefusal: Hashable, Sendable {
     case preconditionFailed
     /// The condition needs an object, and there is none.
     case targetMissing
-    /// The key has too many dropped references that are not released yet.
+    /// The key has too many dropped references that are not released yet, or too many masks.
     case garbageFull
-    /// The key has ``Limit/objectVersions``, or its record ``Limit/objectRecordBytes``.
+    /// The record has ``Limit/objectVersions``, or ``Limit/objectRecordBytes``.
     case tooManyVersions
+
+    /// Whether the change may succeed after garbage collection or a compaction.
+    package var isForRoom: Bool { self == .garbageFull || self == .tooManyVersions }
 }

@@ -50,6 +50,8 @@ package enum MessageKind: UInt8, Hashable, Sendable, CaseIterable {
     case floors = 24
     /// A partition and its floors on other nodes → done.
     case raiseFloors = 25
+    /// Keys of rows with ballots → whether the node has accepted each at that very ballot.
+    case compareRows = 30
     /// Nothing → the cluster formats that the node reads and writes.
     case format = 31
     /// A forwarded change of a register → changeReply.
@@ -78,5 +80,6 @@ package enum MessageKind: UInt8, Hashable, Sendable, CaseIterable {
     case fenceList = 82
     case floorPair = 83
     case seenStart = 84
+    case equalRows = 87
     case changeReply = 76
 }

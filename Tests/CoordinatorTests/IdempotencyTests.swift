@@ -232,7 +232,7 @@ struct IdempotencyTests {
 
     @Test("A node adopts the format of another member while a third one is down")
     func adoption() throws {
-        try TestCluster.run { cluster in
+        try TestCluster.run(format: .first) { cluster in
             await cluster[0].membership.negotiateFormat()
             cluster.nodes[2].machine.crash()
             await cluster[1].membership.negotiateFormat()
@@ -262,7 +262,7 @@ struct IdempotencyTests {
 
     @Test("No request is recorded until all members have stated their format; that lasts")
     func format() throws {
-        try TestCluster.run { cluster in
+        try TestCluster.run(format: .first) { cluster in
             cluster.nodes[2].machine.crash()
             let first = cluster.nodes[0]
             first.machine.environment.background.run {

@@ -92,6 +92,7 @@ final class Ledger: Sendable {
                 switch key {
                 case .object: "object"
                 case .part: "part"
+                case .upload: "upload"
                 case .manifest: "manifest"
                 case .bucket: "bucket"
                 case .layout: "layout"
@@ -116,6 +117,7 @@ final class Ledger: Sendable {
         case .format: return "format"
         case .digests: return "digests"
         case .ballots: return "ballots"
+        case .compareRows: return "compare rows"
         case .announce: return "announce"
         case .inFlight: return "in flight"
         case .haveChunks: return "have chunks"
@@ -201,6 +203,12 @@ struct CountingStorage: LocalStorage {
 
     func raiseClusterFormat(to format: ClusterFormat) async throws(PeerCallError) {
         try await self.node.raiseClusterFormat(to: format)
+    }
+
+    func takeUnsettledTombstones() -> [RowBallot] { self.node.takeUnsettledTombstones() }
+
+    func settle(_ tombstones: [RowBallot], under epoch: UInt64) async throws(PeerCallError) -> Int {
+        try await self.node.settle(tombstones, under: epoch)
     }
 
     func perform(

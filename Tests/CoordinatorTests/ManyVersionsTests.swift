@@ -1,4 +1,5 @@
 import Coordinator
+import MetadataClient
 import ObjectStore
 import PeerProtocol
 import Register
@@ -8,7 +9,7 @@ import StoreModel
 import TestSupport
 import Testing
 
-/// Keys with the maximum number of versions.
+/// Keys whose record is full.
 struct ManyVersionsTests {
     private static let name = object("index")
 
@@ -67,11 +68,11 @@ struct ManyVersionsTests {
     }
 
     @Test(
-        "A key takes 999 versions from puts, copies and uploads, and can still be deleted",
+        "During an upgrade a key takes 999 versions, and can still be deleted",
         .enabled(if: Thoroughness.isFull)
     )
     func full() throws {
-        try TestCluster.run { cluster in
+        try TestCluster.run(format: .first) { cluster in
             try await cluster[0].put(object("source"), content(10, seed: 9))
             try await Self.fill(cluster, versions: Limit.objectVersions - 1)
             let upload = try await cluster[0].createUpload(Self.name)
@@ -100,7 +101,7 @@ struct ManyVersionsTests {
         .enabled(if: Thoroughness.isFull)
     )
     func deleteAll() throws {
-        try TestCluster.run { cluster in
+        try TestCluster.run(format: .first) { cluster in
             let names = try await Self.fill(cluster, versions: Limit.objectVersions)
             cluster.clearLedgers()
             let results = await cluster[0].delete(
@@ -144,11 +145,44 @@ struct ManyVersionsTests {
         }
     }
 
-    @Test("A deletion without room for its garbage fails alone, after it has waited")
-    func garbage() throws {
+    @Test("A full record of an earlier release takes the next version; random ids are still found")
+    func migration() throws {
+        try TestCluster.run { cluster in
+            let old = try await Self.fill(cluster, versions: Limit.versions)
+            let new = try await cluster[0].put(Self.name, content(10)).name
+            #expect(try await cluster[1].allVersions() == [new] + old)
+            for number in [0, 500, 999] {
+                #expect(
+                    try await cluster[2].open(Self.name, version: old[number]).summary.etag
+                        == "e\(number)"
+                )
+            }
+        }
+    }
+
+    @Test("Deletions make room for their garbage", arguments: [1, 2])
+    func garbage(count: Int) throws {
+        try TestCluster.run { cluster in
+            try await Self.fill(cluster, versions: 0, garbage: Limit.garbage)
+            var requests: [DeleteRequest] = []
+            for _ in 0..<count {
+                // Content of this size is in chunks: its manifest has to be released.
+                let version = try await cluster[0].put(Self.name, content(10_000)).name
+                requests.append(DeleteRequest(name: Self.name, version: version))
+            }
+            #expect(
+                try await cluster[0].delete(requests).map { try $0.get().version }
+                    == requests.map(\.version)
+            )
+            #expect(try await Self.versions(cluster[1]) == 0)
+        }
+    }
+
+    @Test("A deletion for whose garbage no room can be made fails alone, in bounded time")
+    func noRoom() throws {
         try TestCluster.run { cluster in
             try await Self.fill(cluster, versions: 0, garbage: Limit.garbage - 1)
-            // Content of this size is in chunks: its manifest has to be released.
+            cluster[0].metadata.writer.compactor = nil
             var names: [VersionName?] = []
             for seed in UInt64(1)...2 {
                 names.append(try await cluster[0].put(Self.name, content(10_000, seed: seed)).name)
@@ -157,50 +191,8 @@ struct ManyVersionsTests {
                 names.map { DeleteRequest(name: Self.name, version: $0) }
             )
             #expect(try results[0].get().version == names[0])
-            #expect(throws: ClusterError.self) { try results[1].get() }
+            #expect(await code { _ = try results[1].get() } == .busy)
             #expect(try await cluster[1].get(Self.name) == content(10_000, seed: 2))
-        }
-    }
-
-    /// Deletions of two versions of a key whose garbage is full.
-    private static func deletionsWithoutRoom(
-        _ cluster: TestCluster
-    ) async throws -> [DeleteRequest] {
-        try await Self.fill(cluster, versions: 0, garbage: Limit.garbage)
-        var requests: [DeleteRequest] = []
-        for seed in UInt64(1)...2 {
-            let version = try await cluster[0].put(Self.name, content(10_000, seed: seed)).name
-            requests.append(DeleteRequest(name: Self.name, version: version))
-        }
-        return requests
-    }
-
-    @Test("A deletion that has waited for garbage collection returns its last attempt's result")
-    func garbageThenTimeout() throws {
-        try TestCluster.run { cluster in
-            let requests = try await Self.deletionsWithoutRoom(cluster)
-            async let deleted = cluster[0].delete(requests)
-            await cluster.wait(.milliseconds(500))
-            cluster.isolate(0)
-            for result in await deleted {
-                #expect(await code { _ = try result.get() } == .quorumUnavailable)
-            }
-        }
-    }
-
-    @Test("A request waits for garbage collection a limited time, however many changes it makes")
-    func garbageOnce() throws {
-        try TestCluster.run { cluster in
-            let requests = try await Self.deletionsWithoutRoom(cluster)
-            // Versions of one key are deleted together unless another key comes between them.
-            let other = DeleteRequest(name: object("other"))
-            let start = cluster.simulator.nanoseconds
-            let results = await cluster[0].delete(requests + [other] + requests)
-            let time = Duration.nanoseconds(Int64(cluster.simulator.nanoseconds - start))
-            #expect(time < .seconds(15))
-            for (index, result) in results.enumerated() {
-                #expect(await code { _ = try result.get() } == (index == 2 ? nil : .busy))
-            }
         }
     }
 }

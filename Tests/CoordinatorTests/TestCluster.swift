@@ -43,6 +43,7 @@ struct TestCluster: Sendable {
         _ count: Int = 3,
         seed: UInt64 = 1,
         countsRoundTrips: Bool = false,
+        format: ClusterFormat = .newest,
         bugs: AcceptorBugs = [],
         log: NodeLog? = nil,
         settings change: @escaping @Sendable (inout CoordinatorSettings) -> Void = { _ in },
@@ -77,6 +78,7 @@ struct TestCluster: Sendable {
                 log
             )
             try await cluster.form()
+            for node in cluster.nodes { try await node.storage.raiseClusterFormat(to: format) }
             try await cluster[0].createBucket(photos)
             for node in cluster.nodes { _ = try await node.coordinator.bucket(photos) }
             cluster.clearLedgers()

@@ -54,7 +54,8 @@ extension SplitMix64 {
     }
 
     mutating func registerKey() -> RegisterKey {
-        switch UInt8.random(in: 0..<6, using: &self) {
+        switch UInt8.random(in: 0..<7, using: &self) {
+        case 6: .upload(self.bucketID(), self.objectKey(), self.uploadID())
         case 0: .object(self.bucketID(), self.objectKey())
         case 4: .part(self.bucketID(), self.objectKey(), self.uploadID(), self.partNumber())
         case 1: .manifest(self.manifestID())
@@ -350,6 +351,45 @@ extension SplitMix64 {
 
     mutating func garbage() -> Garbage {
         Garbage(entry: self.entry(), manifest: self.manifestID(), fence: self.ballot())
+    }
+
+    mutating func uploadRecord() -> UploadRecord {
+        var record = UploadRecord(self.upload())
+        if self.flip() {
+            record.state = .completing(.init(version: self.versionID(), ceiling: self.ballot()))
+        }
+        if self.flip() { record.state = .closed(fence: self.ballot(), at: self.time()) }
+        return record
+    }
+
+    /// A page with the sequence number 7, or an index page above one.
+    mutating func archivePage() -> ArchivePage {
+        var version = self.version()
+        (version.isNull, version.sequence) = (false, 7)
+        return ArchivePage(
+            of: self.registerKey(),
+            self.flip() ? .versions([version]) : .pages([self.pageReference()])
+        )
+    }
+
+    mutating func pageReference() -> PageReference {
+        PageReference(
+            self.archivePage(),
+            id: self.versionID(),
+            segment: SegmentRun(manifest: self.manifestID(), length: 500),
+            ceiling: self.ballot()
+        )
+    }
+
+    mutating func archivedRecord() -> ObjectRecord {
+        var record = self.objectRecord()
+        let versions = record.versions
+        record.versions = []
+        record.archive = ArchiveRoot(last: 9, created: self.time())
+        record.archive?.pages = [self.pageReference()]
+        for number in UInt64(1)...7 where self.flip() { record.archive?.masks.insert(number) }
+        for version in versions { record.insertNewest(version) }
+        return record
     }
 
     mutating func objectRecord() -> ObjectRecord {

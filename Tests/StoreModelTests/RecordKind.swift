@@ -69,6 +69,9 @@ struct RecordKind: Sendable, CustomTestStringConvertible {
             return list
         },
         RecordKind("ObjectRecord") { $0.objectRecord() },
+        RecordKind("ObjectRecord with pages") { $0.archivedRecord() },
+        RecordKind("ArchivePage") { $0.archivePage() },
+        RecordKind("UploadRecord") { $0.uploadRecord() },
         RecordKind("PendingRename") { $0.pendingRename() },
         RecordKind("LayoutNode") { $0.layoutNode() },
         RecordKind("ReplicaEntry") {

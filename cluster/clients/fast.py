@@ -31,7 +31,7 @@ class FastClient:
         self.region = keys["AWS_DEFAULT_REGION"]
         self.timeout = timeout
         self.day = self.signing_key = None
-        self.socket = self.reader = None
+        self.socket = self.reader = self.version = None
 
     def close(self):
         if self.socket is not None:
@@ -46,7 +46,9 @@ class FastClient:
         self.reader = self.socket.makefile("rb", buffering=1 << 16)
 
     def put(self, bucket, key, body):
+        """Returns the version id, if there is one."""
         self.request("PUT", f"/{bucket}/{quote(key)}", body=body)
+        return self.version
 
     def get(self, bucket, key):
         return self.request("GET", f"/{bucket}/{quote(key)}")
@@ -107,10 +109,13 @@ class FastClient:
         if not line:
             raise ConnectionResetError("the connection was closed")
         status, length, is_chunked = int(line.split()[1]), 0, False
+        self.version = None
         while (line := self.reader.readline()) not in (b"\r\n", b""):
             name, value = line.split(b":", 1)
             if name.lower() == b"content-length":
                 length = int(value)
+            elif name.lower() == b"x-amz-version-id":
+                self.version = value.strip().decode()
             elif name.lower() == b"transfer-encoding":
                 is_chunked = b"chunked" in value
         body = b"" if not has_body else self.chunks() if is_chunked else self.exactly(length)

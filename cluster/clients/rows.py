@@ -2,7 +2,7 @@
 
 import ctypes
 
-FAMILIES = ["default", "rows", "partitions", "chunks", "node", "tails"]
+FAMILIES = ["default", "rows", "partitions", "chunks", "node", "tails", "deleted"]
 
 
 def flip(path, offset, bit=3):

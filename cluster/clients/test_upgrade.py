@@ -14,7 +14,7 @@ import pytest
 from cluster import BINARY, QUICK, are_free, content, started, wait_until
 from dataset import ALICE
 from inventory import fingerprint, inventory
-from releases import BASE_PORT, RELEASES, unpack
+from releases import BASE_PORT, RELEASES, full_key_body, unpack
 
 sys.path.append(str(RELEASES))
 import frames  # noqa: E402
@@ -130,6 +130,30 @@ def test_data_of_a_release_is_read_and_changed(upgraded, version):
     wait_until(
         lambda: upgraded.total("triolet_chunks_stored") == 0, "chunks without an object", within=120
     )
+
+
+@pytest.mark.parametrize("version", ["0.1.0.full-key"])
+def test_key_at_the_limits_of_a_release_goes_on(upgraded):
+    s3, name = upgraded.s3(1, attempts=4), {"Bucket": "full", "Key": "key"}
+    s3.put_object(**name, Body=full_key_body(999))
+    pages = list(s3.get_paginator("list_object_versions").paginate(Bucket="full"))
+    ids = [version["VersionId"] for page in pages for version in page["Versions"]][::-1]
+    assert len(ids) == 1000 and len(pages[0]["DeleteMarkers"]) == 1
+    for number in [*range(0, 1000, 50), 999]:
+        assert s3.get_object(**name, VersionId=ids[number])["Body"].read() == full_key_body(number)
+
+    new = s3.create_multipart_upload(**name)["UploadId"]
+    uploads = {upload["UploadId"] for upload in s3.list_multipart_uploads(Bucket="full")["Uploads"]}
+    assert len(uploads) == 101 and new in uploads
+    old = max(uploads - {new})
+    part = {"PartNumber": 1, "ETag": s3.list_parts(**name, UploadId=old)["Parts"][0]["ETag"]}
+    s3.complete_multipart_upload(**name, UploadId=old, MultipartUpload={"Parts": [part]})
+    assert s3.get_object(**name)["Body"].read() == old.encode()
+    for upload in uploads - {old}:
+        s3.abort_multipart_upload(**name, UploadId=upload)
+    s3.delete_objects(Bucket="full", Delete={"Objects": [{"Key": "key", "VersionId": each} for each in ids]})
+    delete_everything(s3)
+    wait_until(lambda: upgraded.total("triolet_chunks_stored") == 0, "chunks without an object", within=120)
 
 
 def test_recorded_frames_of_a_release_get_its_replies(version):

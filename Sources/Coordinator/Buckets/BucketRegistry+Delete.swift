@@ -120,6 +120,7 @@ extension BucketRegistry {
         let subjects: [ScanRequest.Subject] = [
             .versions(deleting.id, prefix: [], delimiter: nil),
             .uploads(deleting.id, prefix: [], delimiter: nil),
+            .uploadRegisters(deleting.id, prefix: [], delimiter: nil),
         ]
         for subject in subjects {
             let isEmpty = try await listing.isEmpty(subject, at: fenced, by: layout) {
@@ -136,29 +137,40 @@ extension BucketRegistry {
         _ key: RegisterKey,
         _ deleting: BucketRecord
     ) async throws(ClusterError) -> Bool {
-        var record = try await self.recommit(key, deleting)
+        if case .upload(let bucket, let object, let id) = key {
+            // The key first: it forgets a completion only after the upload is closed.
+            if try await self.recommit(.object(bucket, object), deleting, ObjectRecord.init(_:))
+                .hasClosed(id)
+            {
+                return true
+            }
+            return try await self.recommit(key, deleting) { try UploadRecord($0)?.isClosed ?? true }
+        }
+        var record = try await self.recommit(key, deleting, ObjectRecord.init(_:))
         if let incoming = record.incoming {
             // A committed rename may have its version at neither key yet.
             let pending = PendingRename.incoming(incoming)
             try await self.metadata.end(pending, at: key, generation: deleting.generation)
-            record = try await self.recommit(key, deleting)
+            record = try await self.recommit(key, deleting, ObjectRecord.init(_:))
         }
         return record.holders.isEmpty && record.uploads.isEmpty
     }
 
-    private func recommit(
+    private func recommit<Record>(
         _ key: RegisterKey,
-        _ deleting: BucketRecord
-    ) async throws(ClusterError) -> ObjectRecord {
+        _ deleting: BucketRecord,
+        _ decode: (RegisterValue?) throws -> Record
+    ) async throws(ClusterError) -> Record {
+        let state: RegisterState
         do throws(RegisterError) {
-            let state = try await self.metadata.proposer.recommit(
+            state = try await self.metadata.proposer.recommit(
                 key,
                 generation: deleting.generation,
                 deadline: self.metadata.settings.changeDeadline
             )
-            do throws(RecordError) {
-                return try ObjectRecord(state.value)
-            } catch { throw RegisterError.damaged(key) }
-        } catch { throw ClusterError(error) }
+        } catch {
+            throw ClusterError(error)
+        }
+        return try decoding { try decode(state.value) }
     }
 }

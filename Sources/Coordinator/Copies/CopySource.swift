@@ -6,7 +6,7 @@ import ObjectStore
 import StoreModel
 
 /// Finding the source of a copy; errors tell that it is the source that is missing.
-extension MetadataClient {
+extension VersionArchive {
     func findSource(
         _ name: ObjectName,
         _ version: VersionName?

@@ -112,7 +112,7 @@ final class ObjectCopier: Sendable {
         _ progress: CopyProgress
     ) async throws(ClusterError) -> CopyResult {
         async let found = outcome { () throws(ClusterError) in
-            try await self.metadata.findSource(request.source, request.sourceVersion)
+            try await self.manifests.archive.findSource(request.source, request.sourceVersion)
         }
         let bucket =
             if let cached { cached } else {
@@ -151,7 +151,10 @@ final class ObjectCopier: Sendable {
                 versionID = plan.versionID
             }
             #endif
-            version = try await self.metadata.sourceVersion(request.sourceVersion, of: source)
+            version = try await self.manifests.archive.sourceVersion(
+                request.sourceVersion,
+                of: source
+            )
         }
         throw ClusterError(.busy, facts: ["attempts": "\(Self.sourceAttempts)"])
     }

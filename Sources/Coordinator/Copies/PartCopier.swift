@@ -75,7 +75,7 @@ final class PartCopier: Sendable {
         _ progress: CopyProgress
     ) async throws(ClusterError) -> CopyPartResult {
         async let found = outcome { () throws(ClusterError) in
-            try await self.metadata.findSource(request.source, request.sourceVersion)
+            try await self.manifests.archive.findSource(request.source, request.sourceVersion)
         }
         let (target, upload) = try await self.metadata.openUpload(request.upload)
         let place = target.part(request.number, of: upload.id)
@@ -96,7 +96,10 @@ final class PartCopier: Sendable {
                 return try await self.store(part, plan, at: place, await promise)
             }
             if attempt == ObjectCopier.sourceAttempts { break }
-            version = try await self.metadata.sourceVersion(request.sourceVersion, of: source)
+            version = try await self.manifests.archive.sourceVersion(
+                request.sourceVersion,
+                of: source
+            )
         }
         throw ClusterError(.busy, facts: ["attempts": "\(ObjectCopier.sourceAttempts)"])
     }

@@ -1,3 +1,5 @@
+import Content
+import Manifests
 import MetadataClient
 import ObjectStore
 import PeerProtocol
@@ -13,28 +15,44 @@ extension ObjectLister {
         guard request.limit > 0 else { return VersionPage(entries: [], next: nil) }
         let rest = try await self.rest(of: request, bucket)
         var entries = rest.entries
+        if entries.count > request.limit { return Self.page(entries, cutTo: request.limit) }
         let page = try await self.versionListing(of: bucket, request.bucket).entries(
             .versions(bucket.id, prefix: request.prefix, delimiter: request.delimiter),
             after: rest.after,
             limit: request.limit
         )
-        for entry in page.entries {
+        for entry in page.entries where entries.count <= request.limit {
             switch entry {
             case .commonPrefix(let prefix): entries.append(.commonPrefix(prefix))
-            case .row(let key, let body): entries += try Self.versions(key, body)
+            case .row(.object(_, let key), let body):
+                let list = try decoding { try VersionList(decoding: body) }
+                let target = ObjectLocation(name: ObjectName(request.bucket, key), bucket: bucket)
+                entries +=
+                    list.hasArchive
+                    ? try await self.versions(
+                        of: target,
+                        after: nil,
+                        limit: request.limit + 1 - entries.count
+                    )
+                    : Self.entries(list.versions, of: key, newest: list.versions.first)
+            case .row: continue
             }
         }
         guard entries.count > request.limit else {
             return VersionPage(entries: entries, next: page.next.map { .init($0) })
         }
-        entries.removeLast(entries.count - request.limit)
-        return VersionPage(entries: entries, next: entries.last.map(Self.marker))
+        return Self.page(entries, cutTo: request.limit)
+    }
+
+    private static func page(_ entries: [VersionPage.Entry], cutTo limit: Int) -> VersionPage {
+        VersionPage(entries: Array(entries[..<limit]), next: Self.marker(after: entries[limit - 1]))
     }
 
     /// The remaining versions of the key within which the page starts, and the name after which the
     /// page continues.
     ///
-    /// If the last version of the previous page is deleted, all versions of its key are listed
+    /// If the last version of the previous page is deleted, newer versions may be listed
+    ///
     /// again: a duplicate is better than an omission.
     private func rest(
         of request: ListVersionsRequest,
@@ -45,10 +63,8 @@ extension ObjectLister {
             let key = ObjectKey(String(decoding: after.name, as: UTF8.self))
         else { return ([], request.after?.name) }
         let target = ObjectLocation(name: ObjectName(request.bucket, key), bucket: bucket)
-        let versions = try await self.metadata.record(target).versions
-        let last = versions.firstIndex { $0.name == version }
-        let start = last.map { $0 + 1 } ?? 0
-        guard start < versions.count else { return ([], after.name) }
+        let entries = try await self.versions(of: target, after: version, limit: request.limit + 1)
+        guard !entries.isEmpty else { return ([], after.name) }
         if let delimiter = request.delimiter,
             let group = CommonPrefix.of(
                 after.name,
@@ -58,9 +74,7 @@ extension ObjectLister {
         {
             return ([.commonPrefix(group)], group)
         }
-        let entries = versions.indices[start...].map { index -> VersionPage.Entry in
-            .version(ListedVersion(key, versions[index], isLatest: index == 0))
-        }
+
         return (entries, after.name)
     }
 
@@ -75,16 +89,22 @@ extension ObjectLister {
         return listing
     }
 
-    private static func versions(
-        _ key: RegisterKey,
-        _ body: [UInt8]
-    ) throws(ClusterError) -> [VersionPage.Entry] {
-        guard case .object(_, let object) = key else { return [] }
-        do throws(RecordError) {
-            return try VersionList(decoding: body).versions.enumerated().map { index, version in
-                .version(ListedVersion(object, version, isLatest: index == 0))
-            }
-        } catch { throw ClusterError(.internalError, "damaged: \(object)", cause: error) }
+    private func versions(of target: ObjectLocation, after marker: VersionName?, limit: Int)
+        async throws(ClusterError) -> [VersionPage.Entry]
+    {
+        try await self.archive.read(target) { record, pages in
+            Self.entries(
+                pages.versions(of: record, after: marker, limit: limit),
+                of: target.name.key,
+                newest: record.newest
+            )
+        }
+    }
+
+    private static func entries(_ versions: [Version], of key: ObjectKey, newest: Version?)
+        -> [VersionPage.Entry]
+    {
+        versions.map { .version(ListedVersion(key, $0, isLatest: $0.id == newest?.id)) }
     }
 
     private static func marker(after entry: VersionPage.Entry) -> ListVersionsRequest.Marker {

@@ -1,3 +1,4 @@
+import Manifests
 import MetadataClient
 import ObjectStore
 import PeerProtocol
@@ -8,8 +9,12 @@ import StoreModel
 /// A page is not a snapshot: each entry was true at some instant during the request.
 final class ObjectLister: Sendable {
     let metadata: MetadataClient
+    let archive: VersionArchive
 
-    init(metadata: MetadataClient) { self.metadata = metadata }
+    init(archive: VersionArchive) {
+        self.metadata = archive.metadata
+        self.archive = archive
+    }
 
     func list(_ request: ListRequest) async throws(ClusterError) -> ListPage {
         let found = try await self.metadata.withCachedBucket(

@@ -40,10 +40,15 @@ extension ManifestStore {
     ) async throws(ClusterError) -> CommittedVersion {
         let terms = self.terms(reference, promised)
         do throws(ClusterError) {
-            let outcome = try await self.metadata.change(target, as: .put, terms) { bucket in
-                var put = put
-                put.version.isNull = !bucket.keepsVersions
-                return put
+            let outcome = try await self.metadata.makingRoom(at: target) {
+                () throws(ClusterError) in
+                try await self.metadata.change(target, as: .put, terms) { bucket in
+                    var put = put
+                    put.version.isNull = !bucket.keepsVersions
+                    return put
+                }
+            } refusal: {
+                if case .refused(let refusal) = $0 { refusal } else { nil }
             }
             switch outcome {
             case .stored(let stored): return CommittedVersion(version: stored, firstTry: nil)
@@ -61,14 +66,19 @@ extension ManifestStore {
 
     /// The same for another change of an object's register.
     ///
-    /// The caller discards the reference if the change refuses to name the content.
+    /// The caller discards the reference if the change refuses to name the content. `entry` is
+    /// that of a completion in its upload's register.
     func commit<Change: RegisterChange>(
         at target: ObjectLocation,
         reference: ManifestReference?,
         from promised: SharedBallot?,
+        entry: ReferenceGuard? = nil,
         making make: (BucketRecord) -> Change
     ) async throws(ClusterError) -> Change.Outcome {
-        let terms = self.terms(reference, promised)
+        var terms = self.terms(reference, promised)
+        if let entry {
+            terms.reference = ReferenceGuard(all: [entry, terms.reference].compactMap { $0 })
+        }
         do throws(ClusterError) {
             return try await self.metadata.change(target, terms, making: make)
         } catch {

@@ -1,4 +1,5 @@
 import Content
+import Manifests
 import MetadataClient
 import ObjectStore
 import PeerProtocol
@@ -10,19 +11,16 @@ import StoreModel
 /// The content of deleted versions stays in the key's record, as garbage, until the garbage
 /// collector has released it.
 final class ObjectDeleter: Sendable {
-    /// Times that one request deletes versions again because their key has no room for garbage.
-    ///
-    /// After these the remaining versions do not wait either: garbage stays for a minute.
+    /// Times that one request makes room in the record of a key without deleting another version.
     private static let garbageRetries = 10
 
-    /// Pause before each of them: garbage is collected every 5 s.
-    private static let garbagePause = Duration.seconds(1)
-
     private let metadata: MetadataClient
+    private let archive: VersionArchive
     private let idempotency: Idempotency
 
-    init(metadata: MetadataClient, idempotency: Idempotency) {
-        self.metadata = metadata
+    init(archive: VersionArchive, idempotency: Idempotency) {
+        self.metadata = archive.metadata
+        self.archive = archive
         self.idempotency = idempotency
     }
 
@@ -39,13 +37,21 @@ final class ObjectDeleter: Sendable {
             $0.writeString(request.version?.description ?? "")
         }
         let terms = WriteTerms(promised: promised)
-        let outcome = try await self.metadata.change(target, as: .delete, terms) { bucket in
+        func change(in bucket: BucketRecord) -> DeleteChange {
             DeleteChange(
                 Self.deletion(of: request.version, in: bucket, marker),
                 condition: request.condition,
                 now: marker.modified,
                 idempotencyKey: key
             )
+        }
+        let outcome = try await self.metadata.makingRoom(at: target) {
+            () throws(ClusterError) -> DeleteChange.Outcome in
+            let outcome = try await self.metadata.change(target, as: .delete, terms, making: change)
+            guard outcome == .needsPages else { return outcome }
+            return try await self.archive.change(target, terms, making: change)
+        } refusal: {
+            if case .refused(let refusal) = $0 { refusal } else { nil }
         }
         if case .repeated = outcome { self.idempotency.countRepetition(.delete) }
         return try Self.result(outcome, of: request, in: target.bucket, marker.id)
@@ -111,18 +117,21 @@ final class ObjectDeleter: Sendable {
         _ retries: inout Int
     ) async throws(ClusterError) -> [Result<DeleteChange.Outcome, ClusterError>] {
         let all = DeleteVersionsChange(deletions)
-        let first = try await self.metadata.change(target, all, WriteTerms(promised: promised))
+        let first = try await self.archive.change(target, WriteTerms(promised: promised)) { _ in all
+        }
         var outcomes = first.map { Result<DeleteChange.Outcome, ClusterError>.success($0) }
+        var left = Int.max
         while retries > 0 {
             let waiting = outcomes.indices.filter { index in
                 if case .success(.refused(.garbageFull)) = outcomes[index] { true } else { false }
             }
             guard !waiting.isEmpty else { break }
-            retries -= 1
-            await self.metadata.environment.time.sleep(for: Self.garbagePause)
+            if waiting.count == left { retries -= 1 }
+            left = waiting.count
+            await self.metadata.makeRoom(at: target)
             let rest = DeleteVersionsChange(waiting.map { deletions[$0] })
             let again = await outcome { () throws(ClusterError) in
-                try await self.metadata.change(target, rest, WriteTerms())
+                try await self.archive.change(target, WriteTerms()) { _ in rest }
             }
             // The others are deleted even if this has failed.
             for (place, index) in waiting.enumerated() { outcomes[index] = again.map { $0[place] } }
@@ -152,6 +161,7 @@ final class ObjectDeleter: Sendable {
                 default: .deleted
                 }
             return try Self.result(outcome, of: request, in: bucket, first.version)
+        case .needsPages: throw ClusterError(.internalError, "a deletion lacks its pages")
         case .refused(let refusal): throw ClusterError(refusal)
         }
     }

@@ -17,8 +17,9 @@ extension ObjectOpener {
         of upload: UploadName
     ) async throws(ClusterError) -> FoundPart {
         for _ in 0..<Self.attemptsMax {
-            let (target, record) = try await self.metadata.record(of: upload)
-            guard let open = record.upload(upload.id) else {
+            let (target, open) = try await self.metadata.findUpload(upload)
+            guard let open else {
+                let record = try await self.metadata.record(target)
                 return try await self.completedPart(number, of: upload, target, record)
             }
             let key = target.part(number, of: open.id).key
@@ -29,7 +30,7 @@ extension ObjectOpener {
                 return FoundPart(whole, .part(try self.part(body, of: open, target)))
             }
             // Parts are removed after their upload is closed.
-            if try await self.metadata.record(target).upload(open.id) != nil {
+            if try await self.metadata.uploads.find(open.id, of: target) != nil {
                 return FoundPart(whole, .absent)
             }
         }
@@ -110,10 +111,11 @@ private struct OpenUploadPart: ChunkedContent {
 
     /// Returns `versionGone` if the upload was closed, and the error itself if that is not certain.
     func explain(_ error: ClusterError) async -> ClusterError {
-        guard error.code == .dataUnavailable,
-            let now = try? await self.manifests.metadata.record(self.target),
-            now.upload(self.upload.id) == nil
-        else { return error }
+        guard error.code == .dataUnavailable else { return error }
+        let found = await outcome { () throws(ClusterError) in
+            try await self.manifests.metadata.uploads.find(self.upload.id, of: self.target)
+        }
+        guard case .success(nil) = found else { return error }
         return ClusterError(.versionGone, cause: error)
     }
 }

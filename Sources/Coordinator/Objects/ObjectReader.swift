@@ -1,4 +1,5 @@
 import ChunkClient
+import Content
 import Manifests
 import MetadataClient
 import NIOCore
@@ -43,10 +44,10 @@ struct ObjectReader: ObjectHandle, ChunkedContent {
     /// error is returned as it is.
     func explain(_ error: ClusterError) async -> ClusterError {
         guard error.code == .dataUnavailable else { return error }
-        let now = try? await self.manifests.metadata.record(self.target)
-        guard let now, !now.versions.contains(where: { $0.id == self.version.id }) else {
-            return error
+        let isDeleted = try? await self.manifests.archive.read(self.target) { record, pages in
+            pages.version(self.version.name, of: record)?.id != self.version.id
         }
+        guard isDeleted == true else { return error }
         return ClusterError(.versionGone, cause: error)
     }
 }

@@ -188,11 +188,14 @@ final class ObjectWriter: Sendable {
         ifStill expected: VersionID?
     ) async throws(ClusterError) -> ObjectSummary {
         let (target, promised) = try await self.metadata.prepare(name)
-        switch try await self.metadata.change(
-            target,
-            EditChange(version, edit, ifStill: expected),
-            WriteTerms(promised: promised)
-        ) {
+        let outcome = try await self.metadata.makingRoom(at: target) { () throws(ClusterError) in
+            try await self.manifests.archive.change(target, WriteTerms(promised: promised)) { _ in
+                EditChange(version, edit, ifStill: expected)
+            }
+        } refusal: {
+            $0 == .full ? .tooManyVersions : nil
+        }
+        switch outcome {
         case .edited(let edited): return ObjectSummary(edited, in: target.bucket)
         case .replaced: throw ClusterError(.busy, "the object was replaced")
         case .full: throw ClusterError(.tooManyVersions)

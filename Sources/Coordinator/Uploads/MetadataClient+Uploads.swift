@@ -9,26 +9,42 @@ extension MetadataClient {
     func openUpload(
         _ name: UploadName
     ) async throws(ClusterError) -> (target: ObjectLocation, upload: Upload) {
-        let (target, record) = try await self.record(of: name)
-        guard let upload = record.upload(name.id) else { throw ClusterError(.uploadNotFound) }
+        let (target, upload) = try await self.findUpload(name)
+        guard let upload else { throw ClusterError(.uploadNotFound) }
         return (target, upload)
     }
 
-    /// The record of the upload's object, whether or not the upload is open.
-    func record(
-        of name: UploadName
-    ) async throws(ClusterError) -> (target: ObjectLocation, record: ObjectRecord) {
+    /// A listing of the open uploads that have registers.
+    func uploadListing(
+        of bucket: BucketRecord,
+        _ name: BucketName,
+        in partition: PartitionID? = nil
+    ) -> Listing {
+        self.listing(in: partition) { key throws(ClusterError) in
+            guard case .upload(bucket.id, let object, let id) = key else { return nil }
+            let target = ObjectLocation(name: ObjectName(name, object), bucket: bucket)
+            return try await self.uploads.find(id, of: target)?.encoded
+        }
+    }
+
+    /// The location of the upload's object, and the upload if it is open.
+    func findUpload(_ name: UploadName) async throws(ClusterError) -> (
+        target: ObjectLocation, upload: Upload?
+    ) {
         let found = try await self.withCachedBucket(
             in: name.object.bucket,
             revalidate: self.bucketRecord
         ) { bucket in
             await outcome { () throws(ClusterError) in
-                try await self.record(ObjectLocation(name: name.object, bucket: bucket))
+                try await self.uploads.find(
+                    name.id,
+                    of: ObjectLocation(name: name.object, bucket: bucket)
+                )
             }
         }
         let target = ObjectLocation(name: name.object, bucket: found.bucket)
         if let result = found.result { return (target, try result.get()) }
-        return (target, try await self.record(target))
+        return (target, try await self.uploads.find(name.id, of: target))
     }
 }
 

@@ -3,42 +3,126 @@ import Manifests
 import MetadataClient
 import ObjectStore
 import PeerProtocol
+import Register
 import Runtime
 import StoreModel
 
 /// Opens and aborts multipart uploads.
 ///
-/// An upload is an entry in the record of its key, and an open manifest that owns the chunks of its
-/// parts. Source: docs/protocol/content.md, "Multipart uploads".
+/// An upload is a register, and an open manifest that owns the chunks of its parts. Before
+/// ``ClusterFormat/archives`` it is an entry in the record of its key instead. Source:
+/// docs/protocol/uploads.md.
 final class MultipartUploads: Sendable {
     private let metadata: MetadataClient
     private let manifests: ManifestStore
     private let idempotency: Idempotency
+    private let local: any LocalStorage
 
-    init(manifests: ManifestStore, idempotency: Idempotency) {
+    init(manifests: ManifestStore, local: any LocalStorage, idempotency: Idempotency) {
         self.metadata = manifests.metadata
         self.manifests = manifests
         self.idempotency = idempotency
+        self.local = local
     }
 
     func createUpload(
         _ request: CreateUploadRequest
     ) async throws(ClusterError) -> UploadSummary {
-        let (target, promised) = try await self.metadata.prepare(request.name)
-        async let promise = self.metadata.promise(target.key, unless: promised)
-        let random = self.metadata.environment.random
-        let upload = Upload(
-            id: UploadID(high: random.next(), low: random.next()),
+        let key = self.idempotency.key(request.token, .createUpload, request.name)
+        guard self.local.clusterFormat >= .archives else {
+            return try await self.createInRecord(request, key)
+        }
+        let drawn = UploadID(
+            at: self.metadata.ballots.now(),
+            random: self.metadata.environment.random.next()
+        )
+        let (target, id) = try await self.choose(drawn, for: key, request.name)
+        if id != drawn { self.idempotency.countRepetition(.createUpload) }
+
+        // Each try creates the register, unless another one has.
+        let upload = self.upload(id, request, key, target)
+        let outcome = try await self.create(
+            upload,
+            of: target,
+            from: nil,
+            UploadRegisterChange.create(upload)
+        )
+        if !outcome.isApplied {
+            self.manifests.discard(ManifestReference(upload, of: target), of: target)
+        }
+        return UploadSummary(outcome.record?.upload ?? upload)
+    }
+
+    /// Reads the bucket, and the id of the request's first try: `drawn` if this is the first.
+    private func choose(_ drawn: UploadID, for key: IdempotencyKey?, _ name: ObjectName)
+        async throws(ClusterError) -> (ObjectLocation, UploadID)
+    {
+        guard let key else {
+            return (
+                ObjectLocation(
+                    name: name,
+                    bucket: try await self.metadata.writableBucket(name.bucket)
+                ), drawn
+            )
+        }
+        let (target, promised) = try await self.metadata.prepare(name)
+        // The key may have forgotten the request, whose upload is still open.
+        let oldest = try await self.metadata.uploadListing(
+            of: target.bucket,
+            name.bucket,
+            in: target.key.partition
+        ).entries(
+            .uploadRegisters(
+                target.bucket.id,
+                prefix: UploadRowName.shifted(name.key.bytes) + [0],
+                delimiter: nil
+            ),
+            after: nil,
+            limit: Limit.uploads
+        )
+        for case .row(_, let body) in oldest.entries {
+            let upload = try decoding { try Upload(decoding: body) }
+            if upload.idempotencyKey == key { return (target, upload.id) }
+        }
+        return (
+            target,
+            try await self.metadata.change(
+                target,
+                ChooseUploadChange(drawn, for: key),
+                WriteTerms(promised: promised)
+            )
+        )
+    }
+
+    private func upload(
+        _ id: UploadID,
+        _ request: CreateUploadRequest,
+        _ key: IdempotencyKey?,
+        _ target: ObjectLocation
+    ) -> Upload {
+        Upload(
+            id: id,
             manifest: self.metadata.ballots.manifest(in: target.key.partition),
             ceiling: self.metadata.ceiling(for: target.key),
             storageClass: request.storageClass,
-            initiated: self.metadata.ballots.now(),
+            initiated: id.hasRegister ? id.time : self.metadata.ballots.now(),
             checksum: request.checksum,
             metadata: request.metadata,
             tags: request.tags,
             access: request.access,
-            idempotencyKey: self.idempotency.key(request.token, .createUpload, request.name)
+            idempotencyKey: key
         )
+    }
+
+    /// Creates the manifest of an upload, and then executes the change that names it (rule U1).
+    private func create<Change: RegisterChange>(
+        _ upload: Upload,
+        of target: ObjectLocation,
+        from promised: SharedBallot?,
+        _ change: Change
+    ) async throws(ClusterError) -> Change.Outcome {
+        let place = target.upload(upload.id)
+        async let promise = self.metadata.promise(place.key, unless: promised)
         let reference = ManifestReference(upload, of: target)
         self.manifests.begin([.manifest(upload.manifest)])
         defer { self.manifests.end([.manifest(upload.manifest)]) }
@@ -48,12 +132,23 @@ final class MultipartUploads: Sendable {
             segments: nil,
             for: Reference(owner: reference.owner, ceiling: reference.ceiling)
         )
-        let outcome = try await self.manifests.commit(
-            at: target,
-            reference: reference,
-            from: await promise
-        ) { _ in OpenUploadChange(upload) }
-        switch outcome {
+        return try await self.manifests.commit(at: place, reference: reference, from: await promise)
+        { _ in change }
+    }
+
+    private func createInRecord(_ request: CreateUploadRequest, _ key: IdempotencyKey?)
+        async throws(ClusterError) -> UploadSummary
+    {
+        let (target, promised) = try await self.metadata.prepare(request.name)
+        let random = self.metadata.environment.random
+        let upload = self.upload(
+            UploadID(high: random.next() | 1 << 63, low: random.next()),
+            request,
+            key,
+            target
+        )
+        let reference = ManifestReference(upload, of: target)
+        switch try await self.create(upload, of: target, from: promised, OpenUploadChange(upload)) {
         case .opened(let opened): return UploadSummary(opened)
         case .repeated(let first):
             self.manifests.discard(reference, of: target)
@@ -71,6 +166,14 @@ final class MultipartUploads: Sendable {
 
     /// Closes an upload; the garbage collector removes its parts.
     func abortUpload(_ name: UploadName) async throws(ClusterError) {
+        guard name.id.hasRegister else { return try await self.abortInRecord(name) }
+        let (target, _) = try await self.metadata.openUpload(name)
+        guard try await self.metadata.uploads.abort(name.id, of: target) else {
+            throw ClusterError(.uploadNotFound)
+        }
+    }
+
+    private func abortInRecord(_ name: UploadName) async throws(ClusterError) {
         let (target, promised) = try await self.metadata.prepare(name.object)
         switch try await self.metadata.change(
             target,

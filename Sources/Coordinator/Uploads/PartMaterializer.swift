@@ -98,7 +98,7 @@ final class PartMaterializer: Sendable {
         _ upload: Upload,
         _ target: ObjectLocation
     ) async throws(ClusterError) -> Bool {
-        try await self.metadata.record(target).upload(upload.id) != nil
+        try await self.metadata.uploads.find(upload.id, of: target) != nil
     }
 
     /// Drops chunks that arrived after those of the closed upload were dropped.

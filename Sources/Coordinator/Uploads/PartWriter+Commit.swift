@@ -35,11 +35,11 @@ extension PartWriter {
         try await self.dropReplacedParts(of: upload, target)
         #endif
         // A request that closed the upload before this was stored may not have seen the part.
-        let object: ObjectRecord
+        let open: Upload?
         do throws(ClusterError) {
-            object = try await self.metadata.record(target)
+            open = try await self.metadata.uploads.find(upload.id, of: target)
         } catch { throw error.afterWrite }
-        guard object.upload(upload.id) != nil else {
+        guard open != nil else {
             self.metadata.environment.background.run {
                 // Best effort: the orphan search removes what is left.
                 try? await self.cleaner.clear(upload.id, of: upload.manifest, target.key)

@@ -4,6 +4,8 @@ import MetadataClient
 import ObjectStore
 import PeerProtocol
 import Placement
+import Register
+import Runtime
 import StoreModel
 
 /// Completes multipart uploads: creates an object of their parts.
@@ -17,6 +19,8 @@ final class UploadCompleter: Sendable {
         let target: ObjectLocation
         let promised: SharedBallot?
         let record: ObjectRecord
+        /// Nil unless it is open.
+        let upload: Upload?
         let parts: [PartNumber: PartRecord]
         /// The layout in force before any of it was read, if no layout change was in progress.
         var stableEpoch: UInt64?
@@ -69,7 +73,8 @@ final class UploadCompleter: Sendable {
         throw ClusterError(.busy, facts: ["attempts": "\(Self.attemptsMax)"])
     }
 
-    /// - Returns: nil if content had to be copied: the parts have to be read again.
+    /// - Returns: nil if the upload has to be read again: content was copied, or another request
+    ///   has preempted this one.
     private func attempt(
         _ request: CompleteUploadRequest,
         _ key: IdempotencyKey?
@@ -77,7 +82,7 @@ final class UploadCompleter: Sendable {
         let layout = self.metadata.layouts.layout
         var plan = try await self.plan(request)
         if let layout, !layout.isJoint { plan.stableEpoch = layout.epoch }
-        guard let upload = plan.record.upload(request.upload.id) else {
+        guard let upload = plan.upload else {
             let object = try Self.completedObject(request, plan)
             self.idempotency.countRepetition(.completeUpload)
             return .completed(object)
@@ -94,8 +99,8 @@ final class UploadCompleter: Sendable {
             )
         } catch {
             // An earlier try may have closed the upload between the reads of record and parts.
-            if key != nil, try await self.metadata.record(plan.target).upload(upload.id) == nil {
-                throw ClusterError(.uploadNotFound)
+            if try await self.metadata.uploads.find(upload.id, of: plan.target) == nil {
+                return nil
             }
             return .refused(error)
         }
@@ -132,8 +137,16 @@ final class UploadCompleter: Sendable {
             throw ClusterError(.internalError)
         }
         change.idempotencyKey = key
-        let stored = try await self.commit(change, upload, assembly, plan)
-        return .completed(ObjectSummary(current: stored, at: plan.target, self.lifecycleDay))
+        change.registered = upload.id.hasRegister ? upload.manifest : nil
+        do throws(ClusterError) {
+            let stored = try await self.commit(change, upload, assembly, plan)
+            return .completed(ObjectSummary(current: stored, at: plan.target, self.lifecycleDay))
+        } catch {
+            guard error.code == .uploadNotFound || error.cause is UploadRegisters.Preempted else {
+                throw error
+            }
+            return nil
+        }
     }
 
     /// Reads the upload and its parts while a ballot is promised: in one round trip if the bucket
@@ -156,19 +169,35 @@ final class UploadCompleter: Sendable {
     ) async throws(ClusterError) -> Plan {
         let target = ObjectLocation(name: request.upload.object, bucket: bucket)
         async let promise = self.metadata.promise(target.key)
-        async let record = outcome { () throws(ClusterError) in
-            try await self.metadata.record(target)
+        async let read = outcome { () throws(ClusterError) in
+            try await self.read(request.upload.id, of: target)
         }
         let parts = await outcome { () throws(ClusterError) in
             try await self.metadata.parts(of: request.upload.id, target.key, bucket)
         }
-        let (promised, found) = (await promise, await record)
+        let (promised, (record, upload)) = (await promise, try await read.get())
         return Plan(
             target: target,
             promised: promised,
-            record: try found.get(),
-            parts: try parts.get()
+            record: record,
+            upload: upload,
+            parts: try parts.get().filter { $0.value.manifest == upload?.manifest }
         )
+    }
+
+    /// The key's record, and the upload if it is open; otherwise the record is from a later time.
+    private func read(_ id: UploadID, of target: ObjectLocation) async throws(ClusterError) -> (
+        ObjectRecord, Upload?
+    ) {
+        async let registered = outcome { () throws(ClusterError) in
+            id.hasRegister ? try await self.metadata.uploads.find(id, of: target) : nil
+        }
+        let record = try await self.metadata.record(target)
+        guard id.hasRegister, !record.hasClosed(id) else { return (record, record.upload(id)) }
+        guard let upload = try await registered.get() else {
+            return (try await self.metadata.record(target), nil)
+        }
+        return (record, upload)
     }
 
     /// The object that an earlier attempt of the same completion has created.
@@ -191,39 +220,82 @@ final class UploadCompleter: Sendable {
         _ assembly: UploadAssembly,
         _ plan: Plan
     ) async throws(ClusterError) -> Version {
+        async let entered = outcome { () throws(ClusterError) in
+            try await self.enter(change.version.id, in: upload, plan)
+        }
         var version = change.version
-        var reference: ManifestReference?
-        if assembly.size > 0 {
-            let sealed = try await self.seal(upload, version, assembly, plan)
-            do throws(ClusterError) {
-                try await self.ensureReplacedPartsAreReplicated(assembly, of: upload, plan)
-            } catch {
-                self.manifests.discard(sealed, of: plan.target)
-                throw error
+        let reference =
+            assembly.size > 0 ? try await self.seal(upload, version, assembly, plan) : nil
+        if let reference { version.content = reference.content(assembly.segments) }
+        let entry: ReferenceGuard?
+        do throws(ClusterError) {
+            try await self.ensureReplacedPartsAreReplicated(assembly, of: upload, plan)
+            entry = try await entered.get()
+        } catch {
+            if let reference { self.manifests.discard(reference, of: plan.target) }
+            throw error
+        }
+        let result = try await self.metadata.makingRoom(at: plan.target) {
+            () throws(ClusterError) in
+            try await self.manifests.commit(
+                at: plan.target,
+                reference: reference,
+                from: plan.promised,
+                entry: entry
+            ) { bucket in
+                var change = change
+                change.version = version
+                change.version.isNull = !bucket.keepsVersions
+                return change
             }
-            version.content = sealed.content(assembly.segments)
-            reference = sealed
+        } refusal: {
+            if case .refused(let refusal) = $0 { refusal } else { nil }
         }
-        let outcome = try await self.manifests.commit(
-            at: plan.target,
-            reference: reference,
-            from: plan.promised
-        ) { bucket in
-            var change = change
-            change.version = version
-            change.version.isNull = !bucket.keepsVersions
-            return change
+        if case .completed(let stored) = result, stored.id == version.id {
+            self.close(upload, of: plan.target)
+            return stored
         }
-        if case .completed(let stored) = outcome, stored.id == version.id { return stored }
         // Another version was committed, or none: this one's reference is not needed.
         if let reference { self.manifests.discard(reference, of: plan.target) }
-        switch outcome {
+        switch result {
         case .completed(let stored): return stored
         case .repeated(let first):
             self.idempotency.countRepetition(.completeUpload)
             return Version(answering: first, like: version)
         case .notOpen: throw ClusterError(.uploadNotFound)
         case .refused(let refusal): throw ClusterError(refusal)
+        }
+    }
+
+    /// Enters the completion in the upload's register; nil if it has none.
+    private func enter(_ version: VersionID, in upload: Upload, _ plan: Plan)
+        async throws(ClusterError) -> ReferenceGuard?
+    {
+        guard upload.id.hasRegister else { return nil }
+        let ceiling = plan.promised?.ballot.ceiling ?? self.metadata.ceiling(for: plan.target.key)
+        let completion = UploadRecord.Completion(version: version, ceiling: ceiling)
+        guard
+            let entry = try await self.metadata.uploads.enter(
+                completion,
+                upload.id,
+                of: plan.target
+            )
+        else {
+            throw ClusterError(.uploadNotFound)
+        }
+        return entry
+    }
+
+    /// Closes the register of a completed upload in the background, so that listings skip it.
+    private func close(_ upload: Upload, of target: ObjectLocation) {
+        guard upload.id.hasRegister else { return }
+        self.metadata.environment.background.run {
+            // Best effort: garbage collection closes it otherwise.
+            try? await self.metadata.uploads.close(
+                upload.id,
+                of: target.key,
+                generation: target.bucket.generation
+            )
         }
     }
 
@@ -253,7 +325,7 @@ final class UploadCompleter: Sendable {
         #endif
         if outcome == .added { return reference }
         // Another request has closed the upload, or completes it with other parts.
-        guard try await self.metadata.record(plan.target).upload(upload.id) != nil else {
+        guard try await self.metadata.uploads.find(upload.id, of: plan.target) != nil else {
             throw ClusterError(.uploadNotFound)
         }
         if outcome == .otherSegments { throw ClusterError(.uploadConflict) }

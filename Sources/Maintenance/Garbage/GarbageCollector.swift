@@ -21,6 +21,8 @@ package final class GarbageCollector: MaintenancePart {
     private static let turnDelay = Duration.seconds(20)
     /// With more garbage than this a key's is released at once, without ``releaseGrace``.
     private static let keyGarbageMax = 100
+    /// References of one key that are released at the same time: they share syncs.
+    static let parallelReleases = 64
 
     let context: MaintenanceContext
     private let orphans: OrphanSearch
@@ -28,6 +30,7 @@ package final class GarbageCollector: MaintenancePart {
     private let uploads: UploadCleaner
     /// Where the next search for expired tombstones continues.
     let tombstonePosition = ScanPosition()
+    private let flights = SingleFlight<RegisterKey>()
     private let garbagePosition = ScanPosition()
     private let passLog = PassLog<GarbageSummary>()
 
@@ -76,10 +79,8 @@ package final class GarbageCollector: MaintenancePart {
         while summary.rows < rowsMax {
             let scan = ScanRequest(.garbage, after: after, limit: min(100, rowsMax - summary.rows))
             guard let page = await self.ownRows(scan) else { break }
-            for row in page.rows {
-                summary.rows += 1
-                await self.collect(row.key, into: &summary)
-            }
+            summary.rows += page.rows.count
+            await self.collect(page.rows.map(\.key), isBacklog: page.next != nil, into: &summary)
             guard let next = page.next else { break }
             after = next
             // Garbage that has to wait must not keep the pass from reaching the other rows.
@@ -87,10 +88,47 @@ package final class GarbageCollector: MaintenancePart {
         }
     }
 
-    private func collect(_ key: RegisterKey, into summary: inout GarbageSummary) async {
+    /// Collects the garbage of several rows at the same time.
+    ///
+    /// In a backlog the replicas would all work on the same manifests, so each takes its own.
+    private func collect(_ keys: [RegisterKey], isBacklog: Bool, into summary: inout GarbageSummary)
+        async
+    {
+        let own = keys.filter { $0.bucket != nil || self.metadata.turn(of: $0) == 0 }
+        let due = isBacklog && (!own.isEmpty || summary.manifestsDeleted > 0) ? own : keys
+        summary.postponed += keys.count - due.count
+        for (_, var one) in await self.metadata.inParallel(due, { await self.collect($0) }) {
+            one.postponed += summary.postponed
+            one.oldestDropped = [one.oldestDropped, summary.oldestDropped].compactMap { $0 }.min()
+            summary.add(one)
+        }
+    }
+
+    /// Releases the garbage of a key for a change that has found no room for more.
+    func collectCrowded(_ key: RegisterKey, generation: UInt64) async {
+        self.instruments.record(await self.collect(key, urgentIn: generation))
+    }
+
+    /// `generation` is that of the bucket if a change waits for the collection, otherwise nil.
+    private func collect(_ key: RegisterKey, urgentIn generation: UInt64? = nil) async
+        -> GarbageSummary
+    {
+        var summary = GarbageSummary()
+        await self.flights.run(key) {
+            await self.collect(key, urgentIn: generation, into: &summary)
+        }
+        return summary
+    }
+
+    private func collect(
+        _ key: RegisterKey,
+        urgentIn generation: UInt64?,
+        into summary: inout GarbageSummary
+    ) async {
         do throws(ClusterError) {
             switch key {
-            case .object: try await self.collectObject(key, into: &summary)
+            case .object: try await self.collectObject(key, urgentIn: generation, into: &summary)
+            case .upload: try await self.collectUpload(key, into: &summary)
             case .manifest(let manifest):
                 try await self.collectManifest(manifest, key, into: &summary)
             case .part, .bucket, .layout, .accessKeys: return
@@ -172,6 +210,7 @@ extension GarbageCollector {
     /// it from the record.
     private func collectObject(
         _ key: RegisterKey,
+        urgentIn generation: UInt64?,
         into summary: inout GarbageSummary
     ) async throws(ClusterError) {
         // Only a chosen value is evidence (rule R4).
@@ -190,7 +229,7 @@ extension GarbageCollector {
             }
         }
         if !record.garbage.isEmpty {
-            try await self.releaseGarbage(of: record, key, into: &summary)
+            try await self.releaseGarbage(of: record, key, urgentIn: generation, into: &summary)
         } else if record.pending == nil {
             await self.updateOwnReplica(key, state)
         }
@@ -201,53 +240,102 @@ extension GarbageCollector {
         #if INJECTED_BUGS
         if let state = await self.garbageFromOneReplica(key) { return state }
         #endif
-        // Without a bucket's generation: nothing is completed on the bucket's behalf.
-        return try await self.metadata.read(key, generation: 0)
+
+        return try await self.metadata.completed(key)
     }
 
     private func releaseGarbage(
         of record: ObjectRecord,
         _ key: RegisterKey,
+        urgentIn generation: UInt64?,
         into summary: inout GarbageSummary
     ) async throws(ClusterError) {
         /// Quick overwrites drive the ballots of a key ahead of the clock, second by second.
         func dropped(_ garbage: Garbage) -> UInt64 {
             min(garbage.fence.round, record.modified.microseconds)
         }
-        let oldestOfOthers = summary.oldestDropped
-        for garbage in record.garbage {
-            summary.oldestDropped = min(summary.oldestDropped ?? .max, dropped(garbage))
-        }
-        let isCrowded = record.garbage.count > Self.keyGarbageMax
+        summary.oldestDropped = record.garbage.map(dropped).min()
+        let isCrowded =
+            record.garbage.count > Self.keyGarbageMax
+            && (generation != nil || self.metadata.turn(of: key) == 0)
         let due = record.garbage.filter { isCrowded || self.isDue(dropped($0), key) }
         guard !due.isEmpty else {
             summary.postponed += 1
             return
         }
-        for garbage in due {
-            try await self.release(garbage, of: key)
-            if case .upload(let upload) = garbage.entry {
-                try await self.uploads.clear(upload, of: garbage.manifest, key)
+        let outcomes = await self.environment.background.map(due, width: Self.parallelReleases) {
+            garbage in
+            await outcome { () throws(ClusterError) in
+                try await self.collect(garbage, of: key, leavingChunks: isCrowded)
             }
-            summary.released += 1
         }
-        try await self.metadata.changeDespiteFence(key, RemoveGarbageChange(due), generation: 0)
-        if due.count == record.garbage.count { summary.oldestDropped = oldestOfOthers }
+        let released =
+            zip(due, outcomes).compactMap { if case .success? = $1 { $0 } else { nil } }
+            as [Garbage]
+        summary.released += released.count
+        try await self.metadata.changeDespiteFence(
+            key,
+            RemoveGarbageChange(released),
+            generation: generation ?? 0
+        )
+        try outcomes.values()
+        if due.count == record.garbage.count { summary.oldestDropped = nil }
+    }
+
+    private func collect(_ garbage: Garbage, of key: RegisterKey, leavingChunks: Bool)
+        async throws(ClusterError)
+    {
+        if let upload = garbage.entry.registeredUpload {
+            // The garbage is then in the upload's register (rule U4).
+            return try await self.metadata.uploads.close(upload, of: key, generation: 0)
+        }
+        try await self.release(garbage, of: key, leavingChunks: leavingChunks)
+        if case .upload(let upload) = garbage.entry {
+            try await self.uploads.clear(upload, of: garbage.manifest, key)
+        }
+    }
+
+    /// Releases the reference of a closed upload, and removes its parts and its record.
+    private func collectUpload(_ key: RegisterKey, into summary: inout GarbageSummary)
+        async throws(ClusterError)
+    {
+        let state = try await self.metadata.completed(key)
+        guard case .upload(let bucket, let object, let id) = key,
+            let record = try decoding({ try UploadRecord(state.value) }),
+            case .closed(let fence, let time) = record.state
+        else { return await self.updateOwnReplica(key, state) }
+        guard self.isDue(time.microseconds, key) else {
+            summary.postponed += 1
+            summary.oldestDropped = time.microseconds
+            return
+        }
+        let manifest = record.upload.manifest
+        try await self.release(
+            Garbage(entry: .upload(id), manifest: manifest, fence: fence),
+            of: key,
+            leavingChunks: false
+        )
+        try await self.uploads.clear(id, of: manifest, .object(bucket, object))
+        try await self.metadata.changeDespiteFence(key, UploadRegisterChange.remove, generation: 0)
+        summary.released += 1
     }
 
     /// Releases the reference of a dropped version or upload.
-    private func release(_ garbage: Garbage, of key: RegisterKey) async throws(ClusterError) {
+    private func release(_ garbage: Garbage, of key: RegisterKey, leavingChunks: Bool)
+        async throws(ClusterError)
+    {
         let owner = garbage.entry.owner(in: key)
         let ceiling = try await self.manifests.release(
             garbage.manifest,
             owner,
-            fence: garbage.fence
+            fence: garbage.fence,
+            leavesChunks: leavingChunks
         )
         guard let ceiling else { return }
         // A late retry of the operation has raised the reference's ceiling above the ballot of its
         // version. The orphan search skips confirmed references, so this is the last chance.
         try await self.orphans.releaseIfOrphaned(
-            Reference(owner: owner, ceiling: ceiling),
+            Reference(owner: owner, ceiling: ceiling, confirmed: true),
             of: garbage.manifest,
             sparingInFlight: false
         )

@@ -22,7 +22,9 @@ extension GarbageSummary {
     /// Whether the next pass should begin at once, since deletions come faster than passes.
     ///
     /// False if most rows had to wait: a pass without progress would follow another.
-    func isBehind(rowsMax: Int) -> Bool { max(self.released, self.erased) * 2 >= rowsMax }
+    func isBehind(rowsMax: Int) -> Bool {
+        max(self.released, self.erased) * 2 >= rowsMax || self.manifestsDeleted * 10 >= rowsMax
+    }
 }
 
 extension GarbageSummary: PassSummary {

@@ -1,5 +1,6 @@
 package import Content
 import Logging
+import Manifests
 import MetadataClient
 package import ObjectStore
 import PeerProtocol
@@ -20,8 +21,8 @@ package final class LifecycleExpiration: MaintenancePart {
     /// How long the result of a probe of the nodes is used.
     private static let probeAge = Duration.seconds(30)
 
-    /// Changes of one key in one pass; they delete all its versions and uploads if need be.
-    private static let changesMax = 10
+    /// Changes of one key in one pass: for 20 million versions.
+    private static let changesMax = 100_000
 
     /// A pass in progress.
     private struct Pass {
@@ -63,7 +64,10 @@ package final class LifecycleExpiration: MaintenancePart {
         do throws(ClusterError) {
             for (name, bucket) in try await self.metadata.listing().buckets() {
                 guard bucket.settings[.lifecycle] != nil else { continue }
-                await self.expire(in: name, bucket.id, &pass)
+                await self.expire(in: name, bucket.id, &pass) { .judged(bucket.id, prefix: $0) }
+                await self.expire(in: name, bucket.id, &pass) {
+                    .uploadRegisters(bucket.id, prefix: UploadRowName.shifted($0), delimiter: nil)
+                }
             }
         } catch { self.recordFailure(error, of: "the list of buckets", &pass) }
         let seconds = self.environment.time.now.elapsed(since: start) / .seconds(1)
@@ -103,7 +107,12 @@ extension LifecycleExpiration {
     /// One bucket, page by page.
     ///
     /// Reads the bucket before each page: its rules may have changed.
-    private func expire(in name: BucketName, _ id: BucketID, _ pass: inout Pass) async {
+    private func expire(
+        in name: BucketName,
+        _ id: BucketID,
+        _ pass: inout Pass,
+        rows subject: ([UInt8]) -> ScanRequest.Subject
+    ) async {
         var after: [UInt8]?
         repeat {
             let bucket: BucketRecord
@@ -116,6 +125,8 @@ extension LifecycleExpiration {
             guard bucket.id == id, bucket.state == .active, bucket.settings[.lifecycle] != nil
             else { return }
             guard let rules = bucket.settings.lifecycle else {
+                // Reported once, with the objects.
+                guard case .judged = subject([]) else { return }
                 pass.summary.failures += 1
                 self.logger.warning(
                     "lifecycle rules not readable: set them again",
@@ -125,7 +136,7 @@ extension LifecycleExpiration {
             }
             guard let prefix = rules.commonPrefix else { return }
             let scan = ScanRequest(
-                .judged(id, prefix: prefix),
+                subject(prefix),
                 after: after,
                 limit: min(self.settings.lifecycleRows, Limit.scanRows)
             )
@@ -152,8 +163,13 @@ extension LifecycleExpiration {
         var due: [RegisterKey] = []
         for row in page.rows {
             let replicas = layout.replicaSet(of: row.key.partition)
+            guard replicas.first(where: up.contains) == self.local.id else { continue }
+            if case .upload(_, let key, let id) = row.key, row.content != .deleted {
+                pass.summary.checked += 1
+                if rules.aborts(key, initiated: id.time, at: clock) { due.append(row.key) }
+            }
             // Objects whose record cannot be read do not expire.
-            guard replicas.first(where: up.contains) == self.local.id,
+            guard
                 case .object(_, let key) = row.key, case .live(let body) = row.content,
                 let record = try? ObjectRecord(decoding: body)
             else { continue }
@@ -190,9 +206,13 @@ extension LifecycleExpiration {
         _ pass: inout Pass
     ) async {
         let outcomes = await self.metadata.inParallel(due) { key -> ExpireChange.Outcome? in
-            guard case .object(_, let object) = key else { return nil }
-            return await self.logger.attempt("expire \(key)") {
-                try await self.expire(ObjectName(bucket, object))
+            await self.logger.attempt("expire \(key)") {
+                switch key {
+                case .object(_, let object): try await self.expire(ObjectName(bucket, object))
+                case .upload(_, let object, let id):
+                    try await self.abort(id, of: ObjectName(bucket, object))
+                default: ExpireChange.Outcome()
+                }
             }
         }
         for (_, outcome) in outcomes {
@@ -217,35 +237,61 @@ extension LifecycleExpiration {
     /// others are in force.
     package func expire(_ name: ObjectName) async throws(ClusterError) -> ExpireChange.Outcome {
         var total = ExpireChange.Outcome()
+        var hasMadeRoom = false
         for _ in 0..<Self.changesMax {
-            let outcome = try await self.expireOnce(name)
+            let (target, promised) = try await self.metadata.prepare(name)
+            let outcome = try await self.expireOnce(target, promised, from: total.next ?? 0)
+            total.next = outcome.next ?? total.next
             total.objects += outcome.objects
             total.versions += outcome.versions
             total.uploads += outcome.uploads
             total.refusal = outcome.refusal
-            guard outcome.isMoreDue, outcome.refusal == nil else { break }
+            let isStuck = hasMadeRoom && outcome.isEmpty && outcome.refusal != nil
+            guard outcome.isMoreDue || outcome.refusal != nil, !isStuck, !Task.isCancelled else {
+                break
+            }
+            hasMadeRoom = outcome.refusal != nil
+            if hasMadeRoom { await self.metadata.makeRoom(at: target) }
         }
         return total
     }
 
-    private func expireOnce(
-        _ name: ObjectName
-    ) async throws(ClusterError) -> ExpireChange.Outcome {
-        let (target, promised) = try await self.metadata.prepare(name)
+    private func abort(_ id: UploadID, of name: ObjectName) async throws(ClusterError)
+        -> ExpireChange.Outcome
+    {
+        let target = ObjectLocation(
+            name: name,
+            bucket: try await self.metadata.writableBucket(name.bucket)
+        )
+        let isAborted = try await self.metadata.uploads.abort(id, of: target) { bucket in
+            bucket.settings.lifecycle?.aborts(name.key, initiated: id.time, at: self.lifecycleClock)
+                ?? false
+        }
+        var outcome = ExpireChange.Outcome()
+        outcome.uploads = isAborted ? 1 : 0
+        return outcome
+    }
+
+    private func expireOnce(_ target: ObjectLocation, _ promised: SharedBallot?, from start: UInt64)
+        async throws(ClusterError) -> ExpireChange.Outcome
+    {
         let (id, clock) = (self.metadata.newVersion(), self.lifecycleClock)
-        return try await self.metadata.change(target, WriteTerms(promised: promised)) { bucket in
+        return try await self.manifests.archive.change(target, WriteTerms(promised: promised)) {
+            bucket in
             let marker = Version(
                 marker: id,
                 isNull: bucket.settings.versioning == .suspended,
                 modified: self.metadata.ballots.now(),
                 access: AccessList(owner: bucket.settings.access.owner)
             )
-            return ExpireChange(
-                name.key,
+            var change = ExpireChange(
+                target.name.key,
                 by: bucket.settings.lifecycle ?? LifecycleRules([]),
                 at: clock,
                 behind: bucket.settings.versioning == .never ? nil : marker
             )
+            change.start = start
+            return change
         }
     }
 }

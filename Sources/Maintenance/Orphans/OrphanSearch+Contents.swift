@@ -30,14 +30,17 @@ extension OrphanSearch {
         }
     }
 
+    /// Checks the references of a key, and compacts it if no change has.
+    ///
     /// - Returns: the number of references that were missing.
     private func addMissingReferences(of key: RegisterKey) async throws(ClusterError) -> Int {
+        let record = try await self.record(of: key)
         var missing = 0
-        for version in try await self.versions(of: key) {
+        for version in record.holders + (try await self.archivedSample(of: record, key)) {
             guard case .manifest(let manifest, _, let digest, let ceiling) = version.content,
                 try await !self.isReferenced(manifest, by: .version(key, version.id)),
                 // A version that was deleted meanwhile needs no reference.
-                try await self.versions(of: key).contains(where: { $0.id == version.id })
+                try await self.exists(version, at: key)
             else { continue }
             missing += 1
             self.logMissing(manifest, version, key)
@@ -48,6 +51,12 @@ extension OrphanSearch {
                 ceiling: ceiling
             )
             _ = try await self.manifests.addReference(reference)
+            if record.archive != nil, try await self.exists(version, at: key) {
+                try await self.manifests.confirm(manifest, [reference.owner])
+            }
+        }
+        if record.archive != nil || record.versions.count > self.settings.compaction.versions {
+            await self.compactor.compact(key, isThorough: true)
         }
         return missing
     }
@@ -65,10 +74,35 @@ extension OrphanSearch {
         )
     }
 
-    private func versions(of key: RegisterKey) async throws(ClusterError) -> [Version] {
+    private func record(of key: RegisterKey) async throws(ClusterError) -> ObjectRecord {
         let state = try await self.metadata.read(key)
-        do throws(RecordError) { return try ObjectRecord(state.value).holders } catch {
-            throw ClusterError(.internalError, cause: error)
+        return try decoding { try ObjectRecord(state.value) }
+    }
+
+    /// About one page of archived versions, another one in each pass.
+    private func archivedSample(of record: ObjectRecord, _ key: RegisterKey)
+        async throws(ClusterError) -> [Version]
+    {
+        guard let newest = record.archive?.highestArchived,
+            let oldest = record.archive?.pages.last?.sequences.lowerBound
+        else { return [] }
+        let start = oldest + self.environment.random.next() % (newest - oldest + 1)
+        return try await self.manifests.archive.withPages(of: key) {
+            $0.versions(
+                of: record,
+                in: start..<newest + 1,
+                .oldestFirst,
+                limit: self.settings.compaction.versions
+            )
+        }
+    }
+
+    private func exists(_ version: Version, at key: RegisterKey) async throws(ClusterError) -> Bool
+    {
+        let record = try await self.record(of: key)
+        if record.holders.contains(where: { $0.id == version.id }) { return true }
+        return try await self.manifests.archive.withPages(of: key) {
+            $0.version(.id(version.id), of: record) != nil
         }
     }
 

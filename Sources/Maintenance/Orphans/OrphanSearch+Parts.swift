@@ -50,13 +50,14 @@ extension OrphanSearch {
     ) async throws(ClusterError) -> Bool {
         // A part is stored only after its upload was seen open: if that is absent now, it is
         // closed.
-        let state = try await self.metadata.completed(key)
-        do throws(RecordError) {
-            let record = try ObjectRecord(state.value)
-            if record.upload(upload) != nil { return false }
-            // Garbage collection removes its parts.
-            if record.garbage.contains(where: { $0.entry == .upload(upload) }) { return false }
-        } catch { throw ClusterError(.internalError, cause: error) }
+        let state = try await self.metadata.completed(key.register(of: upload))
+        // As long as it is garbage, garbage collection removes its parts.
+        if upload.hasRegister {
+            if state.body != nil { return false }
+        } else {
+            let record = try decoding { try ObjectRecord(state.value) }
+            if record.upload(upload) != nil || record.hasClosed(upload) { return false }
+        }
         try await self.uploads.clear(upload, of: manifest, key)
         return true
     }

@@ -132,6 +132,7 @@ extension OrphanSearch {
     ) async throws(ClusterError) -> ReferenceFinding {
         switch reference.owner {
         case .version(let key, _), .upload(let key, _):
+            await self.environment.failpoint(.checkReference)
             let now = try await self.chosenState(of: key)
             if self.names(now, manifest, reference.owner) { return .needed }
             if sparingInFlight, await self.isInFlight(reference, of: manifest) {
@@ -141,10 +142,18 @@ extension OrphanSearch {
             // committed above it is evidence (rule R4).
             let fence = try await self.fence(against: now, reference, key)
             if self.names(fence, manifest, reference.owner) { return .needed }
+            // One confirmed since it was read may belong to an archived version (rule V14).
+            var sparesConfirmed: Bool {
+                #if INJECTED_BUGS
+                if self.settings.injects(.confirmedReferenceReleased) { return false }
+                #endif
+                return !reference.confirmed
+            }
             let remaining = try await self.manifests.release(
                 manifest,
                 reference.owner,
-                fence: fence.ballot
+                fence: fence.ballot,
+                sparesConfirmed: sparesConfirmed
             )
             return remaining == nil ? .released : .undecided
         case .manifest(let borrower):
@@ -163,20 +172,22 @@ extension OrphanSearch {
         }
     }
 
-    /// Whether an object's record names the manifest under the owner's version or upload.
+    /// Whether a record names the manifest under the owner's version or upload.
     private func names(
         _ state: RegisterState,
         _ manifest: ManifestID,
         _ owner: ReferenceOwner
     ) -> Bool {
-        // A record that cannot be read is no evidence.
-        guard let entry = owner.entry?.entry, let record = try? ObjectRecord(state.value) else {
-            return true
-        }
+        guard let entry = owner.entry?.entry else { return true }
         #if INJECTED_BUGS
-        if self.settings.injects(.orphanSearchIgnoresManifest) { return record.hasEntry(entry) }
+        if self.settings.injects(.orphanSearchIgnoresManifest),
+            let record = try? ObjectRecord(state.value)
+        {
+            return record.hasEntry(entry)
+        }
         #endif
-        return record.names(manifest, entry: entry)
+        // A record that cannot be read is no evidence.
+        return (try? state.value.names(manifest, entry: entry)) ?? true
     }
 
     private func isInFlight(_ reference: Reference, of manifest: ManifestID) async -> Bool {

@@ -24,13 +24,15 @@ package final class OrphanSearch: MaintenancePart {
 
     let context: MaintenanceContext
     let uploads: UploadCleaner
+    let compactor: ArchiveCompactor
     let state = OrphanSearchState()
     /// Limits the warnings about missing references.
     let missingLimiter: LogLimiter
 
-    init(_ context: MaintenanceContext, uploads: UploadCleaner) {
+    init(_ context: MaintenanceContext, uploads: UploadCleaner, compactor: ArchiveCompactor) {
         self.context = context
         self.uploads = uploads
+        self.compactor = compactor
         self.missingLimiter = LogLimiter(context.manifests.metadata.environment.time)
     }
 

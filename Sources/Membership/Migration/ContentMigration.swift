@@ -131,7 +131,7 @@ extension Membership {
             for part in bodies.compactMap({ try? PartRecord(decoding: $0) }) {
                 guard await self.migrateChunks(of: part, &pass) else { return false }
             }
-        case .object, .bucket, .layout, .accessKeys: break
+        case .object, .upload, .bucket, .layout, .accessKeys: break
         }
         return true
     }

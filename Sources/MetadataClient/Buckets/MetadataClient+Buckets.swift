@@ -95,6 +95,7 @@ extension MetadataClient {
             layouts: self.layouts,
             environment: self.environment,
             settings: self.settings,
+            instruments: self.instruments,
             partition: partition,
             read: read
         )

@@ -56,7 +56,13 @@ extension RegisterWriter {
         if let decide = change as? ResolveRenameChange, self.settings.injects(.renameWithoutFence) {
             return DecisionWithoutFence(base: decide)
         }
+        if let compaction = change as? CompactChange {
+            return BuggyCompaction(base: compaction, bugs: self.settings.injectedBugs)
+        }
         guard let change = change as? any ObjectChange else { return change }
+        if !self.settings.injectedBugs.isDisjoint(with: .ofDeletions) {
+            return change.deleting(with: self.settings.injectedBugs)
+        }
         if self.settings.injects(.writeBeforeRenameFinishes) { return change.droppingMove }
         return self.settings.injects(.overwriteWithoutGarbage) ? change.forgetful : change
     }

@@ -2,6 +2,7 @@ package import ObjectStore
 package import Register
 import Runtime
 package import StoreModel
+import Synchronization
 
 /// Changes registers for this coordinator: one proposal at a time for each register, with all
 /// changes that have arrived meanwhile, and with as few rounds as possible.
@@ -13,6 +14,11 @@ package final class RegisterWriter: Sendable {
     private let instruments: MetadataInstruments
     private let queue = ChangeQueue()
     private let ballots = PreparedBallotCache()
+    private let observer = Mutex(Observer())
+
+    private struct Observer {
+        weak var compactor: (any RecordCompactor)?
+    }
 
     init(
         proposer: RegisterProposer<ClusterReplicas>,
@@ -24,6 +30,12 @@ package final class RegisterWriter: Sendable {
         self.environment = environment
         self.settings = settings
         self.instruments = instruments
+    }
+
+    /// Gets each record of an object that this node writes; not retained.
+    package var compactor: (any RecordCompactor)? {
+        get { self.observer.withLock { $0.compactor } }
+        set { self.observer.withLock { $0.compactor = newValue } }
     }
 
     private var now: MonotonicInstant { self.environment.time.now }
@@ -75,14 +87,21 @@ package final class RegisterWriter: Sendable {
         return Changed(outcome: outcome, state: changed.state)
     }
 
-    /// Changes one register without conditions on its ballots.
+    /// The same with the errors of the cluster.
     package func change<Change: RegisterChange>(
         _ key: RegisterKey,
         generation: UInt64 = 0,
-        _ change: Change
+        _ change: Change,
+        reference: ReferenceGuard? = nil
     ) async throws(ClusterError) -> Changed<Change.Outcome> {
         do {
-            return try await self.change(key, change, WriteTerms(generation: generation))
+            return try await self.change(
+                key,
+                change,
+                WriteTerms(generation: generation, reference: reference)
+            )
+        } catch let error as ClusterError {
+            throw error
         } catch let error as RegisterError {
             throw ClusterError(error)
         } catch {
@@ -123,7 +142,7 @@ package final class RegisterWriter: Sendable {
                     #endif
                     return await batch.prepare(outcome, at: ballot)
                 }
-                self.learn(from: result, key)
+                self.learn(from: result, key, generation: batch.generation)
                 return batch.finish(result)
             }
             self.instruments.proposed(open.count - rest.count)
@@ -153,10 +172,13 @@ package final class RegisterWriter: Sendable {
     }
 
     /// Records the ballot for the next change, and whether the register is contended.
-    private func learn(from result: CombinedResult, _ key: RegisterKey) {
+    private func learn(from result: CombinedResult, _ key: RegisterKey, generation: UInt64) {
         if case .success(let changed?) = result.result, let operation = changed.name {
             let change = PreparedBallotCache.OwnChange(operation: operation, next: changed.next)
             self.ballots.insert(change, of: key, at: self.now)
+            if case .object = key, let body = changed.state.body {
+                self.compactor?.recordChanged(key, to: body, generation: generation)
+            }
         }
         if result.lost >= self.lostMax { self.contended.insert(key, at: self.now) }
     }

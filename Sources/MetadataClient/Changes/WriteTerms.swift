@@ -47,6 +47,14 @@ package final class ReferenceGuard: Sendable {
         self.raise = raise
     }
 
+    /// Covers a ballot if all of these do; nil if there are none.
+    package convenience init?(all guards: [ReferenceGuard]) {
+        guard let ceiling = guards.map(\.ceiling).min() else { return nil }
+        self.init(ceiling: ceiling) { ballot in
+            for each in guards where each.ceiling < ballot.ceiling { try await each.raise(ballot) }
+        }
+    }
+
     var ceiling: Ballot { self.state.withLock { $0 } }
 
     /// Returns once an accept may be sent at `ballot`.

@@ -37,7 +37,7 @@ extension Listing {
         var reads = RegisterReads()
         var index = 0
         while index < round.keys.count, gathered.left > 0 {
-            guard let group = Self.group(of: round.key(index), scan) else {
+            guard let group = scan.group(of: Self.bytes(round.key(index))) else {
                 let record = try await self.record(index, of: round, &reads, ahead: scan.limit - 1)
                 if let record { gathered.append(.row(round.key(index), record)) }
                 index += 1
@@ -58,12 +58,6 @@ extension Listing {
             }
         }
         return nil
-    }
-
-    /// The common prefix of a key; nil if the key is an entry of its own.
-    private static func group(of key: RegisterKey, _ scan: ScanRequest) -> [UInt8]? {
-        guard let (prefix, delimiter) = scan.grouping else { return nil }
-        return CommonPrefix.of(Self.bytes(key), prefix: prefix, delimiter: delimiter)
     }
 
     /// Searches a live key of a group, first among `keys` of the round.
@@ -141,6 +135,11 @@ extension Listing {
     private func agreed(_ index: Int, of round: ListingRound) -> ListingRound.Place? {
         #if INJECTED_BUGS
         if self.settings.injects(.listingWithoutReadRepair) { return round.firstSound(index) }
+        if self.settings.injects(.differentTombstonesAreAgreement),
+            round.rows(index).allSatisfy({ $0.content == .deleted })
+        {
+            return round.firstSound(index)
+        }
         #endif
         return round.agreed(index)
     }

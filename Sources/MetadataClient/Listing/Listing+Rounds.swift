@@ -20,9 +20,10 @@ extension Listing {
             let sets =
                 self.partition.map { layout.quorumSets(of: $0) } ?? layout.distinctReplicaSets
             do throws(ClusterError) {
-                return try await self.round(scan, of: nodes, by: layout) { answered in
+                let round = try await self.round(scan, of: nodes, by: layout) { answered in
                     sets.allSatisfy { ListingRound.isMajority(answered, of: $0) }
                 }
+                return scan.subject.isListing ? await self.addSettledTombstones(to: round) : round
             } catch {
                 guard self.layouts.epoch != layout.epoch, attempt < Self.layoutsMax else {
                     throw error
@@ -32,6 +33,40 @@ extension Listing {
         }
     }
 
+    /// Completes a round by the tombstones that some nodes report and others have settled.
+    ///
+    /// One message to each of the others spares a read of each key (rule L5).
+    private func addSettledTombstones(to round: ListingRound) async -> ListingRound {
+        let tombstones = Array(round.disputedTombstones.prefix(BallotPage.rowsMax))
+        guard !tombstones.isEmpty else { return round }
+        let pages = round.pages
+        let completed = await self.environment.background.map(pages, width: pages.count) { answer in
+            let reported = Set(answer.page.rows.map(\.key))
+            let rows = tombstones.filter { !reported.contains($0.key) }
+            let ballots = rows.map { RowBallot(row: $0.key.row, accepted: $0.accepted) }
+            // Without a reply the keys are read one by one.
+            guard !rows.isEmpty,
+                let equal = try? await self.caller.compare(
+                    ballots,
+                    on: answer.node,
+                    under: round.layout.epoch,
+                    within: self.settings.registerTimeout
+                )
+            else { return answer }
+            let settled = zip(rows, equal).filter(\.1).map(\.0)
+            return (
+                node: answer.node,
+                page: ScanPage(rows: answer.page.rows + settled, next: answer.page.next)
+            )
+        }
+        return ListingRound(
+            zip(completed, pages).map { $0 ?? $1 },
+            by: round.layout,
+            isMajority: true,
+            name: Self.bytes
+        )
+    }
+
     /// Scans some nodes until `enough` is true for those that have replied.
     func round(
         _ scan: ScanRequest,
@@ -39,6 +74,7 @@ extension Listing {
         by layout: Layout,
         enough: ([NodeID]) -> Bool
     ) async throws(ClusterError) -> ListingRound {
+        self.instruments.sentScans()
         let answers = await gather(
             from: nodes,
             background: self.environment.background,
@@ -68,6 +104,14 @@ extension Listing {
         return ListingRound(
             answers.compactMap { answer in
                 guard case .page(let page)? = answer.reply else { return nil }
+                #if INJECTED_BUGS
+                if self.settings.injects(.tombstonesNeverReported) {
+                    return (
+                        answer.node,
+                        ScanPage(rows: page.rows.filter { $0.content != .deleted }, next: page.next)
+                    )
+                }
+                #endif
                 return (node: answer.node, page: page)
             },
             by: layout,
@@ -101,10 +145,12 @@ extension Listing {
             )
         } catch {
             // A round without enough replies says so.
-            guard scan.provesAbsence, case .failure(let failure) = error,
+            guard case .failure(let failure) = error,
                 failure.code == .badRequest
             else { return nil }
-            return .refusal
+            // Release 0.1.0 has no such rows, and none is written while it is a member.
+            if case .uploadRegisters = scan.subject { return .page(ScanPage(rows: [], next: nil)) }
+            return scan.provesAbsence ? .refusal : nil
         }
     }
 }

@@ -14,6 +14,7 @@ package struct Listing: Sendable {
     let layouts: LayoutHolder
     let environment: Environment
     let settings: MetadataSettings
+    let instruments: MetadataInstruments
     /// The partition of all rows; nil if they may be in any.
     var partition: PartitionID?
     /// Reads one register, because its replicas disagree.
@@ -72,8 +73,7 @@ package struct Listing: Sendable {
         /// nodes would skip the group, so the round starts before it.
         func start(behind horizon: [UInt8], _ scan: ScanRequest) -> [UInt8] {
             if let group = self.decidedGroup, horizon.starts(with: group) { return group }
-            guard let (prefix, delimiter) = scan.grouping,
-                CommonPrefix.of(horizon, prefix: prefix, delimiter: delimiter) == horizon
+            guard scan.group(of: horizon) == horizon
             else { return horizon }
             return CommonPrefix.start(of: horizon)
         }
@@ -127,6 +127,7 @@ package struct Listing: Sendable {
     static func bytes(_ key: RegisterKey) -> [UInt8] {
         switch key {
         case .object(_, let key): key.bytes
+        case .upload(_, let key, let upload): UploadRowName.name(key.bytes, upload)
         case .bucket(let name): Array(name.text.utf8)
         case .part(_, let key, _, let number): number.encoded + key.bytes
         case .manifest, .layout, .accessKeys: preconditionFailure("A listing of \(key)")

@@ -133,6 +133,19 @@ struct ListingRound {
         self.places[self.keys[index]].lazy.map { self.row($0) }
     }
 
+    /// The answers, each up to the horizon at least.
+    var pages: [(node: NodeID, page: ScanPage)] {
+        self.answers.map { ($0.node, ScanPage(rows: $0.rows, next: self.horizon)) }
+    }
+
+    /// The newest rows of keys without agreement, where these are deleted.
+    var disputedTombstones: [ScannedRow] {
+        self.keys.indices.compactMap { index in
+            let newest = self.row(self.places[self.keys[index].upperBound - 1])
+            return newest.content == .deleted && self.agreed(index) == nil ? newest : nil
+        }
+    }
+
     /// Whether a node has a live row of the key.
     func mayExist(_ index: Int) -> Bool {
         self.rows(index).contains { if case .live = $0.content { true } else { false } }

@@ -20,6 +20,11 @@ package struct ObjectLocation: Sendable {
         self.key = key
     }
 
+    /// The register that stores an upload of the object.
+    package func upload(_ upload: UploadID) -> ObjectLocation {
+        ObjectLocation(self, key: self.key.register(of: upload))
+    }
+
     /// The register of a part of an upload of the object.
     package func part(_ number: PartNumber, of upload: UploadID) -> ObjectLocation {
         ObjectLocation(self, key: .part(self.bucket.id, self.name.key, upload, number))

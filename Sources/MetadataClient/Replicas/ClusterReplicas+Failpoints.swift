@@ -7,7 +7,7 @@ extension RegisterRequest {
     func failpoint(about key: RegisterKey) -> Failpoint? {
         switch (self, key) {
         case (.prepare, .object): .prepare
-        case (.accept, .object): .accept
+        case (.accept, .object), (.accept, .upload): .accept
         case (.accept(let ballot, _, _, _), .manifest(let manifest))
         where ballot == manifest.creationBallot:
             .creationBallot
@@ -20,7 +20,7 @@ extension RegisterRequest {
     func failpointToOne(about key: RegisterKey) -> Failpoint? {
         switch (self, key) {
         case (.prepare, .object): .prepareToOne
-        case (.accept, .object): .acceptToOne
+        case (.accept, .object), (.accept, .upload): .acceptToOne
         case (.accept(let ballot, _, _, _), .manifest(let manifest)):
             ballot == manifest.creationBallot ? .creationToOne : .manifestAcceptToOne
         default: nil

@@ -66,9 +66,9 @@ extension S3Error {
         case .entityTooLarge: (.entityTooLarge, nil)
         case .tooManyVersions:
             (
-                .invalidRequest,
-                "The key has reached the limit of \(Limit.objectVersions) versions, or that of "
-                    + "their metadata's size. Delete old versions by their version ids."
+                .slowDown,
+                "Old versions of the key cannot be archived now: too few nodes are available, "
+                    + "or not all are upgraded."
             )
         case .bucketKeepsVersions:
             (

@@ -1,5 +1,6 @@
 import ChunkClient
 import ChunkStore
+import Content
 import Coordinator
 import FoundationEssentials
 import Maintenance
@@ -293,6 +294,7 @@ struct NodeConfiguration: Sendable {
             if let value { settings[keyPath: path] = value }
         }
         set(reader.size("tuning.upload_memory").map { Int($0) }, \.chunks.uploadBytes)
+        set(reader.count("tuning.record_versions"), \.maintenance.compaction.versions)
         set(reader.count("tuning.parallel_chunks"), \.chunks.parallelChunks)
         set(reader.count("tuning.parallel_pulls"), \.chunks.parallelPulls)
         set(reader.duration("tuning.register_timeout"), \.metadata.registerTimeout)

@@ -1,5 +1,6 @@
 import ChunkClient
 import ChunkStore
+import Content
 import Coordinator
 import HTTPServer
 import Maintenance
@@ -227,6 +228,12 @@ extension Setting {
             .size((4 << 20)...(1 << 40)),
             ByteSize.setting(bytes: UInt64(RocksSettings().blockCacheBytes)),
             "Block cache of the metadata store. Increase it if many objects are read at random."
+        ),
+        Setting(
+            "tuning.record_versions",
+            .count(8...512),
+            "\(CoordinatorSettings().maintenance.compaction.versions)",
+            "Versions of a key above which old ones are archived. More make each write larger."
         ),
         Setting(
             "tuning.parallel_chunks",

@@ -59,6 +59,8 @@ enum RowTarget {
         Sort(Identity.self),
         Sort(FloorDomain.self),
         Sort(PromiseCeiling.self),
+        Sort(ArchivePage.self),
+        Sort(UploadRecord.self),
     ]
 
     static func check(_ bytes: [UInt8]) throws {
@@ -79,6 +81,11 @@ enum RowTarget {
 
     private static func checkObject(_ record: ObjectRecord) throws {
         try record.versions.forEach(Self.checkVersion)
+        let outline = try RecordOutline(of: record.encoded)
+        try require(
+            try outline.hasUploads() || record.uploads.isEmpty,
+            "the outline lacks uploads: \(record)"
+        )
         let ballot = Ballot(round: 1 << 60, node: 1, incarnation: 1, sequence: 1)
         let value = RegisterValue(
             changeNumber: 1,

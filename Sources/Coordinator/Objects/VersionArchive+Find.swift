@@ -1,9 +1,11 @@
+import Content
+import Manifests
 import MetadataClient
 import ObjectStore
 import StoreModel
 
 /// Reading versions of objects.
-extension MetadataClient {
+extension VersionArchive {
     /// Reads a version of an object; the newest one if `name` is nil.
     ///
     /// - Throws: `objectNotFound`, `versionNotFound` or `versionIsMarker`; `internalError` if
@@ -12,8 +14,9 @@ extension MetadataClient {
         _ name: VersionName?,
         of target: ObjectLocation
     ) async throws(ClusterError) -> Version {
-        let record = try await self.record(target)
-        let found = name.map { record[$0] } ?? record.newest
+        let found = try await self.read(target) { record, pages in
+            name.map { pages.version($0, of: record) } ?? record.newest
+        }
         guard let found else {
             throw ClusterError(name == nil ? .objectNotFound : .versionNotFound)
         }
@@ -44,19 +47,19 @@ extension MetadataClient {
         }
         let bucket: BucketRecord
         var result: Result<Version, ClusterError>?
-        if let cached = self.freshCachedBucket(of: name.bucket) {
+        if let cached = self.metadata.freshCachedBucket(of: name.bucket) {
             let found = await find(in: cached)
             if case .success(let version) = found {
                 return (ObjectLocation(name: name, bucket: cached), version)
             }
             // Without a quorum revalidation would time out as well.
             if case .failure(let error) = found, error.code == .quorumUnavailable { throw error }
-            bucket = try await self.bucketRecord(name.bucket)
+            bucket = try await self.metadata.bucketRecord(name.bucket)
             if bucket.isSameGeneration(as: cached) { result = found }
         } else {
-            (bucket, result) = try await self.withCachedBucket(
+            (bucket, result) = try await self.metadata.withCachedBucket(
                 in: name.bucket,
-                revalidate: self.bucketRecord,
+                revalidate: self.metadata.bucketRecord,
                 find
             )
         }

@@ -1,0 +1,34 @@
+import NIOCore
+package import ObjectStore
+import Runtime
+package import StoreModel
+import Wire
+
+/// Metadata that is stored as one chunk of the class STANDARD: archive pages.
+extension ChunkReplicas {
+    /// Stores the chunk, and waits for all replicas that respond within the chunk timeout.
+    ///
+    /// - Throws: as ``store(_:as:_:)``, if fewer than a write quorum have it.
+    package func storePage(_ bytes: [UInt8], as segment: SegmentRun) async throws(ClusterError) {
+        let chunk = await self.environment.workers.run {
+            StoredChunk.encode(ByteBuffer(bytes: bytes))
+        }
+        let finished = AsyncPromise<Void>()
+        _ = try await self.store(
+            segment.chunk(0),
+            as: .standard,
+            .writeChunk(chunk),
+            ChunkObserver(finished: { finished.fulfil(()) })
+        )
+        await finished.value
+    }
+
+    /// - Throws: `dataUnavailable` if no node returns the chunk.
+    package func readPage(_ segment: SegmentRun) async throws(ClusterError) -> [UInt8] {
+        let blocks = (Int(segment.length) + Limit.blockBytes - 1) / Limit.blockBytes
+        return Array(
+            try await self.read(segment.chunk(0), blocks: 0..<blocks, as: .standard)
+                .readableBytesView
+        )
+    }
+}

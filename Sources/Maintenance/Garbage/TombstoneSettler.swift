@@ -1,0 +1,80 @@
+import Logging
+import MetadataClient
+import Metrics
+import PeerProtocol
+import Placement
+import Runtime
+import StoreModel
+
+/// Hides the tombstones that a quorum has accepted at one ballot from listings (rule L2).
+///
+/// Unlike their erasure this needs neither all replicas nor time. Source:
+/// docs/protocol/registers.md, "Settled tombstones".
+package final class TombstoneSettler: MaintenancePart {
+    /// Messages in flight to one node.
+    private static let parallelMessages = 8
+
+    let context: MaintenanceContext
+
+    init(_ context: MaintenanceContext) { self.context = context }
+
+    /// Returns when the task is cancelled.
+    func run() async {
+        while !Task.isCancelled {
+            await self.environment.time.sleep(for: self.settings.settlingInterval)
+            await self.settle()
+        }
+    }
+
+    /// Compares the tombstones that were queued before the previous call with the other replicas.
+    package func settle() async {
+        let queued = self.local.takeUnsettledTombstones()
+        guard !queued.isEmpty, let layout = self.metadata.layouts.layout else { return }
+        let batches = stride(from: 0, to: queued.count, by: BallotPage.rowsMax).map {
+            Array(queued[$0...].prefix(BallotPage.rowsMax))
+        }
+        let chosen = await self.environment.background.map(batches, width: Self.parallelMessages) {
+            await self.chosen(among: $0, by: layout)
+        }
+        let settled = await self.logger.attempt("settle tombstones") {
+            try await self.local.settle(chosen.flatMap { $0 ?? [] }, under: layout.epoch)
+        }
+        self.instruments.tombstonesSettled.increment(by: settled ?? 0)
+    }
+
+    private func chosen(among rows: [RowBallot], by layout: Layout) async -> [RowBallot] {
+        #if INJECTED_BUGS
+        if self.settings.injects(.tombstoneSettledByOneReplica) { return rows }
+        #endif
+        // Rows are queued by their register keys.
+        let quorums = rows.map {
+            layout.quorumSets(of: (try? RegisterKey(row: $0.row))?.partition ?? .system)
+        }
+        func isChosen(_ index: Int, _ replies: [(node: NodeID, reply: Set<Int>?)]) -> Bool {
+            let holders = replies.filter { $0.reply?.contains(index) == true }.map(\.node)
+            return quorums[index].allSatisfy { set in
+                set.count { holders.contains($0) } > set.count / 2
+            }
+        }
+        let replies = await gather(
+            from: layout.members,
+            background: self.environment.background,
+            request: { node -> Set<Int>? in
+                let own = rows.indices.filter { quorums[$0].joined().contains(node) }
+                // The own ballots are compared when the rows move.
+                if node == self.local.id || own.isEmpty { return Set(own) }
+                return await self.logger.attempt("compare tombstones with \(node.short)") {
+                    let equal = try await self.metadata.caller.compare(
+                        own.map { rows[$0] },
+                        on: node,
+                        under: layout.epoch,
+                        within: self.metadata.settings.registerTimeout
+                    )
+                    return Set(zip(own, equal).filter(\.1).map(\.0))
+                }
+            },
+            enough: { replies in rows.indices.allSatisfy { isChosen($0, replies) } }
+        )
+        return rows.indices.filter { isChosen($0, replies) }.map { rows[$0] }
+    }
+}

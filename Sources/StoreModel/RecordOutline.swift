@@ -1,0 +1,67 @@
+/// The beginning of an encoded object record: what each write checks without decoding versions.
+package struct RecordOutline: Sendable {
+    package let archive: ArchiveRoot?
+    /// Versions in the record.
+    package let versions: Int
+    /// At the first version.
+    private let reader: ByteReader
+
+    package init(of body: [UInt8]) throws(RecordError) {
+        var reader = ByteReader(body)
+        if try reader.read(UInt8.self) == ObjectRecord.archiveVersion {
+            _ = try ObjectRecord.rename(from: &reader)
+            self.archive = try ArchiveRoot(from: &reader)
+        } else {
+            self.archive = nil
+        }
+        self.versions = Int(try reader.read(UInt32.self))
+        self.reader = reader
+    }
+
+    /// Whether the record itself has an open upload, or the garbage of one.
+    ///
+    /// A change that closes an upload adds it to the garbage until the change is known to be
+    /// chosen. Without either, the row is not the only trace of a failed change.
+    package func hasUploads() throws(RecordError) -> Bool {
+        var reader = self.reader
+        for _ in 0..<self.versions {
+            if self.archive != nil { try reader.skip(8) }
+            try Version.skip(&reader)
+        }
+        if try reader.read(UInt32.self) > 0 { return true }
+        for _ in 0..<(try reader.read(UInt32.self)) {
+            if case .upload(let id) = try Garbage(from: &reader).entry, !id.hasRegister {
+                return true
+            }
+        }
+        return false
+    }
+}
+
+extension Version {
+    /// Skips an encoded version; most need no memory.
+    fileprivate static func skip(_ reader: inout ByteReader) throws(RecordError) {
+        var start = reader
+        // Decoding reports the error, if it is one.
+        guard (try? Self.skipDescription(&reader)) == true else {
+            _ = try Version(from: &start)
+            reader = start
+            return
+        }
+        var content = reader
+        if try content.read(UInt8.self) == 1 {
+            try content.skipBytes(limit: Limit.inlineBytes)
+            reader = content
+        } else {
+            _ = try VersionContent(from: &reader)
+        }
+        if try reader.readBool() { try reader.skip(UploadID.byteCount) }
+        _ = try reader.readList(limit: Limit.partSizes, PartRun.init(from:))
+        _ = try reader.readList(limit: Limit.objectTags, Tag.init(from:))
+        _ = try AccessList(from: &reader)
+        assert(
+            (try? Version(from: &start)) == nil || start.left == reader.left,
+            "Decoding reads the same bytes."
+        )
+    }
+}
