@@ -277,8 +277,7 @@ let package = Package(
             "triolet",
             on: [
                 "AdminAPI", "ChunkClient", "ChunkStore", "Content", "Coordinator", "Cryptography",
-                "Content", "HTTPServer", "LoadGenerator", "Maintenance", "Membership",
-                "MetadataClient",
+                "HTTPServer", "LoadGenerator", "Maintenance", "Membership", "MetadataClient",
                 "MetadataStore", "ObjectStore", "PeerProtocol", "Peering", "Placement", "Platform",
                 "Runtime", "S3Client", "S3Gateway", "S3Protocol", "StorageNode", "StoreModel",
                 "CYAML",
@@ -494,9 +493,7 @@ if isSimulated {
 
 // All the rest, so that `cluster/test` compiles no test twice.
 if Context.environment["TRIOLET_UNSIMULATED"] != nil {
-    let simulated = optimizedTests.union(["Simulation", "triolet-sim"])
-    package.products.removeAll { simulated.contains($0.name) }
-    package.targets.removeAll { simulated.contains($0.name) }
+    package.targets.removeAll { optimizedTests.contains($0.name) || $0.name == "triolet-sim" }
 }
 
 // The pure core and its tests, without any other package: `cluster/core`.

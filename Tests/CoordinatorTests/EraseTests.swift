@@ -81,7 +81,7 @@ struct EraseTests {
             for index in cluster.nodes.indices {
                 let left = cluster.keys(at: index).filter {
                     switch $0 {
-                    case .object, .part, .manifest: true
+                    case .object, .upload, .part, .manifest: true
                     case .bucket, .layout, .accessKeys: false
                     }
                 }

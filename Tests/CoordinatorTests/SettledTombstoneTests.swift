@@ -42,7 +42,8 @@ struct SettledTombstoneTests {
     @Test("A listing skips settled tombstones in one round")
     func settled() throws {
         try Self.run(settling: [0, 1]) { cluster in
-            #expect(try await Self.firstKey(cluster[0]) == "150")
+            let first = try await Self.firstKey(cluster[0])
+            #expect(first == "150")
             #expect(cluster.nodes[0].ledger.counts["scan"] == 3)
         }
     }
@@ -50,7 +51,8 @@ struct SettledTombstoneTests {
     @Test("Tombstones that only one node has settled are compared, not read one by one")
     func compared() throws {
         try Self.run(settling: [1]) { cluster in
-            #expect(try await Self.firstKey(cluster[0]) == "150")
+            let first = try await Self.firstKey(cluster[0])
+            #expect(first == "150")
             let counts = cluster.nodes[0].ledger.counts
             #expect(counts["compare rows"] == 3 && counts["read object"] == nil)
         }
