@@ -116,11 +116,11 @@ extension BucketRegistry {
     ) async throws(ClusterError) -> Bool {
         let listing = self.metadata.listing()
         // An upload that is open could not be completed any more. Old versions and delete markers
-        // count as well.
+        // count as well. Uploads come first: deciding a completion may add its version.
         let subjects: [ScanRequest.Subject] = [
-            .versions(deleting.id, prefix: [], delimiter: nil),
-            .uploads(deleting.id, prefix: [], delimiter: nil),
             .uploadRegisters(deleting.id, prefix: [], delimiter: nil),
+            .uploads(deleting.id, prefix: [], delimiter: nil),
+            .versions(deleting.id, prefix: [], delimiter: nil),
         ]
         for subject in subjects {
             let isEmpty = try await listing.isEmpty(subject, at: fenced, by: layout) {

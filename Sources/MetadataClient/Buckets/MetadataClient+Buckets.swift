@@ -11,7 +11,8 @@ extension MetadataClient {
 
     /// The record of a bucket, as a quorum has it.
     ///
-    /// Its state may be `deleting`.
+    /// Its state may be `deleting`. It then has the generation before the deletion, which the fence
+    /// refuses: no other operation may complete a write that the deletion has not seen.
     package func bucketRecord(_ name: BucketName) async throws(ClusterError) -> BucketRecord {
         let began = self.environment.time.now
         let state = try await self.read(.bucket(name))
@@ -20,7 +21,8 @@ extension MetadataClient {
             throw ClusterError(.bucketNotFound)
         }
         do throws(RecordError) {
-            let record = try BucketRecord(decoding: body)
+            var record = try BucketRecord(decoding: body)
+            if record.state == .deleting { record.generation &-= 1 }
             self.buckets.remember(name, record, since: began)
             return record
         } catch { throw ClusterError(.internalError, cause: error) }
@@ -73,7 +75,7 @@ extension MetadataClient {
         guard record.state == .deleting else { return record }
         _ = try await self.writer.change(
             .bucket(name),
-            BucketChange.abortDelete(generation: record.generation)
+            BucketChange.abortDelete(generation: record.generation &+ 1)
         )
         return try await self.bucketRecord(name)
     }

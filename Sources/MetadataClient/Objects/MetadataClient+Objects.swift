@@ -26,7 +26,7 @@ extension MetadataClient {
 
     /// Reads an object's register; retries with the bucket's new generation after a fence.
     ///
-    /// A fence means that the bucket's deletion has begun, not that the bucket is deleted.
+    /// A fence may mean that the bucket's deletion has begun: the read waits for its end.
     package func state(_ target: ObjectLocation) async throws(ClusterError) -> RegisterState {
         var bucket = target.bucket
         for _ in 0..<Self.fencesMax {
@@ -35,10 +35,7 @@ extension MetadataClient {
             } catch {
                 guard case .fenced = error else { throw ClusterError(error) }
             }
-            bucket = try await self.bucketRecord(target.name.bucket)
-            guard bucket.id == target.bucket.id else {
-                throw ClusterError(.bucketNotFound)
-            }
+            bucket = try await self.sameBucket(target)
         }
         throw ClusterError(.busy)
     }
