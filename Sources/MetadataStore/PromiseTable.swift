@@ -1,7 +1,7 @@
 import Runtime
 import StoreModel
 
-/// Promises of object registers that are not on disk.
+/// Promises of object registers, those of uploads included, that are not on disk.
 ///
 /// All of them lie below the durable ``PromiseCeiling``, so a restart need not know them: from then
 /// on each object register counts as promised up to the ceiling. Other registers are not in here:
@@ -19,7 +19,10 @@ struct PromiseTable: Sendable {
 
     /// Whether promises of the register may stay in memory.
     static func covers(_ key: RegisterKey) -> Bool {
-        if case .object = key { true } else { false }
+        switch key {
+        case .object, .upload: true
+        default: false
+        }
     }
 
     /// The register's own promise; nil if its row has it.

@@ -24,9 +24,10 @@ final class Ledger: Sendable {
         /// When it was sent.
         let nanoseconds: UInt64
 
-        /// Whether the reply waits for a sync: a promise of an object does not.
+        /// Whether the reply waits for a sync: a promise of an object or an upload does not.
         var isDurable: Bool {
-            (self.request.hasPrefix("prepare") && self.request != "prepare object")
+            (self.request.hasPrefix("prepare")
+                && !["prepare object", "prepare upload"].contains(self.request))
                 || self.request.hasPrefix("accept")
                 || self.request == "write chunk"
         }
