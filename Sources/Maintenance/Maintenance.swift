@@ -83,7 +83,10 @@ extension Maintenance: RecordCompactor {
     }
 
     package func makeRoom(in key: RegisterKey, generation: UInt64) async {
-        await self.garbage.collectCrowded(key, generation: generation)
-        await self.compactor.compact(key, generation: generation)
+        // Not cancelled with the request: its pages would stay in flight for ever.
+        await self.context.manifests.metadata.environment.background.runLong {
+            await self.garbage.collectCrowded(key, generation: generation)
+            await self.compactor.compact(key, generation: generation)
+        }?.value
     }
 }

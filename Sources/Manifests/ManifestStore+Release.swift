@@ -11,6 +11,8 @@ package import StoreModel
 extension ManifestStore {
     /// Attempts to release a reference with evidence: a late retry may raise its ceiling once.
     private static let releasesMax = 2
+    /// Borrowed manifests that one deletion releases at the same time.
+    private static let parallelBorrows = 16
 
     /// Releases a reference; the last one deletes the manifest (rule R6).
     ///
@@ -41,7 +43,11 @@ extension ManifestStore {
             await self.bestEffort("finish deletion", manifest) { () throws(ClusterError) in
                 let borrows = try Self.record(in: changed.state)?.borrows ?? []
                 if leavesChunks, borrows.isEmpty { return }
-                try await self.finishDeletion(of: manifest, borrows: borrows)
+                try await self.finishDeletion(
+                    of: manifest,
+                    borrows: borrows,
+                    leavesBorrowed: leavesChunks
+                )
             }
             return nil
         }
@@ -58,16 +64,26 @@ extension ManifestStore {
     /// Finishes the deletion of a manifest: releases what it borrows, has every node delete its
     /// chunks, and then writes its tombstone.
     ///
+    /// With `leavesBorrowed` the chunks of borrowed manifests are left to garbage collection.
+    ///
     /// - Precondition: the deletion is chosen (rules R7 and R8).
     /// - Throws: `quorumUnavailable` if a node has not confirmed; garbage collection repeats it.
     package func finishDeletion(
         of manifest: ManifestID,
-        borrows: [ManifestID]
+        borrows: [ManifestID],
+        leavesBorrowed: Bool = false
     ) async throws(ClusterError) {
-        for source in borrows {
-            // The ceiling of a manifest's reference is below every ballot, so any fence will do.
-            try await self.release(source, .manifest(manifest), fence: manifest.creationBallot)
-        }
+        try await self.environment.background.map(borrows, width: Self.parallelBorrows) { source in
+            await outcome { () throws(ClusterError) in
+                // The ceiling of a manifest's reference is below every ballot: any fence will do.
+                try await self.release(
+                    source,
+                    .manifest(manifest),
+                    fence: manifest.creationBallot,
+                    leavesChunks: leavesBorrowed
+                )
+            }
+        }.values()
         try await self.deleteChunks(of: manifest)
         _ = try await self.change(manifest, WriteTombstoneChange(released: borrows))
     }

@@ -21,6 +21,8 @@ package final class GarbageCollector: MaintenancePart {
     private static let turnDelay = Duration.seconds(20)
     /// With more garbage than this a key's is released at once, without ``releaseGrace``.
     private static let keyGarbageMax = 100
+    /// How long a full garbage list is left to the coordinator that has filled it.
+    private static let writerTurn = Duration.seconds(2)
     /// References of one key that are released at the same time: they share syncs.
     static let parallelReleases = 64
 
@@ -257,7 +259,7 @@ extension GarbageCollector {
         summary.oldestDropped = record.garbage.map(dropped).min()
         let isCrowded =
             record.garbage.count > Self.keyGarbageMax
-            && (generation != nil || self.metadata.turn(of: key) == 0)
+            && (generation != nil || self.metadata.turn(of: key) == 0 && !self.isJustFilled(record))
         let due = record.garbage.filter { isCrowded || self.isDue(dropped($0), key) }
         guard !due.isEmpty else {
             summary.postponed += 1
@@ -280,6 +282,13 @@ extension GarbageCollector {
         )
         try outcomes.values()
         if due.count == record.garbage.count { summary.oldestDropped = nil }
+    }
+
+    /// Whether a change has just filled the garbage list; its coordinator then releases the list.
+    private func isJustFilled(_ record: ObjectRecord) -> Bool {
+        let now = self.environment.time.wallMicroseconds
+        return record.garbage.count >= Limit.garbage
+            && now.elapsed(since: record.modified.microseconds) < Self.writerTurn.wholeMicroseconds
     }
 
     private func collect(_ garbage: Garbage, of key: RegisterKey, leavingChunks: Bool)

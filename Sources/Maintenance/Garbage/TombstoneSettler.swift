@@ -28,8 +28,10 @@ package final class TombstoneSettler: MaintenancePart {
 
     /// Compares the tombstones that were queued before the previous call with the other replicas.
     package func settle() async {
-        let queued = self.local.takeUnsettledTombstones()
-        guard !queued.isEmpty, let layout = self.metadata.layouts.layout else { return }
+        let taken = self.local.takeUnsettledTombstones()
+        guard !taken.isEmpty, let layout = self.metadata.layouts.layout else { return }
+        // Rows of a partition that the node has left are being dropped, and must not move.
+        let queued = taken.filter { Self.quorums(of: $0, layout).joined().contains(self.local.id) }
         let batches = stride(from: 0, to: queued.count, by: BallotPage.rowsMax).map {
             Array(queued[$0...].prefix(BallotPage.rowsMax))
         }
@@ -42,14 +44,16 @@ package final class TombstoneSettler: MaintenancePart {
         self.instruments.tombstonesSettled.increment(by: settled ?? 0)
     }
 
+    private static func quorums(of row: RowBallot, _ layout: Layout) -> [[NodeID]] {
+        // Rows are queued by their register keys.
+        layout.quorumSets(of: (try? RegisterKey(row: row.row))?.partition ?? .system)
+    }
+
     private func chosen(among rows: [RowBallot], by layout: Layout) async -> [RowBallot] {
         #if INJECTED_BUGS
         if self.settings.injects(.tombstoneSettledByOneReplica) { return rows }
         #endif
-        // Rows are queued by their register keys.
-        let quorums = rows.map {
-            layout.quorumSets(of: (try? RegisterKey(row: $0.row))?.partition ?? .system)
-        }
+        let quorums = rows.map { Self.quorums(of: $0, layout) }
         func isChosen(_ index: Int, _ replies: [(node: NodeID, reply: Set<Int>?)]) -> Bool {
             let holders = replies.filter { $0.reply?.contains(index) == true }.map(\.node)
             return quorums[index].allSatisfy { set in

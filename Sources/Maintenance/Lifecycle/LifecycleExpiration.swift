@@ -24,6 +24,9 @@ package final class LifecycleExpiration: MaintenancePart {
     /// Changes of one key in one pass: for 20 million versions.
     private static let changesMax = 100_000
 
+    /// Changes of one key in a row that remove nothing because its record is full.
+    private static let refusalsMax = 3
+
     /// A pass in progress.
     private struct Pass {
         var summary = LifecycleSummary()
@@ -237,7 +240,7 @@ extension LifecycleExpiration {
     /// others are in force.
     package func expire(_ name: ObjectName) async throws(ClusterError) -> ExpireChange.Outcome {
         var total = ExpireChange.Outcome()
-        var hasMadeRoom = false
+        var refusals = 0
         for _ in 0..<Self.changesMax {
             let (target, promised) = try await self.metadata.prepare(name)
             let outcome = try await self.expireOnce(target, promised, from: total.next ?? 0)
@@ -246,12 +249,11 @@ extension LifecycleExpiration {
             total.versions += outcome.versions
             total.uploads += outcome.uploads
             total.refusal = outcome.refusal
-            let isStuck = hasMadeRoom && outcome.isEmpty && outcome.refusal != nil
-            guard outcome.isMoreDue || outcome.refusal != nil, !isStuck, !Task.isCancelled else {
-                break
-            }
-            hasMadeRoom = outcome.refusal != nil
-            if hasMadeRoom { await self.metadata.makeRoom(at: target) }
+            let isRefused = outcome.refusal != nil
+            refusals = isRefused && outcome.isEmpty ? refusals + 1 : 0
+            guard outcome.isMoreDue || isRefused, refusals < Self.refusalsMax, !Task.isCancelled
+            else { break }
+            if isRefused { await self.metadata.makeRoom(at: target) }
         }
         return total
     }
