@@ -94,7 +94,7 @@ struct ForwardableChangeTests {
         #expect(throws: RecordError.unknownTag(4)) { try WriteCondition(decoding: [4]) }
         #expect(throws: RecordError.unknownTag(5)) { try WriteRefusal(decoding: [5]) }
         #expect(throws: RecordError.unknownTag(3)) { try Deletion(decoding: [3]) }
-        #expect(throws: RecordError.unknownTag(7)) { try DeleteChange.Outcome(decoding: [7]) }
+        #expect(throws: RecordError.unknownTag(8)) { try DeleteChange.Outcome(decoding: [8]) }
         #expect(throws: RecordError.unknownTag(0)) { try PutChange.Outcome(decoding: [0]) }
     }
 }

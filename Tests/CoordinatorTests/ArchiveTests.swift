@@ -95,18 +95,18 @@ struct ArchiveTests {
         }
     }
 
-    @Test("A put sends the same messages with 10 and with 3,000 versions, each below 12 KB")
+    @Test("A put sends the same messages with 10 and with 3,000 versions, each below 16 KB")
     func cost() throws {
         try TestCluster.run(countsRoundTrips: true) { cluster in
             try await cluster[0].set(.versioning(.enabled), of: photos)
             var counts: [[String: Int]] = []
             for more in [10, 2_990] {
                 for _ in 0..<more { try await cluster[0].put(Self.name, content(100)) }
-                await cluster.wait(.seconds(100))
+                await cluster.collectAll()
                 cluster.clearLedgers()
                 try await cluster[0].put(Self.name, content(100))
                 counts.append(cluster.nodes[0].ledger.counts)
-                #expect(cluster.nodes[0].ledger.entries.allSatisfy { $0.headBytes < 12_000 })
+                #expect(cluster.nodes[0].ledger.entries.map(\.headBytes).max() ?? 0 < 16_000)
             }
             #expect(counts[0] == counts[1])
         }

@@ -149,8 +149,7 @@ struct ContentMigrationTests {
             _ = try await cluster[0].put(1, of: upload, Self.large)
             _ = try await cluster[0].put(2, of: upload, Self.small)
             let key = try await cluster.register(object("a")).key
-            let record = try ObjectRecord(try await cluster[0].metadata.read(key).value)
-            let open = try #require(record.uploads.first)
+            let open = try await cluster[0].metadata.openUpload(upload).upload
             let parts = try await cluster[0].metadata.parts(of: open.id, key, nil)
             let listed = try #require(parts.values.min { $0.size < $1.size })
             let reference = Reference(

@@ -281,10 +281,12 @@ struct CostTests {
                 cost.messages == [
                     "read bucket": 2, "read object": 2, "prepare object": 3, "scan": 3,
                     "prepare manifest": 3, "accept manifest": 3, "accept object": 3,
+                    // The completion is entered, and the upload closed in the background.
+                    "read upload": 2, "prepare upload": 6, "accept upload": 6,
                 ]
             )
             #expect(cost.bodyBytes == 0)
-            #expect(cost.rowSyncs == 9)
+            #expect(cost.rowSyncs == 15)
         }
     }
 

@@ -71,9 +71,7 @@ struct DelayedRuleTests {
     ) async throws -> (upload: UploadName, part: PartSummary, manifest: ManifestID) {
         let upload = try await cluster[0].createUpload(object("a"))
         let part = try await cluster[1].put(1, of: upload, content(50_000))
-        let key = try await cluster.register(object("a")).key
-        let record = try ObjectRecord(try await cluster[1].metadata.read(key).value)
-        return (upload, part, try #require(record.upload(upload.id)).manifest)
+        return (upload, part, try await cluster[1].metadata.openUpload(upload).upload.manifest)
     }
 
     @Test(
@@ -112,7 +110,8 @@ struct DelayedRuleTests {
         try Self.run(breaking: rule) { cluster in
             let (upload, part, manifest) = try await Self.upload(cluster)
             let step = DelayedFailpoints(of: 0, in: cluster)
-            step.arm(.accept)
+            // The first accept enters the completion in the upload's register.
+            step.arm(.accept, after: 1)
             _ = Self.begin(cluster) { try await cluster[0].complete(upload, [part]) }
             await step.reached(.accept)
             cluster.nodes[0].machine.crash()

@@ -84,7 +84,8 @@ struct DeletedKeysTests {
             let page = try await cluster[0].listUploads(request)
             await cluster.wait()
             #expect(page.entries.count == 1 && page.next == nil)
-            #expect(cluster.nodes[0].ledger.counts == ["read bucket": 2, "scan": 3])
+            // Registers of uploads and records with uploads, at the same time.
+            #expect(cluster.nodes[0].ledger.counts == ["read bucket": 2, "scan": 2 * 3])
         }
     }
 
@@ -92,10 +93,12 @@ struct DeletedKeysTests {
     private static func fail(
         _ change: some RegisterChange,
         of name: ObjectName,
+        upload: UploadID? = nil,
         at index: Int,
         in cluster: TestCluster
     ) async throws {
-        let (key, generation) = try await cluster.register(name)
+        let (record, generation) = try await cluster.register(name)
+        let key = upload.map(record.register(of:)) ?? record
         guard case .row(_, let value?)? = await cluster.ask(index, .read, about: key) else {
             Issue.record("The node has no row.")
             return
@@ -122,7 +125,14 @@ struct DeletedKeysTests {
         [nil, "/"]
     )
     func failedDeletion(subject: Subject, delimiter: String?) throws {
-        try TestCluster.run { cluster in
+        try self.failedDeletion(subject, delimiter, format: .first)
+        try self.failedDeletion(subject, delimiter, format: .newest)
+    }
+
+    private func failedDeletion(_ subject: Subject, _ delimiter: String?, format: ClusterFormat)
+        throws
+    {
+        try TestCluster.run(format: format) { cluster in
             let name = object("d/x")
             cluster.isolate(1)
             var upload: UploadName?
@@ -134,7 +144,10 @@ struct DeletedKeysTests {
             cluster.network.restoreLinks()
             await cluster.wait()
             let now = HybridTime(microseconds: 1)
-            if let upload {
+            if let upload, upload.id.hasRegister {
+                let abort = UploadRegisterChange.abort(at: now)
+                try await Self.fail(abort, of: name, upload: upload.id, at: 0, in: cluster)
+            } else if let upload {
                 let abort = AbortUploadChange(upload.id, now: now)
                 try await Self.fail(abort, of: name, at: 0, in: cluster)
             } else {

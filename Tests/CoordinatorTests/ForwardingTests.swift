@@ -205,6 +205,7 @@ struct ForwardingTests {
     func wrongLength(length: Int) throws {
         try TestCluster.run { cluster in
             try await cluster[0].put(object("a"), content(length))
+            await cluster.wait()
             let (key, generation) = try await cluster.register(object("a"))
             let rows = await cluster.rows(of: key)
             guard case .row(_, let value)? = rows[0] else { throw TestFailure("no row") }

@@ -107,7 +107,7 @@ struct SizeCostTests {
         }
     }
 
-    @Test("UPLOAD of one part: 58 frames in three requests at either size")
+    @Test("UPLOAD of one part: 76 frames in three requests at either size")
     func upload() throws {
         try Self.run { cluster in
             for bytes in [Self.small, Self.large] {
@@ -126,7 +126,7 @@ struct SizeCostTests {
                 let complete = try await Self.cost(cluster) {
                     _ = try await $0.complete(opened, [stored])
                 }
-                #expect(complete == Cost(4, 12, 24, 0, 9, 0))
+                #expect(complete == Cost(4, 21, 42, 0, 15, 0))
             }
         }
     }

@@ -12,7 +12,7 @@ struct WriteOutcomeTests {
         /// The accepts that write, and the requests after them.
         var steps: (write: String, next: String) {
             switch self {
-            case .part, .copiedPart: ("accept part", "read object")
+            case .part, .copiedPart: ("accept part", "read upload")
             case .versioning: ("accept bucket", "fence")
             }
         }

@@ -43,6 +43,7 @@ struct ErrorTableTests {
             let error = S3Error(ClusterError(code, "test"), about: ErrorSubject())
             let isRetryable = [
                 .busy, .quorumUnavailable, .notReady, .storageFull, .cancelled, .versionGone,
+                .tooManyVersions,
             ].contains(code)
             #expect(error.isOverload == isRetryable, "\(code)")
         }

@@ -79,7 +79,7 @@ def main(program, kind=None):
             file = Path(directory, name)
             file.touch(mode=0o600)
             file.write_text(secret)
-        options = {"base_port": BASE_PORT, "binary": program, "environment": QUICK}
+        options = {"base_port": BASE_PORT, "binary": program, "environment": {} if kind else QUICK}
         for cluster in started(directory, **options):
             lines = write_full_key(cluster) if kind else write(cluster)
         RELEASES.mkdir(exist_ok=True)
