@@ -14,6 +14,10 @@ import time
 from pathlib import Path
 
 REPOSITORY = Path(__file__).resolve().parents[2]
+sys.path.append(str(REPOSITORY / "cluster" / "clients"))
+
+from fast import FastClient  # noqa: E402
+
 BINARY = os.environ.get("TEST_BINARY", str(REPOSITORY / ".build/release/triolet"))
 SEAWEEDFS_VERSION = "4.48"
 ACCESS_KEY, SECRET_KEY = "bench", "benchsecret"
@@ -93,6 +97,17 @@ class Triolet:
     def processes(self):
         nodes = range(1, self.nodes + 1)
         return [int((self.directory / f"n{node}" / "pid").read_text().split()[0]) for node in nodes]
+
+    def client(self):
+        names = ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_DEFAULT_REGION")
+        client = FastClient(f"127.0.0.1:{self.base_port}", dict(zip(names, (*self.keys(), "local"))))
+        client.connect()
+        return client
+
+    def cpu(self):
+        """Seconds of all nodes since their start."""
+        fields = [Path(f"/proc/{pid}/stat").read_text().split()[13:15] for pid in self.processes()]
+        return sum(int(ticks) for pair in fields for ticks in pair) / os.sysconf("SC_CLK_TCK")
 
     def version(self):
         version = subprocess.run([self.binary, "version"], stdout=subprocess.PIPE, text=True)
