@@ -27,6 +27,12 @@ struct ChecksumTests {
         }
     }
 
+    @Test(
+        "They also agree where the instruction computes three lanes at once",
+        arguments: [3_071, 3_072, 3_073, 6_143, 6_144, 6_161, 65_536, 131_072]
+    )
+    func lanes(length: Int) { self.table(length: length) }
+
     @Test("A checksum computed piece by piece is that of the whole", arguments: UInt64(0)..<32)
     func pieces(seed: UInt64) {
         var random = SplitMix64(seed: seed)
