@@ -7,6 +7,11 @@ import Wire
 
 /// Appending records to the active volume.
 extension ChunkStore {
+    /// Longest chunk (256 KiB) that the leader of its group commit writes, with the others.
+    ///
+    /// Longer ones are written in parallel, and during the sync of earlier ones.
+    private static let coalescedBytesMax = 256 << 10
+
     /// Appends a record, syncs it, and inserts it into the index.
     ///
     /// `old` is the record that the new one replaces: a damaged one, or an intact one that
@@ -94,9 +99,14 @@ extension ChunkStore {
             name: name,
             chunk: chunk.header
         )
+        let buffers = [ByteBuffer(bytes: header.encoded), chunk.blocks]
+        guard chunk.blocks.readableBytes > Self.coalescedBytesMax else {
+            let padded = buffers + [RecordHeader.padding(chunk.header)]
+            return try await self.sync(volume, GroupCommit.Write(offset: offset, buffers: padded))
+        }
         try await onDisk { () async throws(DiskError) in
             try await volume.file.write(
-                [ByteBuffer(bytes: header.encoded), chunk.blocks],
+                buffers,
                 at: offset,
                 Self.cacheUse(cache, bytes: chunk.blocks.readableBytes)
             )
@@ -104,12 +114,15 @@ extension ChunkStore {
         try await self.sync(volume)
     }
 
-    /// Shares a sync with all writers of the volume; a failure takes the store out of service.
-    func sync(_ volume: Volume) async throws(ChunkStoreError) {
-        do throws(DiskError) {
-            try await volume.sync.run()
+    /// Shares a sync with all writers of the volume; its failure takes the store out of service.
+    func sync(_ volume: Volume, _ write: GroupCommit.Write? = nil) async throws(ChunkStoreError) {
+        do throws(GroupCommit.Failure) {
+            try await volume.sync.run(write)
         } catch {
-            throw self.fail("sync of volume \(volume.number): \(error)")
+            switch error {
+            case .write(let error): throw ChunkStoreError(error)
+            case .sync(let error): throw self.fail("sync of volume \(volume.number): \(error)")
+            }
         }
     }
 

@@ -15,6 +15,7 @@ struct RecordHeader: Hashable, Sendable {
     /// Alignment of records, in bytes.
     static let alignment = 4 << 10
     private static let version: UInt8 = 1
+    private static let zeroes = ByteBuffer(repeating: 0, count: Self.alignment)
     private static let fixedBytes = 4 + 1 + 8 + 8 + ChunkName.byteCount + 4
     /// The largest record, in bytes: header and blocks, up to the next record.
     static let recordBytesMax = Self.aligned(
@@ -72,6 +73,15 @@ struct RecordHeader: Hashable, Sendable {
     /// Bytes from the record's start to the next record's.
     static func recordBytes(_ chunk: ChunkHeader) -> Int {
         Self.aligned(Self.byteCount(chunk) + chunk.storedBytes)
+    }
+
+    /// The zeroes between the blocks and the next record.
+    static func padding(_ chunk: ChunkHeader) -> ByteBuffer {
+        var padding = Self.zeroes
+        padding.moveWriterIndex(
+            to: Self.recordBytes(chunk) - Self.byteCount(chunk) - chunk.storedBytes
+        )
+        return padding
     }
 
     private static func aligned(_ bytes: Int) -> Int {
