@@ -89,8 +89,11 @@ final class OpenFile: DiskFile {
         at offset: UInt64,
         _ cache: CacheUse
     ) async throws(DiskError) -> ByteBuffer {
-        try await self.run { descriptor, _ throws(DiskError) in
-            var buffer = ByteBufferAllocator().buffer(capacity: count)
+        // Allocated by the caller's thread: from the file threads each of the allocator's arenas
+        // would get chunks, and keep their memory (``ProcessMemory``).
+        let allocated = Mutex<ByteBuffer?>(ByteBufferAllocator().buffer(capacity: count))
+        return try await self.run { descriptor, _ throws(DiskError) in
+            var buffer = allocated.withLock { $0.take() } ?? ByteBuffer()
             var status: Int32 = 0
             let got = unsafe buffer.writeWithUnsafeMutableBytes(minimumWritableBytes: count) {
                 target in
