@@ -8,6 +8,8 @@ import Runtime
 @safe final class RocksDatabase: @unchecked Sendable {
     private let database: OpaquePointer
     private let families: [OpaquePointer]
+    private let cache: OpaquePointer
+    private let cacheCapacity: Int
     private let reading: OpaquePointer
     private let cachedReading: OpaquePointer
     private let writing: OpaquePointer
@@ -15,9 +17,17 @@ import Runtime
 
     /// Opens the database in the directory `path`; creates it if it is missing.
     init(path: String, settings: RocksSettings) throws(EngineError) {
-        let options = RocksOptions(settings)
+        let cache: OpaquePointer = unsafe rocksdb_cache_create_lru(settings.blockCacheBytes)
+        let options = unsafe RocksOptions(settings, cache: cache)
         defer { options.destroy() }
-        (unsafe self.database, unsafe self.families) = try unsafe options.open(path)
+        do throws(EngineError) {
+            (unsafe self.database, unsafe self.families) = try unsafe options.open(path)
+        } catch {
+            unsafe rocksdb_cache_destroy(cache)
+            throw error
+        }
+        unsafe self.cache = cache
+        self.cacheCapacity = settings.blockCacheBytes
         unsafe self.reading = rocksdb_readoptions_create()
         unsafe self.cachedReading = rocksdb_readoptions_create()
         unsafe rocksdb_readoptions_set_read_tier(self.cachedReading, 1)  // kBlockCacheTier
@@ -30,6 +40,7 @@ import Runtime
     func close() {
         unsafe self.families.forEach { unsafe rocksdb_column_family_handle_destroy($0) }
         unsafe rocksdb_close(self.database)
+        unsafe rocksdb_cache_destroy(self.cache)
         unsafe rocksdb_readoptions_destroy(self.reading)
         unsafe rocksdb_readoptions_destroy(self.cachedReading)
         unsafe rocksdb_writeoptions_destroy(self.writing)
@@ -176,6 +187,43 @@ import Runtime
             self.database,
             durable ? self.durableWriting : self.writing,
             batch,
+            &message
+        )
+        if let text = unsafe RocksStatus.take(&message) { throw RocksStatus.error(text) }
+    }
+
+    /// Bytes in the block cache.
+    var cachedBytes: Int { unsafe rocksdb_cache_get_usage(self.cache) }
+
+    /// Evicts the least recently used blocks until `bytes` of the cache are free, but at most three
+    /// quarters of it.
+    func evict(_ bytes: Int) {
+        let kept = max(self.cacheCapacity - bytes, self.cacheCapacity / 4)
+        unsafe rocksdb_cache_set_capacity(self.cache, kept)
+        unsafe rocksdb_cache_set_capacity(self.cache, self.cacheCapacity)
+    }
+
+    /// Memory of the memtable that takes the family's writes, in bytes.
+    func memtableBytes(_ family: ColumnFamily) -> Int {
+        var bytes: UInt64 = 0
+        _ = unsafe rocksdb_property_int_cf(
+            self.database,
+            self.families[Int(family.rawValue)],
+            "rocksdb.cur-size-active-mem-table",
+            &bytes
+        )
+        return Int(bytes)
+    }
+
+    /// Writes the family's memtable to a table, and waits for that.
+    func flush(_ family: ColumnFamily) throws(EngineError) {
+        let options = unsafe rocksdb_flushoptions_create()
+        defer { unsafe rocksdb_flushoptions_destroy(options) }
+        var message: UnsafeMutablePointer<CChar>?
+        unsafe rocksdb_flush_cf(
+            self.database,
+            options,
+            self.families[Int(family.rawValue)],
             &message
         )
         if let text = unsafe RocksStatus.take(&message) { throw RocksStatus.error(text) }

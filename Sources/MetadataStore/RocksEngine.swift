@@ -16,6 +16,16 @@ package final class RocksEngine: KeyValueEngine {
     fileprivate static let closed = EngineError.failed("closed")
     /// Most batches in one write.
     private static let groupBatchesMax = 1_024
+    /// Most calls between two of ``trimIfIdle()`` with which the engine counts as idle.
+    ///
+    /// Large bodies need some hundred a second, small objects thousands.
+    static let idleCallsMax = 2_000
+    /// Smallest memtable that an idle engine flushes (2 MiB): each flush adds a table to compact.
+    private static let flushedBytesMin = 2 << 20
+    /// Idle checks in a row after which blocks are evicted: a pause between bursts keeps them.
+    static let evictionChecks = 5
+    /// Most bytes evicted then (24 MiB): a cache that was configured larger keeps nearly all.
+    private static let evictedBytesMax = 24 << 20
 
     fileprivate struct Waiter {
         let batch: RowBatch
@@ -30,6 +40,10 @@ package final class RocksEngine: KeyValueEngine {
         var syncCount = 0
         /// Calls in flight.
         var callCount = 0
+        /// Calls since the last ``RocksEngine/trimIfIdle()``.
+        var recentCallCount = 0
+        /// Consecutive calls of it that have found the engine idle.
+        var idleChecks = 0
         var closing: Wakeup<Void>?
     }
 
@@ -70,6 +84,11 @@ package final class RocksEngine: KeyValueEngine {
     }
 
     package var syncCount: Int { self.state.withLock { $0.syncCount } }
+
+    /// Bytes in the block cache.
+    ///
+    /// - Precondition: the engine is not closed.
+    var cachedBytes: Int { self.database.cachedBytes }
 
     /// Commits that wait for the writer thread.
     package var waitingCount: Int { self.state.withLock { $0.waiting.count } }
@@ -135,6 +154,35 @@ package final class RocksEngine: KeyValueEngine {
         if let failure { throw failure }
     }
 
+    /// Frees memory if the engine has been nearly idle since the last call; call it every few
+    /// seconds.
+    ///
+    /// Flushes large memtables, which RocksDB would keep until they are full. Once in a longer idle
+    /// period it also evicts the oldest blocks from the cache.
+    package func trimIfIdle() async throws(EngineError) {
+        let idleChecks = self.state.withLock { state in
+            let isIdle = state.recentCallCount <= Self.idleCallsMax
+            state.idleChecks = isIdle ? state.idleChecks + 1 : 0
+            state.recentCallCount = 0
+            return state.idleChecks
+        }
+        guard idleChecks > 0 else { return }
+        try self.enter()
+        defer { self.leave() }
+        let database = self.database
+        do throws(EngineError) {
+            try await Self.run(on: self.readers) { () throws(EngineError) in
+                for family in ColumnFamily.allCases
+                where database.memtableBytes(family) >= Self.flushedBytesMin {
+                    try database.flush(family)
+                }
+                if idleChecks == Self.evictionChecks { database.evict(Self.evictedBytesMax) }
+            }
+        } catch {
+            throw self.failed(error)
+        }
+    }
+
     /// Waits for the calls in flight, then closes the database; later calls fail.
     package func close() async {
         let isFirst = self.state.withLock { state in
@@ -194,6 +242,7 @@ extension RocksEngine {
     private func enter() throws(EngineError) {
         let failure: EngineError? = self.state.withLock { state in
             if state.failure == nil { state.callCount += 1 }
+            state.recentCallCount += 1
             return state.failure
         }
         if let failure { throw failure }

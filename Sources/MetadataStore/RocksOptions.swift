@@ -6,9 +6,9 @@ import Runtime
     private let options: OpaquePointer
     private let cache: OpaquePointer
 
-    init(_ settings: RocksSettings) {
+    init(_ settings: RocksSettings, cache: OpaquePointer) {
         unsafe self.options = rocksdb_options_create()
-        unsafe self.cache = rocksdb_cache_create_lru(settings.blockCacheBytes)
+        unsafe self.cache = cache
         let options = unsafe self.options
         unsafe rocksdb_options_set_create_if_missing(options, 1)
         unsafe rocksdb_options_set_create_missing_column_families(options, 1)
@@ -90,10 +90,7 @@ import Runtime
         return unsafe (database, Array(opened.dropFirst()))
     }
 
-    func destroy() {
-        unsafe rocksdb_cache_destroy(self.cache)
-        unsafe rocksdb_options_destroy(self.options)
-    }
+    func destroy() { unsafe rocksdb_options_destroy(self.options) }
 }
 
 extension ColumnFamily {

@@ -151,6 +151,48 @@ struct RocksEngineTests {
         await engine.close()
     }
 
+    @Test("An idle engine flushes its large memtables, a busy one none")
+    func idleFlush() async throws {
+        let directory = try TemporaryDirectory()
+        let engine = try RocksEngine(path: directory.path)
+        let value = [UInt8](repeating: 7, count: 64 << 10)
+        var batch = RowBatch()
+        for number in UInt8(0)..<64 { batch.put(.rows, [number], value) }
+        batch.put(.node, [0], [1])
+        try await engine.commit(batch, durable: true)
+        for _ in 0..<RocksEngine.idleCallsMax { _ = try await engine.get(.node, [0]) }
+        try await engine.trimIfIdle()
+        #expect(try directory.files(".sst").isEmpty)
+        try await engine.trimIfIdle()
+        #expect(try directory.files(".sst").count == 1, "The small memtable stays.")
+        try await engine.trimIfIdle()
+        #expect(try directory.files(".sst").count == 1)
+        #expect(try await engine.get(.rows, [63]) == value)
+        #expect(try await engine.get(.node, [0]) == [1])
+        await engine.close()
+    }
+
+    @Test("The block cache shrinks once in a long idle period, and fills again")
+    func idleEviction() async throws {
+        let directory = try TemporaryDirectory()
+        let engine = try RocksEngine(path: directory.path)
+        var batch = RowBatch()
+        for number in 0..<2_000 {
+            let key = [UInt8(number / 256), UInt8(number % 256)]
+            batch.put(.rows, key, [UInt8](repeating: 7, count: 10_000))
+        }
+        try await engine.commit(batch, durable: true)
+        for _ in 1..<RocksEngine.evictionChecks { try await engine.trimIfIdle() }
+        _ = try await engine.scan(.rows, from: [], to: nil, limit: 2_000)
+        #expect(engine.cachedBytes > 16 << 20)
+        try await engine.trimIfIdle()
+        #expect(engine.cachedBytes <= 8 << 20)
+        #expect(try await engine.scan(.rows, from: [], to: nil, limit: 2_000).count == 2_000)
+        try await engine.trimIfIdle()
+        #expect(engine.cachedBytes > 16 << 20)
+        await engine.close()
+    }
+
     @Test("A directory is opened by one engine at a time, and a closed engine refuses all calls")
     func exclusive() async throws {
         let directory = try TemporaryDirectory()

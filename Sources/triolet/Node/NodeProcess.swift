@@ -121,7 +121,7 @@ enum NodeProcess {
         // Services stop in reverse order: client requests end while the node is still connected.
         var services = ServiceGroupConfiguration(
             services: [
-                .init(service: MemoryService()),
+                .init(service: MemoryService(engine: engine)),
                 .init(service: PeerService(server: peers)),
                 .init(service: configuration.admin.service(admin)),
                 .init(service: membership),
