@@ -28,7 +28,14 @@ package struct RequestTarget: Hashable, Sendable {
 
     /// Parses the target of a request line.
     package init(parsing text: String) throws(S3Error) {
-        var text = Array(text.utf8)[...]
+        let bytes = Array(text.utf8)
+        // Most targets have neither escapes nor a query.
+        if bytes.first == 0x2F, !bytes.contains(where: { $0 == 0x25 || $0 == 0x3F }) {
+            self.path = bytes
+            self.query = []
+            return
+        }
+        var text = bytes[...]
         // The absolute form, for proxies. Source: RFC 9112, section 3.2.2.
         for scheme in ["http://", "https://"] where text.starts(with: scheme.utf8) {
             text = text.dropFirst(scheme.utf8.count)

@@ -58,7 +58,7 @@ package struct BodyChecks: Hashable, Sendable {
     ///
     /// Commas at its end are ignored, as in S3.
     package static func trailerName(_ headers: [HeaderField]) -> String? {
-        var name = headers.first("x-amz-trailer")?.lowercased() ?? ""
+        var name = headers.first("x-amz-trailer")?.inLowerCase ?? ""
         while name.utf8.last == 0x2C { name.removeLast() }
         return name.isEmpty ? nil : name
     }
@@ -118,7 +118,7 @@ package struct BodyChecks: Hashable, Sendable {
                     + "x-amz-trailer headers were found."
             )
         }
-        guard text.lowercased() == promised.headerSuffix else {
+        guard text.inLowerCase == promised.headerSuffix else {
             throw S3Error(
                 .invalidRequest,
                 "Value for x-amz-sdk-checksum-algorithm header is invalid."
@@ -147,7 +147,7 @@ extension Checksum.Algorithm {
     }
 
     /// The part of the header's name after `x-amz-checksum-`.
-    package var headerSuffix: String { self.name.lowercased() }
+    package var headerSuffix: String { self.name.inLowerCase }
 
     /// The name in parameters, and in XML elements after `Checksum`.
     package var name: String {

@@ -35,12 +35,14 @@ package struct ReadConditions: Hashable, Sendable {
 
     private init(_ headers: [HeaderField], prefix: String) {
         self.prefix = prefix
-        self.ifMatch = headers.first(prefix + "if-match").map(EntityTags.init(parsing:))
-        self.ifNoneMatch = headers.first(prefix + "if-none-match").map(EntityTags.init(parsing:))
-        self.ifUnmodifiedSince = headers.first(prefix + "if-unmodified-since")
-            .flatMap(CalendarTime.init(httpDate:))
-        self.ifModifiedSince = headers.first(prefix + "if-modified-since")
-            .flatMap(CalendarTime.init(httpDate:))
+        // Most requests have no condition, and need none of the names.
+        let start = prefix.isEmpty ? "if-" : prefix
+        let isConditional = headers.contains { $0.name.hasPrefix(start) }
+        func value(_ name: String) -> String? { isConditional ? headers.first(prefix + name) : nil }
+        self.ifMatch = value("if-match").map(EntityTags.init(parsing:))
+        self.ifNoneMatch = value("if-none-match").map(EntityTags.init(parsing:))
+        self.ifUnmodifiedSince = value("if-unmodified-since").flatMap(CalendarTime.init(httpDate:))
+        self.ifModifiedSince = value("if-modified-since").flatMap(CalendarTime.init(httpDate:))
     }
 
     /// Whether the object's ETag or time is compared, and not only its existence.

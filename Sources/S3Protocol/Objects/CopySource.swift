@@ -59,14 +59,15 @@ package struct CopySource: Hashable, Sendable {
     /// The length of the slash at the beginning, encoded or not; 0 if there is none.
     private static func separatorLength(_ text: ArraySlice<UInt8>) -> Int {
         if text.first == 0x2F { return 1 }
-        let start = Array(text.prefix(3))
-        return start == Array("%2F".utf8) || start == Array("%2f".utf8) ? 3 : 0
+        guard text.first == 0x25 else { return 0 }
+        return text.starts(with: "%2F".utf8) || text.starts(with: "%2f".utf8) ? 3 : 0
     }
 
     /// Removes the version after the last `?versionId=`.
     private static func cutVersion(
         from text: inout ArraySlice<UInt8>
     ) throws(S3Error) -> String? {
+        guard text.contains(0x3F) else { return nil }
         let mark = Array("?versionId=".utf8)
         guard
             let start = text.indices.last(where: { text[$0...].starts(with: mark) })

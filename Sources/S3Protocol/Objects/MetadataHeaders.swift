@@ -39,16 +39,15 @@ package enum MetadataHeaders {
         var headers: [(name: String, value: String)] = [
             ("Content-Type", metadata.contentType ?? "binary/octet-stream")
         ]
-        for (name, value) in [
-            ("Cache-Control", metadata.cacheControl),
-            ("Content-Disposition", metadata.contentDisposition),
-            ("Content-Encoding", metadata.contentEncoding),
-            ("Content-Language", metadata.contentLanguage),
-            ("Expires", metadata.expires),
-            ("x-amz-website-redirect-location", metadata.websiteRedirect),
-        ] {
+        func add(_ name: String, _ value: String?) {
             if let value { headers.append((name, value)) }
         }
+        add("Cache-Control", metadata.cacheControl)
+        add("Content-Disposition", metadata.contentDisposition)
+        add("Content-Encoding", metadata.contentEncoding)
+        add("Content-Language", metadata.contentLanguage)
+        add("Expires", metadata.expires)
+        add("x-amz-website-redirect-location", metadata.websiteRedirect)
         for item in metadata.user where Self.isToken(item.name) {
             headers.append((Self.prefix + item.name, item.value))
         }

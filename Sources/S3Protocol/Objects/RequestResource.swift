@@ -76,15 +76,14 @@ package enum RequestResource: Hashable, Sendable {
     }
 
     private static func bucket(in host: String?, _ domains: [String]) -> String? {
-        guard var host = host?.lowercased() else { return nil }
+        guard var host = host?.inLowerCase else { return nil }
         if let colon = host.lastIndex(of: ":"), !host.hasSuffix("]") {
             host = String(host[..<colon])
         }
         if domains.contains(host) { return nil }
         var longest = ""
-        for domain in domains
-        where domain.utf8.count > longest.utf8.count && host.hasSuffix(".\(domain)") {
-            longest = domain
+        for domain in domains where domain.utf8.count > longest.utf8.count {
+            if host.hasSuffix(domain), host.hasSuffix(".\(domain)") { longest = domain }
         }
         return longest.isEmpty ? nil : String(host.dropLast(longest.utf8.count + 1))
     }

@@ -54,61 +54,63 @@ struct CanonicalRequest {
         sentTarget: String? = nil
     ) {
         self.bytes.reserveCapacity(Self.usualBytes)
-        self.bytes += request.method.utf8
-        self.bytes += "\n".utf8
+        self.bytes.append(text: request.method)
+        self.add("\n")
         if let sentTarget {
             let end = sentTarget.utf8.firstIndex(of: 0x3F) ?? sentTarget.endIndex
             self.bytes += sentTarget.utf8[..<end]
-            self.bytes += "\n".utf8
+            self.add("\n")
             self.bytes += sentTarget.utf8[end...].dropFirst()
         } else {
-            PercentEncoding.write(request.target.path, escapingSlash: false, into: &self.bytes)
-            self.bytes += "\n".utf8
+            PercentEncoding.write(path: request.target.path, into: &self.bytes)
+            self.add("\n")
             if !request.target.query.isEmpty {
-                self.bytes += request.target.canonicalQuery(without: "X-Amz-Signature").utf8
+                self.bytes.append(text: request.target.canonicalQuery(without: "X-Amz-Signature"))
             }
         }
-        self.bytes += "\n".utf8
+        self.add("\n")
         for name in signedHeaders { self.add(name, request.headers) }
-        self.bytes += "\n".utf8
+        self.add("\n")
         for (index, name) in signedHeaders.enumerated() {
-            if index > 0 { self.bytes += ";".utf8 }
-            self.bytes += name.utf8
+            if index > 0 { self.add(";") }
+            self.bytes.append(text: name)
         }
-        self.bytes += "\n".utf8
+        self.add("\n")
         payload.write(into: &self.bytes)
     }
 
     /// Initial capacity, sufficient for most requests.
-    private static let usualBytes = 1_024
+    private static let usualBytes = 960
 
     var text: String { String(decoding: self.bytes, as: UTF8.self) }
 
+    private mutating func add(_ separator: Unicode.Scalar) {
+        self.bytes.append(UInt8(ascii: separator))
+    }
+
     /// Adds a line with all values of a header.
     private mutating func add(_ name: String, _ headers: [HeaderField]) {
-        self.bytes += name.utf8
-        self.bytes += ":".utf8
-        var isFirst = true
-        for header in headers where header.name == name {
-            if !isFirst { self.bytes += ",".utf8 }
-            isFirst = false
-            self.add(trimming: header.value)
+        self.bytes.append(text: name)
+        self.add(":")
+        var start = 0
+        while let index = headers.firstIndex(named: name, from: start) {
+            if start > 0 { self.add(",") }
+            headers[index].value.withBytes { self.add(trimming: $0) }
+            start = index + 1
         }
-        self.bytes += "\n".utf8
+        self.add("\n")
     }
 
     /// Adds a value without spaces at its ends, and with one space for several.
-    private mutating func add(trimming value: String) {
+    private mutating func add(trimming value: TextSlice) {
         let start = self.bytes.count
-        var isAfterSpace = false
-        for byte in value.utf8 {
-            if byte == 0x20 || byte == 0x09 {
-                isAfterSpace = true
-                continue
-            }
-            if isAfterSpace, self.bytes.count > start { self.bytes.append(0x20) }
-            isAfterSpace = false
-            self.bytes.append(byte)
+        var rest = value
+        while let first = rest.firstIndex(where: { $0 != 0x20 && $0 != 0x09 }) {
+            rest = rest[first..<rest.count]
+            let end = rest.firstIndex { $0 == 0x20 || $0 == 0x09 } ?? rest.count
+            if self.bytes.count > start { self.add(" ") }
+            self.bytes.append(text: rest[0..<end])
+            rest = rest[end..<rest.count]
         }
     }
 
@@ -116,11 +118,11 @@ struct CanonicalRequest {
     func textToSign(time: String, scope: CredentialScope) -> [UInt8] {
         var text: [UInt8] = []
         text.reserveCapacity(160)
-        text += "AWS4-HMAC-SHA256\n".utf8
-        text += time.utf8
-        text += "\n".utf8
+        text.append(literal: "AWS4-HMAC-SHA256\n")
+        text.append(text: time)
+        text.append(UInt8(ascii: "\n"))
         scope.write(into: &text)
-        text += "\n".utf8
+        text.append(UInt8(ascii: "\n"))
         Hexadecimal.write(Digest.sha256(of: self.bytes), into: &text)
         return text
     }

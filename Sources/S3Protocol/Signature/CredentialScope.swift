@@ -19,9 +19,9 @@ package struct CredentialScope: Hashable, Sendable, CustomStringConvertible {
 
     /// Appends ``description`` as bytes.
     func write(into text: inout [UInt8]) {
-        text += self.date.utf8
-        text += "/".utf8
-        text += self.region.utf8
-        text += "/s3/aws4_request".utf8
+        text.append(text: self.date)
+        text.append(UInt8(ascii: "/"))
+        text.append(text: self.region)
+        text.append(literal: "/s3/aws4_request")
     }
 }

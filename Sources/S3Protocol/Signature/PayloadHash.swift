@@ -32,7 +32,7 @@ package enum PayloadHash: Hashable, Sendable {
             // Only in lower case, the form that is signed.
             guard
                 let digest = Hexadecimal.bytes(text), digest.count == 32,
-                !text.utf8.contains(where: { (0x41...0x5A).contains($0) })
+                !text.withBytes({ $0.contains { (0x41...0x5A).contains($0) } })
             else {
                 throw .invalidArgument(
                     "x-amz-content-sha256 must be UNSIGNED-PAYLOAD, "
@@ -61,7 +61,7 @@ package enum PayloadHash: Hashable, Sendable {
         if case .sha256(let digest) = self {
             Hexadecimal.write(digest, into: &text)
         } else {
-            text += self.text.utf8
+            text.append(text: self.text)
         }
     }
 

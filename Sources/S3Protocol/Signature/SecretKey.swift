@@ -8,6 +8,11 @@ package struct SecretKey: Hashable, Sendable, CustomStringConvertible, CustomDeb
 
     package init(_ text: String) { self.bytes = Array(text.utf8) }
 
+    /// All bytes at once: an array hashes its elements one by one.
+    package func hash(into hasher: inout Hasher) {
+        unsafe self.bytes.withUnsafeBytes { unsafe hasher.combine(bytes: $0) }
+    }
+
     package var description: String { "<secret>" }
     package var debugDescription: String { "<secret>" }
     package var customMirror: Mirror { Mirror(self, children: []) }

@@ -3,12 +3,14 @@ import StoreModel
 extension SignatureClaim {
     /// Parses `AWS4-HMAC-SHA256 Credential=…, SignedHeaders=…, Signature=…`.
     init(header text: String, _ request: SignableRequest) throws(S3Error) {
-        var rest = text[...]
-        guard rest.removeField(before: 0x20) == "AWS4-HMAC-SHA256", !rest.isEmpty else {
-            throw Self.unsupported
+        let header: AuthorizationHeader
+        switch AuthorizationHeader.parse(text) {
+        case .success(let parsed): header = parsed
+        case .failure(.otherAlgorithm): throw Self.unsupported
+        case .failure(.incomplete):
+            throw Self.malformed("it needs Credential, SignedHeaders and Signature once each.")
         }
-        let (credential, headers, signature) = try Self.fields(rest)
-        guard let pair = Self.credential(credential) else {
+        guard let pair = header.credential else {
             throw Self.malformed(
                 "the Credential is mal-formed; expecting "
                     + "\"<YOUR-AKID>/YYYYMMDD/REGION/SERVICE/aws4_request\"."
@@ -19,7 +21,7 @@ extension SignatureClaim {
                 "incorrect service \"\(pair.service)\". This endpoint belongs to \"s3\"."
             )
         }
-        guard let digest = Hexadecimal.bytes(signature), digest.count == 32 else {
+        guard let digest = Hexadecimal.bytes(header.signature), digest.count == 32 else {
             throw Self.malformed("the Signature is no SHA-256 in hexadecimal digits.")
         }
         let (time, signedAt) = try Self.time(of: request)
@@ -38,7 +40,7 @@ extension SignatureClaim {
         self.signedPayload = payload
         self.isPresigned = false
         self.signature = digest
-        self.signedHeaders = Self.names(headers)
+        self.signedHeaders = header.signedHeaders
         self.time = time
         self.signedAt = signedAt
         self.expires = nil
@@ -58,7 +60,7 @@ extension SignatureClaim {
             throw Self.wrong("X-Amz-Algorithm only supports \"AWS4-HMAC-SHA256\"")
         }
         guard
-            let pair = Self.credential((target["X-Amz-Credential"] ?? "")[...]),
+            let pair = CredentialField.parse(target["X-Amz-Credential"] ?? ""),
             pair.service == CredentialScope.service
         else {
             throw Self.wrong(
@@ -90,7 +92,8 @@ extension SignatureClaim {
         else { throw Self.wrong("X-Amz-Signature is no SHA-256 in hexadecimal digits.") }
         self.accessKey = pair.accessKey
         self.scope = pair.scope
-        self.signedHeaders = Self.names((target["X-Amz-SignedHeaders"] ?? "")[...])
+        let names = target["X-Amz-SignedHeaders"] ?? ""
+        self.signedHeaders = names.withBytes { AuthorizationHeader.names($0) }
         let payload = try Self.presignedPayload(request, self.signedHeaders)
         self.payload = payload.said
         self.signedPayload = payload.signed
@@ -103,7 +106,7 @@ extension SignatureClaim {
 
     /// Parses the signature fields of a form.
     init(formCredential: String, time: String, signature: String) throws(S3Error) {
-        guard let pair = Self.credential(formCredential[...]),
+        guard let pair = CredentialField.parse(formCredential),
             pair.service == CredentialScope.service
         else {
             throw .invalidArgument(
@@ -197,70 +200,6 @@ extension SignatureClaim {
         return (time.basic, time)
     }
 
-    private static func fields(
-        _ text: Substring
-    ) throws(S3Error) -> (credential: Substring, headers: Substring, signature: Substring) {
-        var credential: Substring?
-        var headers: Substring?
-        var signature: Substring?
-        var rest = text
-        while let part = rest.removeField(before: UInt8(ascii: ",")) {
-            var value = part.trimmed
-            let name = value.removeField(before: UInt8(ascii: "="))
-            let isNew =
-                switch name {
-                case _ where value.isEmpty: false
-                case "Credential": Self.set(&credential, value)
-                case "SignedHeaders": Self.set(&headers, value)
-                case "Signature": Self.set(&signature, value)
-                default: false
-                }
-            guard isNew else { throw Self.incomplete }
-        }
-        guard let credential, let headers, let signature else { throw Self.incomplete }
-        return (credential, headers, signature)
-    }
-
-    /// - Returns: false if the field was set before.
-    private static func set(_ field: inout Substring?, _ value: Substring) -> Bool {
-        if field != nil { return false }
-        field = value.trimmed
-        return true
-    }
-
-    private static var incomplete: S3Error {
-        Self.malformed("it needs Credential, SignedHeaders and Signature once each.")
-    }
-
-    private static func credential(
-        _ text: Substring
-    ) -> (accessKey: String, scope: CredentialScope, service: String)? {
-        let slash = UInt8(ascii: "/")
-        var rest = text
-        let accessKey = rest.removePrefix(before: slash)
-        let date = rest.removePrefix(before: slash)
-        let region = rest.removePrefix(before: slash)
-        let service = rest.removePrefix(before: slash)
-        guard
-            !accessKey.isEmpty, date.utf8.count == 8, date.hasOnlyDigits, !region.isEmpty,
-            rest == CredentialScope.terminator
-        else { return nil }
-        return (
-            String(accessKey),
-            CredentialScope(date: String(date), region: String(region)),
-            String(service)
-        )
-    }
-
-    private static func names(_ text: Substring) -> [String] {
-        var rest = text
-        var names: [String] = []
-        names.reserveCapacity(text.utf8.count { $0 == 0x3B } + 1)
-        while let name = rest.removeField(before: 0x3B) { names.append(name.lowercased()) }
-        let isSorted = zip(names, names.dropFirst()).allSatisfy { $0 < $1 }
-        return isSorted ? names : Set(names).sorted()
-    }
-
     private static func malformed(_ why: String) -> S3Error {
         S3Error(
             .authorizationHeaderMalformed,
@@ -270,31 +209,5 @@ extension SignatureClaim {
 
     private static func wrong(_ why: String) -> S3Error {
         S3Error(.authorizationQueryParametersError, why)
-    }
-}
-
-extension Substring {
-    /// Without leading and trailing spaces.
-    fileprivate var trimmed: Substring {
-        var bytes = self.utf8
-        while bytes.last == 0x20 { bytes.removeLast() }
-        return Substring(bytes.drop { $0 == 0x20 })
-    }
-
-    /// Removes the text before the first `separator`, and the separator; all text if there is none.
-    ///
-    /// By bytes and without an array of parts: this runs for every request.
-    fileprivate mutating func removePrefix(before separator: UInt8) -> Substring {
-        let length = self.withUTF8 { unsafe $0.firstIndex(of: separator) ?? $0.count }
-        let end = self.utf8.index(self.startIndex, offsetBy: length)
-        let prefix = self[..<end]
-        self = Substring(self.utf8[end...].dropFirst())
-        return prefix
-    }
-
-    /// Like ``removePrefix(before:)``, without empty parts; nil at the end.
-    fileprivate mutating func removeField(before separator: UInt8) -> Substring? {
-        while self.utf8.first == separator { self = Substring(self.utf8.dropFirst()) }
-        return self.isEmpty ? nil : self.removePrefix(before: separator)
     }
 }

@@ -39,7 +39,7 @@ package struct SignatureClaim: Sendable {
         region: String? = nil
     ) throws(S3Error) -> SignatureClaim? {
         let authorization = request.headers.first("authorization")
-        let authorizations = request.headers.count { $0.name == "authorization" }
+        let authorizations = request.headers.count(named: "authorization")
         let target = request.target
         let inQuery = target.contains("X-Amz-Algorithm") || target.contains("X-Amz-Signature")
         let isOld = target.contains("Signature") && target.contains("AWSAccessKeyId")
@@ -224,8 +224,10 @@ package struct SignatureClaim: Sendable {
                 "A signature covers at most \(Self.signedHeadersMax) headers."
             )
         }
-        let bare = request.headers.filter { self.needsSignature($0.name) && !self.covers($0.name) }
-            .map(\.name)
+        var bare: [String] = []
+        for header in request.headers where self.needsSignature(header.name) {
+            if !self.covers(header.name) { bare.append(header.name) }
+        }
         guard !bare.isEmpty || !self.covers("host") else { return }
         throw S3Error(
             .accessDenied,
@@ -237,7 +239,8 @@ package struct SignatureClaim: Sendable {
     /// Whether the signature covers a header, or need not.
     private func covers(_ name: String) -> Bool {
         // The payload hash only describes the body, which is compared with it.
-        self.signedHeaders.contains(name) || self.isPresigned && name == PayloadHash.header
+        self.signedHeaders.contains { $0.utf8.count == name.utf8.count && $0 == name }
+            || self.isPresigned && name == PayloadHash.header
     }
 
     /// Whether a header has to be signed.

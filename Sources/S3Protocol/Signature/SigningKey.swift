@@ -5,7 +5,7 @@ import StoreModel
 ///
 /// Deriving it takes four HMACs, so the gateway caches it.
 /// Source: AWS, "Signature Version 4", "Calculate the signature".
-package struct SigningKey: Sendable, CustomStringConvertible, CustomReflectable {
+package final class SigningKey: Sendable, CustomStringConvertible, CustomReflectable {
     private let key: AuthenticationKey
     package let scope: CredentialScope
 

@@ -2,7 +2,7 @@
 ///
 /// Created only by ``SignatureClaim/verify(_:with:at:)`` and ``FormClaim/verify(with:)``, and
 /// required by every operation.
-package struct VerifiedSignature: Sendable {
+package final class VerifiedSignature: Sendable {
     package let accessKey: String
     /// The declared payload hash; the body is compared with it later.
     package let payload: PayloadHash

@@ -83,16 +83,16 @@ extension CalendarTime {
     package var httpDate: String {
         Self.text { bytes in
             let fields = self.fields
-            bytes += Self.weekdays[fields.weekday].utf8
-            bytes += ", ".utf8
+            bytes.append(text: Self.weekdays[fields.weekday])
+            bytes.append(literal: ", ")
             Self.add(fields.day, to: &bytes)
-            bytes += " ".utf8
-            bytes += Self.months[fields.month - 1].utf8
-            bytes += " ".utf8
+            bytes.append(UInt8(ascii: " "))
+            bytes.append(text: Self.months[fields.month - 1])
+            bytes.append(UInt8(ascii: " "))
             Self.add(year: fields.year, to: &bytes)
-            bytes += " ".utf8
+            bytes.append(UInt8(ascii: " "))
             Self.add(timeOf: fields, to: &bytes)
-            bytes += " GMT".utf8
+            bytes.append(literal: " GMT")
         }
     }
 
@@ -105,16 +105,16 @@ extension CalendarTime {
     package func writeISO8601(milliseconds: Int = 0, into bytes: inout [UInt8]) {
         let fields = self.fields
         Self.add(year: fields.year, to: &bytes)
-        bytes += "-".utf8
+        bytes.append(UInt8(ascii: "-"))
         Self.add(fields.month, to: &bytes)
-        bytes += "-".utf8
+        bytes.append(UInt8(ascii: "-"))
         Self.add(fields.day, to: &bytes)
-        bytes += "T".utf8
+        bytes.append(UInt8(ascii: "T"))
         Self.add(timeOf: fields, to: &bytes)
-        bytes += ".".utf8
+        bytes.append(UInt8(ascii: "."))
         bytes.append(0x30 + UInt8(milliseconds / 100))
         Self.add(milliseconds % 100, to: &bytes)
-        bytes += "Z".utf8
+        bytes.append(UInt8(ascii: "Z"))
     }
 
     /// The format of signatures: 20130524T000000Z.
@@ -124,11 +124,11 @@ extension CalendarTime {
             Self.add(year: fields.year, to: &bytes)
             Self.add(fields.month, to: &bytes)
             Self.add(fields.day, to: &bytes)
-            bytes += "T".utf8
+            bytes.append(UInt8(ascii: "T"))
             Self.add(fields.hour, to: &bytes)
             Self.add(fields.minute, to: &bytes)
             Self.add(fields.second, to: &bytes)
-            bytes += "Z".utf8
+            bytes.append(UInt8(ascii: "Z"))
         }
     }
 
@@ -141,9 +141,9 @@ extension CalendarTime {
 
     private static func add(timeOf fields: Fields, to bytes: inout [UInt8]) {
         Self.add(fields.hour, to: &bytes)
-        bytes += ":".utf8
+        bytes.append(UInt8(ascii: ":"))
         Self.add(fields.minute, to: &bytes)
-        bytes += ":".utf8
+        bytes.append(UInt8(ascii: ":"))
         Self.add(fields.second, to: &bytes)
     }
 
@@ -166,7 +166,11 @@ extension CalendarTime {
 extension CalendarTime {
     /// Parses `20130524T000000Z`.
     package init?(basic text: String) {
-        let bytes = Array(text.utf8)
+        guard let time = text.withBytes({ CalendarTime(basic: $0) }) else { return nil }
+        self = time
+    }
+
+    private init?(basic bytes: TextSlice) {
         guard
             bytes.count == 16, bytes[8] == 0x54, bytes[15] == 0x5A,
             let year = Self.number(bytes[0..<4]), let month = Self.number(bytes[4..<6]),
@@ -187,7 +191,7 @@ extension CalendarTime {
     package init?(iso8601 text: String) {
         let halves = text.split(separator: "T", maxSplits: 1, omittingEmptySubsequences: false)
         let day = halves[0].split(separator: "-", omittingEmptySubsequences: false)
-            .map { Self.number(Array($0.utf8)[...]) }
+            .map { Self.number($0) }
         guard day.count == 3, let year = day[0], let month = day[1], let date = day[2] else {
             return nil
         }
@@ -205,7 +209,7 @@ extension CalendarTime {
                         && parts[1].hasOnlyDigits
             else { return nil }
             clock = parts[0].split(separator: ":", omittingEmptySubsequences: false)
-                .map { Self.number(Array($0.utf8)[...]) }
+                .map { Self.number($0) }
         }
         guard clock.count == 3, let hour = clock[0], let minute = clock[1], let second = clock[2]
         else { return nil }
@@ -231,13 +235,13 @@ extension CalendarTime {
         }
         guard
             words.count == 6, words[5] == "GMT" || words[5] == "UTC",
-            let day = Self.number(Array(words[1].utf8)[...]),
+            let day = Self.number(words[1]),
             let month = Self.months.firstIndex(of: words[2]),
-            var year = Self.number(Array(words[3].utf8)[...])
+            var year = Self.number(words[3])
         else { return nil }
         if words[3].utf8.count == 2 { year += year < 70 ? 2_000 : 1_900 }
         let clock = words[4].split(separator: ":", omittingEmptySubsequences: false)
-            .map { Self.number(Array($0.utf8)[...]) }
+            .map { Self.number($0) }
         guard clock.count == 3, let hour = clock[0], let minute = clock[1], let second = clock[2]
         else { return nil }
         self.init(
@@ -251,10 +255,15 @@ extension CalendarTime {
     }
 
     /// One to four digits.
-    private static func number(_ digits: ArraySlice<UInt8>) -> Int? {
+    private static func number(_ digits: some StringProtocol) -> Int? {
+        String(digits).withBytes { Self.number($0) }
+    }
+
+    private static func number(_ digits: TextSlice) -> Int? {
         guard (1...4).contains(digits.count) else { return nil }
         var number = 0
-        for digit in digits {
+        for index in 0..<digits.count {
+            let digit = digits[index]
             guard (0x30...0x39).contains(digit) else { return nil }
             number = number * 10 + Int(digit - 0x30)
         }

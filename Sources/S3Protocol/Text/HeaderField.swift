@@ -3,14 +3,38 @@ package struct HeaderField: Hashable, Sendable {
     /// In lower case.
     package let name: String
     package let value: String
+    /// The length of the name: a search skips other lengths without retaining their strings.
+    ///
+    /// Nil unless the name is ASCII: other strings can be equal with different lengths.
+    fileprivate let nameBytes: Int?
 
     package init(_ name: String, _ value: String) {
-        self.name = name.lowercased()
+        let name = name.inLowerCase
+        self.name = name
         self.value = value
+        self.nameBytes = name.withBytes { text in text.contains { $0 > 0x7F } ? nil : text.count }
     }
 }
 
 extension [HeaderField] {
     /// The first value of a header; `name` in lower case.
-    package func first(_ name: String) -> String? { self.first { $0.name == name }?.value }
+    package func first(_ name: String) -> String? {
+        self.firstIndex(named: name).map { self[$0].value }
+    }
+
+    /// How often a header occurs; `name` in lower case.
+    package func count(named name: String) -> Int {
+        var (count, start) = (0, 0)
+        while let index = self.firstIndex(named: name, from: start) {
+            (count, start) = (count + 1, index + 1)
+        }
+        return count
+    }
+
+    func firstIndex(named name: String, from start: Int = 0) -> Int? {
+        let nameBytes = name.utf8.count
+        return (start..<self.count).first {
+            (self[$0].nameBytes ?? nameBytes) == nameBytes && self[$0].name == name
+        }
+    }
 }

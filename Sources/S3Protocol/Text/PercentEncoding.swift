@@ -32,6 +32,15 @@ package enum PercentEncoding {
         }
     }
 
+    /// Appends an encoded path; at once if it needs no escapes.
+    static func write(path: [UInt8], into text: inout [UInt8]) {
+        if path.allSatisfy({ Self.isUnreserved($0) || $0 == 0x2F }) {
+            text += path
+        } else {
+            Self.write(path, escapingSlash: false, into: &text)
+        }
+    }
+
     /// Decodes once.
     ///
     /// Returns nil if a `%` is not followed by two hexadecimal digits. With `plusIsSpace` a `+` is

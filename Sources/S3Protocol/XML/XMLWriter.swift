@@ -5,10 +5,14 @@ package struct XMLWriter: Sendable {
     package static let namespace = "http://s3.amazonaws.com/doc/2006-03-01/"
     package static let declaration = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"
 
+    /// Initial capacity, sufficient for errors and the results of copies.
+    private static let usualBytes = 512
+
     package private(set) var bytes: [UInt8] = []
 
     package init(declaration: Bool = true) {
-        if declaration { self.bytes = Array(Self.declaration.utf8) }
+        self.bytes.reserveCapacity(Self.usualBytes)
+        if declaration { self.bytes.append(text: Self.declaration) }
     }
 
     /// Creates a document with one root element.
@@ -77,26 +81,10 @@ package struct XMLWriter: Sendable {
     }
 
     /// Appends literal markup: for documents with many identical elements.
-    package mutating func markup(_ markup: StaticString) {
-        unsafe self.bytes.append(
-            contentsOf: UnsafeBufferPointer(
-                start: markup.utf8Start,
-                count: markup.utf8CodeUnitCount
-            )
-        )
-    }
+    package mutating func markup(_ markup: StaticString) { self.bytes.append(literal: markup) }
 
     /// Appends a number.
-    package mutating func number(_ number: UInt64) {
-        var digits: InlineArray<20, UInt8> = .init(repeating: 0)
-        var (first, rest) = (20, number)
-        repeat {
-            first -= 1
-            digits[first] = 0x30 + UInt8(rest % 10)
-            rest /= 10
-        } while rest > 0
-        for index in first..<20 { self.bytes.append(digits[index]) }
-    }
+    package mutating func number(_ number: UInt64) { self.bytes.append(number: number) }
 
     /// Appends ``CalendarTime/iso8601``.
     package mutating func time(_ time: CalendarTime) { time.writeISO8601(into: &self.bytes) }
@@ -115,10 +103,7 @@ package struct XMLWriter: Sendable {
         unsafe bytes.withUnsafeBufferPointer { unsafe self.escape($0) }
     }
 
-    private mutating func raw(_ text: String) {
-        var text = text
-        text.withUTF8 { unsafe self.bytes.append(contentsOf: $0) }
-    }
+    private mutating func raw(_ text: String) { self.bytes.append(text: text) }
 
     /// Copies runs without special characters at once.
     private mutating func escape(_ text: UnsafeBufferPointer<UInt8>) {

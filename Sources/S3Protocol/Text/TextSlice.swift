@@ -1,0 +1,123 @@
+/// A slice of the UTF-8 bytes of a string, for parsers that run for every request.
+///
+/// Unlike a `Substring` it has no reference count, and compares bytes instead of characters.
+/// Valid only within ``Swift/String/withBytes(_:)``: never store or return one.
+@safe
+struct TextSlice {
+    fileprivate var bytes: UnsafeBufferPointer<UInt8>
+
+    fileprivate init(_ bytes: UnsafeBufferPointer<UInt8>) { unsafe self.bytes = bytes }
+
+    var count: Int { unsafe self.bytes.count }
+    var isEmpty: Bool { self.count == 0 }
+
+    /// A copy, which may outlive the slice.
+    var string: String { unsafe String(decoding: self.bytes, as: UTF8.self) }
+
+    /// A copy with ASCII letters in lower case.
+    fileprivate var lowercasedASCII: String {
+        unsafe String(unsafeUninitializedCapacity: self.count) { text in
+            for index in 0..<self.count {
+                let byte = self[index]
+                unsafe text[index] = (0x41...0x5A).contains(byte) ? byte + 0x20 : byte
+            }
+            return self.count
+        }
+    }
+
+    subscript(index: Int) -> UInt8 {
+        precondition(index >= 0 && index < self.count)
+        return unsafe self.bytes[index]
+    }
+
+    subscript(range: Range<Int>) -> TextSlice {
+        precondition(range.lowerBound >= 0 && range.upperBound <= self.count)
+        return unsafe TextSlice(UnsafeBufferPointer(rebasing: self.bytes[range]))
+    }
+
+    func firstIndex(where isWanted: (UInt8) -> Bool) -> Int? {
+        (0..<self.count).first { isWanted(self[$0]) }
+    }
+
+    func contains(where isWanted: (UInt8) -> Bool) -> Bool {
+        self.firstIndex(where: isWanted) != nil
+    }
+
+    func equals(_ literal: StaticString) -> Bool {
+        self.count == literal.utf8CodeUnitCount
+            && (0..<self.count).allSatisfy { unsafe self[$0] == literal.utf8Start[$0] }
+    }
+
+    /// Without leading and trailing spaces.
+    var trimmed: TextSlice {
+        var end = self.count
+        while end > 0, self[end - 1] == 0x20 { end -= 1 }
+        return self[(self.firstIndex { $0 != 0x20 } ?? end)..<end]
+    }
+
+    /// Removes the text before the first `separator`, and the separator; all text if there is none.
+    mutating func removePrefix(before separator: Unicode.Scalar) -> TextSlice {
+        let separator = UInt8(ascii: separator)
+        let end = self.firstIndex { $0 == separator } ?? self.count
+        let prefix = self[0..<end]
+        self = self[min(end + 1, self.count)..<self.count]
+        return prefix
+    }
+
+    /// Like ``removePrefix(before:)``, without empty parts; nil at the end.
+    mutating func removeField(before separator: Unicode.Scalar) -> TextSlice? {
+        while !self.isEmpty {
+            let field = self.removePrefix(before: separator)
+            if !field.isEmpty { return field }
+        }
+        return nil
+    }
+}
+
+extension String {
+    /// Calls `body` with the bytes of the string.
+    @inline(__always)
+    func withBytes<Value>(_ body: (TextSlice) -> Value) -> Value {
+        let value = unsafe self.utf8.withContiguousStorageIfAvailable { body(unsafe TextSlice($0)) }
+        if let value { return value }
+        var copy = self
+        return copy.withUTF8 { body(unsafe TextSlice($0)) }
+    }
+
+    /// The same as `lowercased()`, which looks up each character in the tables of Unicode.
+    package var inLowerCase: String {
+        self.withBytes { text in
+            guard text.contains(where: { (0x41...0x5A).contains($0) || $0 > 0x7F }) else {
+                return self
+            }
+            return text.contains { $0 > 0x7F } ? self.lowercased() : text.lowercasedASCII
+        }
+    }
+
+    /// Whether a byte is below 0x20, or is 0x7F.
+    package var hasControlCharacters: Bool {
+        self.withBytes { $0.contains { $0 < 0x20 || $0 == 0x7F } }
+    }
+}
+
+/// Appending text at once; `+= text.utf8` creates and releases an iterator each time.
+extension [UInt8] {
+    mutating func append(text: TextSlice) { unsafe self.append(contentsOf: text.bytes) }
+
+    package mutating func append(text: String) { text.withBytes { self.append(text: $0) } }
+
+    package mutating func append(literal: StaticString) {
+        unsafe self.append(
+            contentsOf: UnsafeBufferPointer(
+                start: literal.utf8Start,
+                count: literal.utf8CodeUnitCount
+            )
+        )
+    }
+
+    /// Appends decimal digits.
+    package mutating func append(number: UInt64) {
+        if number >= 10 { self.append(number: number / 10) }
+        self.append(0x30 + UInt8(number % 10))
+    }
+}
