@@ -1,6 +1,7 @@
 import Glibc
 import NIOCore
 import NIOHTTP1
+import Runtime
 
 /// Channel handler of a connection: passes request parts to the serving task and writes responses.
 ///
@@ -8,14 +9,15 @@ import NIOHTTP1
 /// channel. All methods are called on the connection's event loop.
 final class ConnectionHandler: ChannelInboundHandler {
     typealias InboundIn = HTTPServerRequestPart
-    typealias OutboundOut = HTTPServerResponsePart
+    typealias OutboundOut = ByteBuffer
     typealias Part = HTTPConnectionState.Part
 
     private(set) var state: HTTPConnectionState
 
+    private var encoder = ResponseEncoder()
     private var context: ChannelHandlerContext?
     /// The serving task, while it waits for input.
-    private var reader: CheckedContinuation<Part, Never>?
+    private var reader: Wakeup<Part>?
     /// The serving task, while it waits for the socket to take more.
     private var writer: CheckedContinuation<Void, any Error>?
     private var readTimer: LoopTimer?
@@ -31,7 +33,7 @@ final class ConnectionHandler: ChannelInboundHandler {
     // MARK: Reading
 
     /// Resumes `reader` with the next part: a head, or more of a body.
-    func read(head: Bool, _ reader: CheckedContinuation<Part, Never>) {
+    func read(head: Bool, _ reader: Wakeup<Part>) {
         switch self.state.next(head: head, now: .now()) {
         case .part(let delivery):
             if delivery.readsSocket { self.context?.read() }
@@ -60,8 +62,8 @@ final class ConnectionHandler: ChannelInboundHandler {
     /// Sends `100 Continue` to a client that waits for it.
     func acceptBody() {
         guard self.state.acceptsBody() else { return }
-        let head = HTTPResponseHead(version: .http1_1, status: .continue)
-        self.context?.writeAndFlush(self.wrapOutboundOut(.head(head)), promise: nil)
+        self.send(ResponseEncoder.continueHead)
+        self.flush()
     }
 
     private func deliver(_ part: Part) {
@@ -99,28 +101,40 @@ final class ConnectionHandler: ChannelInboundHandler {
 
     // MARK: Writing
 
-    /// Writes the head of a response.
-    func beginResponse(_ status: HTTPResponseStatus, _ headers: HTTPHeaders, flush: Bool) {
-        var headers = headers
-        if let connection = self.state.beginResponse() {
-            headers.replaceOrAdd(name: "Connection", value: connection)
-        }
-        let version = self.state.exchange.version
-        let head = HTTPResponseHead(version: version, status: status, headers: headers)
-        self.write(.head(head), flush: flush)
+    /// Writes the head of a response, without a flush.
+    ///
+    /// `length` is that of the body; without it and without `Content-Length` the body is chunked.
+    func beginResponse(_ status: HTTPResponseStatus, _ headers: HTTPHeaders, length: UInt64?) {
+        let connection = self.state.beginResponse()
+        let head = self.encoder.head(
+            status,
+            headers,
+            version: self.state.exchange.version,
+            length: length,
+            connection: connection
+        )
+        self.send(head)
+    }
+
+    /// Writes a part of the body, without a flush.
+    func write(_ body: ByteBuffer) {
+        // An empty chunk would end the body.
+        guard self.encoder.isChunked, body.readableBytes > 0 else { return self.send(body) }
+        self.send(ResponseEncoder.chunkHead(bytes: body.readableBytes))
+        self.send(body)
+        self.send(ResponseEncoder.chunkEnd)
     }
 
     func endResponse() {
-        if self.state.endResponse() { self.write(.end(nil), flush: true) }
+        guard self.state.endResponse() else { return }
+        if self.encoder.isChunked { self.send(ResponseEncoder.lastChunk) }
+        self.flush()
     }
 
-    func write(_ part: HTTPServerResponsePart, flush: Bool) {
-        guard let context = self.context else { return }
-        if flush {
-            context.writeAndFlush(self.wrapOutboundOut(part), promise: nil)
-        } else {
-            context.write(self.wrapOutboundOut(part), promise: nil)
-        }
+    func flush() { self.context?.flush() }
+
+    private func send(_ bytes: ByteBuffer) {
+        self.context?.write(self.wrapOutboundOut(bytes), promise: nil)
     }
 
     /// Resumes when the socket takes more; throws ``HTTPConnectionError`` if it never will.
@@ -152,9 +166,9 @@ final class ConnectionHandler: ChannelInboundHandler {
 
     // MARK: Requests and closing
 
-    /// The serving task starts to answer a request; nil for input that was rejected.
-    func beginExchange(_ head: HTTPRequestHead?) {
-        self.state.exchange = head.map { ExchangeState($0) } ?? ExchangeState()
+    /// The serving task starts to answer a request, or input that was rejected.
+    func beginExchange(_ exchange: ExchangeState) {
+        self.state.exchange = exchange
         self.onClose = nil
     }
 
@@ -188,7 +202,7 @@ final class ConnectionHandler: ChannelInboundHandler {
         switch self.state.beginClosing() {
         case .afterWrites:
             self.writeTimer?.set(in: self.state.limits.idleTimeout)
-            context.writeAndFlush(self.wrapOutboundOut(.body(.byteBuffer(ByteBuffer()))))
+            context.writeAndFlush(self.wrapOutboundOut(ByteBuffer()))
                 .assumeIsolated()
                 .whenComplete { _ in self.abort() }
         case .lingering:

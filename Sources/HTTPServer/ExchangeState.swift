@@ -14,6 +14,8 @@ struct ExchangeState {
     private(set) var version = HTTPVersion.http1_1
     /// Whether the head declares the length of the body.
     private(set) var isDelimited = true
+    /// See ``NIOHTTP1/HTTPRequestHead/hasUnclearLength``.
+    private(set) var hasUnclearLength = false
     /// Bytes of the body that have not arrived; nil if the length is unknown.
     private(set) var remainingBytes: UInt64?
     /// Whether the client waits for `100 Continue` before it sends the body.
@@ -29,23 +31,22 @@ struct ExchangeState {
     init(_ head: HTTPRequestHead) {
         self.isHead = head.method == .HEAD
         self.version = head.version == .http1_0 ? .http1_0 : .http1_1
-        self.isDelimited = !head.hasUnclearLength && !head.lacksLength
+        let framing = RequestFraming(head)
+        self.hasUnclearLength = framing.hasUnclearLength
+        self.isDelimited = !self.hasUnclearLength && !framing.lacksLength
         // After an upgrade the decoder reads no further request.
         self.keepsAlive =
-            head.isKeepAlive && head.method != .CONNECT && !head.headers.contains(name: "upgrade")
-            && self.isDelimited
+            head.isKeepAlive && head.method != .CONNECT && !framing.hasUpgrade && self.isDelimited
         self.requestEnded = false
-        if head.headers.contains(name: "transfer-encoding") {
+        if framing.coding != nil {
             self.remainingBytes = nil
         } else {
-            self.remainingBytes =
-                head.headers.first(name: "content-length").flatMap { UInt64($0.withoutEndSpace) }
-                ?? 0
+            self.remainingBytes = framing.length.flatMap { UInt64($0.withoutEndSpace) } ?? 0
         }
         // For an empty body too: botocore takes a response without a preceding 100 for a rejection,
         // and then misreads the next response on the same connection.
         self.expectsContinue =
-            head.version != .http1_0
+            framing.hasExpectation && head.version != .http1_0
             && head.headers[canonicalForm: "expect"].contains { $0.lowercased() == "100-continue" }
     }
 
@@ -61,11 +62,41 @@ extension HTTPRequestHead {
     /// The decoder rejects most of these. A proxy in front of this server may interpret any of them
     /// differently, and the two would disagree about where the next request begins.
     /// Source: RFC 9112, sections 6.1 and 6.3.
-    package var hasUnclearLength: Bool {
-        let codings = self.headers["transfer-encoding"]
-        guard let coding = codings.first else { return false }
-        return codings.count > 1 || coding.withoutEndSpace.lowercased() != "chunked"
-            || self.version == .http1_0 || self.headers.contains(name: "content-length")
+    package var hasUnclearLength: Bool { RequestFraming(self).hasUnclearLength }
+}
+
+/// The framing headers of a request, found in one pass.
+private struct RequestFraming {
+    private let method: HTTPMethod
+    private let version: HTTPVersion
+    /// The first `Content-Length`.
+    private(set) var length: String?
+    /// The first `Transfer-Encoding`.
+    private(set) var coding: String?
+    private var codingCount = 0
+    private(set) var hasUpgrade = false
+    private(set) var hasExpectation = false
+
+    init(_ head: HTTPRequestHead) {
+        self.method = head.method
+        self.version = head.version
+        for (name, value) in head.headers {
+            switch FramingHeader(name) {
+            case .contentLength: self.length = self.length ?? value
+            case .transferEncoding:
+                self.coding = self.coding ?? value
+                self.codingCount += 1
+            case .upgrade: self.hasUpgrade = true
+            case .expect: self.hasExpectation = true
+            case .connection, nil: break
+            }
+        }
+    }
+
+    var hasUnclearLength: Bool {
+        guard let coding = self.coding else { return false }
+        return self.codingCount > 1 || coding.withoutEndSpace.lowercased() != "chunked"
+            || self.version == .http1_0 || self.length != nil
     }
 
     /// Whether the request has neither `Content-Length` nor `Transfer-Encoding`, although its
@@ -77,9 +108,7 @@ extension HTTPRequestHead {
     var lacksLength: Bool {
         switch self.method {
         case .GET, .HEAD, .DELETE, .OPTIONS, .TRACE: false
-        default:
-            !self.headers.contains(name: "content-length")
-                && !self.headers.contains(name: "transfer-encoding")
+        default: self.length == nil && self.coding == nil
         }
     }
 }

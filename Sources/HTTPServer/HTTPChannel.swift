@@ -69,8 +69,7 @@ package struct HTTPChannel: Sendable {
             // counting them.
             let bytesMax = self.limits.headerBytes
             try channel.pipeline.syncOperations.addHandlers([
-                HTTPResponseEncoder(), ByteToMessageHandler(decoder, maximumBufferSize: bytesMax),
-                handler,
+                ByteToMessageHandler(decoder, maximumBufferSize: bytesMax), handler,
             ])
             return HTTPConnection(
                 channel: channel,
@@ -145,8 +144,9 @@ package struct HTTPChannel: Sendable {
 
     /// - Returns: whether the connection takes another request.
     private func answer(_ head: HTTPRequestHead, on connection: HTTPConnection) async -> Bool {
-        await connection.with { $0.beginExchange(head) }
-        let exchange = HTTPExchange(head: head, connection: connection)
+        let state = ExchangeState(head)
+        await connection.with(state) { $0.beginExchange($1) }
+        let exchange = HTTPExchange(head: head, state, connection: connection)
         await self.responder.answer(exchange)
         guard await connection.with({ $0.endExchange() }) else { return false }
         return await self.drain(exchange, connection)
@@ -166,8 +166,8 @@ package struct HTTPChannel: Sendable {
 
     private func refuse(_ error: HTTPConnectionError, on connection: HTTPConnection) async {
         if let response = self.responder.refusal(of: error) {
-            await connection.with { $0.beginExchange(nil) }
-            let exchange = HTTPExchange(head: nil, connection: connection)
+            await connection.with { $0.beginExchange(ExchangeState()) }
+            let exchange = HTTPExchange(head: nil, ExchangeState(), connection: connection)
             // The connection closes even if the client does not read the response.
             _ = try? await exchange.send(response)
             await connection.with { $0.closeRejected() }

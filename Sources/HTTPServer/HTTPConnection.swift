@@ -6,12 +6,16 @@ import Runtime
 ///
 /// Usable from any thread. On the connection's event loop, where the task runs, calls do not switch
 /// threads.
-struct HTTPConnection: Sendable {
+final class HTTPConnection: Sendable {
     let channel: any Channel
     /// Whether the connection uses TLS.
     let isSecure: Bool
     /// The entry in the port's ``ConnectionLimiter``.
     let entry: OpenConnection
+    let remote: SocketAddress?
+    /// The client's address and port.
+    let remoteText: String?
+    private let loop: any EventLoop
     private let bound: NIOLoopBound<ConnectionHandler>
 
     init(
@@ -20,9 +24,13 @@ struct HTTPConnection: Sendable {
         entry: OpenConnection,
         isSecure: Bool
     ) {
+        let remote = channel.remoteAddress
         self.channel = channel
         self.entry = entry
         self.isSecure = isSecure
+        self.remote = remote
+        self.remoteText = remote.flatMap(Self.text)
+        self.loop = channel.eventLoop
         self.bound = NIOLoopBound(handler, eventLoop: channel.eventLoop)
     }
 
@@ -30,32 +38,46 @@ struct HTTPConnection: Sendable {
     func with<Value: Sendable>(
         _ body: @escaping @Sendable (ConnectionHandler) -> Value
     ) async -> Value {
-        if self.channel.eventLoop.inEventLoop { return body(self.bound.value) }
+        if self.loop.inEventLoop { return body(self.bound.value) }
         return await withCheckedContinuation { continuation in
-            self.channel.eventLoop.execute {
-                continuation.resume(returning: body(self.bound.value))
-            }
+            self.loop.execute { continuation.resume(returning: body(self.bound.value)) }
         }
+    }
+
+    /// Runs `body` with the handler and an argument: a closure that captured it would be allocated.
+    func with<Argument: Sendable>(
+        _ argument: Argument,
+        _ body: @escaping @Sendable (ConnectionHandler, Argument) -> Void
+    ) async {
+        if self.loop.inEventLoop { return body(self.bound.value, argument) }
+        await self.with { body($0, argument) }
     }
 
     /// The next part of the client's input: a head, or more of a body.
     func read(head: Bool) async -> ConnectionHandler.Part {
-        if self.channel.eventLoop.inEventLoop {
+        if self.loop.inEventLoop {
             let handler = self.bound.value
             if !head { handler.acceptBody() }
             if let part = handler.takeBuffered() { return part }
         }
-        return await withCheckedContinuation { continuation in
-            self.onLoop { handler in
-                if !head { handler.acceptBody() }
-                handler.read(head: head, continuation)
+        return await suspended { reader in
+            if self.loop.inEventLoop {
+                self.read(head: head, reader)
+            } else {
+                self.loop.execute { self.read(head: head, reader) }
             }
         }
     }
 
+    private func read(head: Bool, _ reader: Wakeup<ConnectionHandler.Part>) {
+        let handler = self.bound.value
+        if !head { handler.acceptBody() }
+        handler.read(head: head, reader)
+    }
+
     /// Returns when the socket takes more; throws ``HTTPConnectionError`` if it never will.
     func awaitWritable() async throws {
-        if self.channel.eventLoop.inEventLoop, self.bound.value.isWritable { return }
+        if self.loop.inEventLoop, self.bound.value.isWritable { return }
         try await withCheckedThrowingContinuation { continuation in
             self.onLoop { $0.awaitWritable(continuation) }
         }
@@ -67,10 +89,15 @@ struct HTTPConnection: Sendable {
     }
 
     private func onLoop(_ body: @escaping @Sendable (ConnectionHandler) -> Void) {
-        if self.channel.eventLoop.inEventLoop {
+        if self.loop.inEventLoop {
             body(self.bound.value)
         } else {
-            self.channel.eventLoop.execute { body(self.bound.value) }
+            self.loop.execute { body(self.bound.value) }
         }
+    }
+
+    private static func text(_ address: SocketAddress) -> String? {
+        guard let host = address.ipAddress, let port = address.port else { return nil }
+        return host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
     }
 }

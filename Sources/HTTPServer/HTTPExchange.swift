@@ -9,8 +9,15 @@ import Runtime
 package struct HTTPExchange: Sendable {
     /// Nil if the client's bytes were not a request.
     package let head: HTTPRequestHead?
-    package let remote: SocketAddress?
+    /// See ``NIOHTTP1/HTTPRequestHead/hasUnclearLength``.
+    package let hasUnclearLength: Bool
+    private let isHead: Bool
     private let connection: HTTPConnection
+
+    package var remote: SocketAddress? { self.connection.remote }
+
+    /// The client's address and port, for logs.
+    package var remoteText: String? { self.connection.remoteText }
 
     /// The client address as ``ConnectionLimiter`` counts it.
     package var client: String { self.connection.entry.client }
@@ -21,10 +28,11 @@ package struct HTTPExchange: Sendable {
     /// The scheme of URLs that refer the client to this server.
     package var scheme: String { self.isSecure ? "https" : "http" }
 
-    init(head: HTTPRequestHead?, connection: HTTPConnection) {
+    init(head: HTTPRequestHead?, _ state: ExchangeState, connection: HTTPConnection) {
         self.head = head
+        self.hasUnclearLength = state.hasUnclearLength
+        self.isHead = state.isHead
         self.connection = connection
-        self.remote = connection.channel.remoteAddress
     }
 
     /// The body as it arrives, unchecked.
@@ -47,28 +55,24 @@ package struct HTTPExchange: Sendable {
     /// - Throws: the error of the body, or ``HTTPConnectionError``; the connection has been reset.
     @discardableResult
     package func send(_ response: HTTPResponse) async throws -> UInt64 {
-        var response = response
-        let isHead = self.head?.method == .HEAD
-        let length: UInt64? =
-            switch response.body {
-            case .none: response.status.mayHaveResponseBody ? 0 : nil
-            case .bytes(let buffer): UInt64(buffer.readableBytes)
-            case .stream(let length, _): length
-            }
-        if let length, !response.headers.contains(name: "content-length") {
-            response.headers.add(name: "Content-Length", value: String(length))
-        }
         switch response.body {
-        case .stream(let length, let stream) where !isHead && length > 0:
-            await self.begin(response.status, response.headers, flush: false)
+        case .stream(let length, let stream) where !self.isHead && length > 0:
+            await self.connection.with(response) { $0.beginResponse($1) }
             try await self.copy(stream, length: length)
             await self.end()
             return length
-        case .bytes(let buffer) where !isHead:
-            await self.sendAtOnce(response.status, response.headers, buffer)
+        case .bytes(let buffer) where !self.isHead:
+            await self.connection.with((response, buffer)) { handler, whole in
+                handler.beginResponse(whole.0)
+                handler.write(whole.1)
+                handler.endResponse()
+            }
             return UInt64(buffer.readableBytes)
         default:
-            await self.sendAtOnce(response.status, response.headers, nil)
+            await self.connection.with(response) { handler, response in
+                handler.beginResponse(response)
+                handler.endResponse()
+            }
             return 0
         }
     }
@@ -81,14 +85,20 @@ package struct HTTPExchange: Sendable {
         _ headers: HTTPHeaders,
         flush: Bool = true
     ) async {
-        await self.connection.with { $0.beginResponse(status, headers, flush: flush) }
+        await self.connection.with { handler in
+            handler.beginResponse(status, headers, length: nil)
+            if flush { handler.flush() }
+        }
     }
 
     /// Writes a part of the body, and returns when the socket takes more.
     ///
     /// - Throws: ``HTTPConnectionError``.
     package func write(_ buffer: ByteBuffer) async throws {
-        await self.connection.with { $0.write(.body(.byteBuffer(buffer)), flush: true) }
+        await self.connection.with(buffer) { handler, buffer in
+            handler.write(buffer)
+            handler.flush()
+        }
         try await self.connection.awaitWritable()
     }
 
@@ -97,18 +107,6 @@ package struct HTTPExchange: Sendable {
 
     /// Aborts a response: the connection is reset.
     package func reset() async { await self.connection.with { $0.reset() } }
-
-    private func sendAtOnce(
-        _ status: HTTPResponseStatus,
-        _ headers: HTTPHeaders,
-        _ body: ByteBuffer?
-    ) async {
-        await self.connection.with { handler in
-            handler.beginResponse(status, headers, flush: false)
-            if let body { handler.write(.body(.byteBuffer(body)), flush: false) }
-            handler.endResponse()
-        }
-    }
 
     private func copy(_ stream: any ResponseStream, length: UInt64) async throws {
         do {
@@ -123,6 +121,19 @@ package struct HTTPExchange: Sendable {
             await self.reset()
             throw error
         }
+    }
+}
+
+extension ConnectionHandler {
+    /// Writes the head of a response whose length is known.
+    fileprivate func beginResponse(_ response: HTTPResponse) {
+        let length: UInt64 =
+            switch response.body {
+            case .none: 0
+            case .bytes(let buffer): UInt64(buffer.readableBytes)
+            case .stream(let length, _): length
+            }
+        self.beginResponse(response.status, response.headers, length: length)
     }
 }
 
