@@ -6,9 +6,14 @@ import StoreModel
 /// Authorization of requests, and the access control lists (ACLs) of buckets and objects.
 ///
 /// ``BucketAccess`` decides by ACL, policy and settings of the bucket.
-struct AccessControl: StoreClient {
+final class AccessControl: StoreClient {
     let store: any ObjectStore
     let credentials: any Credentials
+
+    init(store: any ObjectStore, credentials: any Credentials) {
+        self.store = store
+        self.credentials = credentials
+    }
 
     // MARK: - Authorization
 
@@ -22,7 +27,6 @@ struct AccessControl: StoreClient {
         _ request: GatewayRequest,
         _ operation: S3Operation
     ) async throws(S3Error) -> GatewayRequest {
-        var request = request
         let version = request.target["versionId"]
         let (action, authority) = operation.access(request, hasVersion: version != nil)
         if authority == .allUsers { return request }
@@ -31,23 +35,22 @@ struct AccessControl: StoreClient {
             return request
         }
         try await self.checkExpectedOwner(request)
-        guard !request.sender.isRoot else {
-            request.authorization = .root
-            return request
-        }
+        guard !request.sender.isRoot else { return request.with(.root, access: nil) }
         let access = await self.access(of: request.sender, to: try await self.bucket(request))
-        request.access = access
         // The keys of a DeleteObjects are authorized one by one, a part together with its upload.
-        guard operation != .deleteObjects, operation != .getPart else { return request }
-        request.authorization = try access.authorization(
+        guard operation != .deleteObjects, operation != .getPart else {
+            return request.with(.none, access: access)
+        }
+        let authorization = try access.authorization(
             action,
             also: operation.furtherActions(request, hasVersion: version != nil),
             authority,
             key: request.resource.key,
             try request.policyContext(version: version, of: operation)
         )
-        try await self.checkCondition(of: operation, request)
-        return request
+        let authorized = request.with(authorization, access: access)
+        try await self.checkCondition(of: operation, authorized)
+        return authorized
     }
 
     private func access(of sender: Principal, to bucket: BucketSummary) async -> BucketAccess {
@@ -102,9 +105,13 @@ struct AccessControl: StoreClient {
         _ = try access.authorization(action, authority, key: key, context)
     }
 
+    private static let ownerHeaders = [
+        "x-amz-expected-bucket-owner", "x-amz-source-expected-bucket-owner",
+    ]
+
     /// Throws `AccessDenied` if the request expects another bucket owner.
     private func checkExpectedOwner(_ request: GatewayRequest) async throws(S3Error) {
-        for name in ["x-amz-expected-bucket-owner", "x-amz-source-expected-bucket-owner"] {
+        for name in Self.ownerHeaders {
             guard let expected = request.headers.first(name) else { continue }
             guard expected.utf8.count == 12,
                 expected.hasOnlyDigits

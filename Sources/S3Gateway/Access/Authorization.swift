@@ -54,8 +54,12 @@ struct Authorization: Sendable {
     }
 
     /// Throws `AccessDenied` unless the sender has the permission for the object.
-    func check(_ permission: Permission, on object: ObjectSummary) throws(S3Error) {
+    func check(_ permission: Permission, on object: @autoclosure () -> ObjectSummary)
+        throws(S3Error)
+    {
         var verdict = self.verdict
+        if verdict == .allowed, self.deferred == nil { return }
+        let object = object()
         if let deferred = self.deferred {
             var request = deferred.request
             request.context.add(existingTags: object.tags)

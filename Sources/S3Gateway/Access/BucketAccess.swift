@@ -6,7 +6,7 @@ import StoreModel
 ///
 /// The only place that decides, for all operations, including reads of the source of a copy.
 /// Source: docs/reference/s3.md, "Authorization".
-struct BucketAccess: Sendable {
+final class BucketAccess: Sendable {
     let bucket: BucketSummary
     private let sender: Principal
     private let policy: BucketPolicy?

@@ -5,12 +5,26 @@ import S3Protocol
 import StoreModel
 
 /// Operations on multipart uploads and their parts.
-struct MultipartOperations: StoreClient {
+final class MultipartOperations: StoreClient {
     let store: any ObjectStore
     let settings: S3Settings
     let credentials: any Credentials
     let accessControl: AccessControl
     let workers: any Workers
+
+    init(
+        store: any ObjectStore,
+        settings: S3Settings,
+        credentials: any Credentials,
+        accessControl: AccessControl,
+        workers: any Workers
+    ) {
+        self.store = store
+        self.settings = settings
+        self.credentials = credentials
+        self.accessControl = accessControl
+        self.workers = workers
+    }
 
     func createUpload(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
         let headers = request.headers

@@ -4,11 +4,23 @@ import S3Protocol
 import StoreModel
 
 /// Operations on a bucket: its creation and deletion, its settings, and lists of its objects.
-struct BucketOperations: StoreClient {
+final class BucketOperations: StoreClient {
     let store: any ObjectStore
     let settings: S3Settings
     let credentials: any Credentials
     let accessControl: AccessControl
+
+    init(
+        store: any ObjectStore,
+        settings: S3Settings,
+        credentials: any Credentials,
+        accessControl: AccessControl
+    ) {
+        self.store = store
+        self.settings = settings
+        self.credentials = credentials
+        self.accessControl = accessControl
+    }
 
     func listBuckets(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
         let page = try BucketPage(request.target)

@@ -5,10 +5,16 @@ import S3Protocol
 import StoreModel
 
 /// CopyObject and RenameObject.
-struct CopyOperations: StoreClient {
+final class CopyOperations: StoreClient {
     let store: any ObjectStore
     let settings: S3Settings
     let accessControl: AccessControl
+
+    init(store: any ObjectStore, settings: S3Settings, accessControl: AccessControl) {
+        self.store = store
+        self.settings = settings
+        self.accessControl = accessControl
+    }
 
     func copyObject(
         _ request: GatewayRequest,
@@ -101,10 +107,10 @@ struct CopyOperations: StoreClient {
     }
 
     private static func headers(_ copied: CopyResult) -> HTTPHeaders {
-        var headers: HTTPHeaders = [
-            "x-triolet-copy-mode": copied.mode.rawValue,
-            "x-triolet-copy-bytes-moved": String(copied.bytesMoved),
-        ]
+        var headers = HTTPHeaders()
+        headers.reserveCapacity(ObjectResponse.usualHeaders)
+        headers.add(name: "x-triolet-copy-mode", value: copied.mode.rawValue)
+        headers.add(name: "x-triolet-copy-bytes-moved", value: String(copied.bytesMoved))
         headers.addVersion(copied.summary.name)
         headers.addExpiry(copied.summary.expiry)
         headers.addSourceVersion(copied.source)

@@ -18,7 +18,7 @@ import StoreModel
 /// begins while a majority of the target's replicas does not answer, and after an `<Error>` the
 /// connection is reset, which more clients notice.
 /// Source: S3 API Reference, "CopyObject" and "CompleteMultipartUpload"; docs/reference/s3.md.
-struct KeepAliveResponse {
+final class KeepAliveResponse: Sendable {
     /// The response to a success.
     struct Content: Sendable {
         /// Omitted if the response began before they were known.
@@ -146,9 +146,11 @@ struct KeepAliveResponse {
     }
 
     private func begin() async {
-        var headers = self.identity.headers(
+        var headers = HTTPHeaders()
+        self.identity.addHeaders(
+            to: &headers,
             server: self.settings.serverName,
-            at: self.time.calendarTime
+            date: self.time.calendarTime.httpDate
         )
         headers.add(name: "Content-Type", value: "application/xml")
         await self.exchange.begin(.ok, headers, flush: false)

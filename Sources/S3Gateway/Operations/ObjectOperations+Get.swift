@@ -4,6 +4,7 @@ import NIOHTTP1
 import ObjectStore
 import S3Protocol
 import StoreModel
+import Synchronization
 
 extension ObjectOperations {
     /// GetObject and HeadObject, which differ only in the body.
@@ -41,18 +42,19 @@ extension ObjectOperations {
             if error.code == .versionGone { return nil }
             throw S3Error(error, about: request.subject)
         }
-        let response = try ObjectResponse(
+        var response = try ObjectResponse(
             object.summary,
             request.target,
             request.headers,
             at: request.now,
             parts: parts
         )
-        var headers = response.headers
-        if response.status == .notModified { return .empty(.notModified, headers: headers) }
+        if response.status == .notModified {
+            return .empty(.notModified, headers: response.headers)
+        }
         if request.method == .HEAD || response.range.isEmpty {
-            headers.add(name: "Content-Length", value: String(response.bytes))
-            return .empty(response.status, headers: headers)
+            response.headers.add(name: "Content-Length", value: String(response.bytes))
+            return .empty(response.status, headers: response.headers)
         }
         let reader = object.read(response.range)
         // Reads the first bytes before the status is sent: a failure still has its own status.
@@ -62,25 +64,22 @@ extension ObjectOperations {
             throw S3Error(error, about: request.subject)
         }
         let body = ObjectStream(first: first, rest: reader)
-        return .stream(response.status, headers: headers, body, length: response.bytes)
+        return .stream(response.status, headers: response.headers, body, length: response.bytes)
     }
 }
 
 /// Response body from an object, of which the first bytes are read already.
-actor ObjectStream: ResponseStream {
-    private var first: ByteBuffer?
+final class ObjectStream: ResponseStream {
+    private let first: Mutex<ByteBuffer?>
     private let rest: any BodyReader
 
     init(first: ByteBuffer?, rest: any BodyReader) {
-        self.first = first
+        self.first = Mutex(first)
         self.rest = rest
     }
 
     func next() async throws -> ByteBuffer? {
-        if let first = self.first {
-            self.first = nil
-            return first
-        }
+        if let first = self.first.withLock({ $0.take() }) { return first }
         return try await self.rest.next()
     }
 }

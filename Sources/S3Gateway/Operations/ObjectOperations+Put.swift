@@ -61,7 +61,9 @@ extension StorageClass {
 extension HTTPHeaders {
     /// The headers that describe an object just stored.
     init(ofNew summary: ObjectSummary) {
-        self = ["ETag": "\"\(summary.etag)\""]
+        self.init()
+        self.reserveCapacity(ObjectResponse.usualHeaders)
+        self.add(name: "ETag", value: "\"\(summary.etag)\"")
         self.addNewVersion(summary.name)
         self.addExpiry(summary.expiry)
         self.addChecksums(summary.checksums)

@@ -13,12 +13,12 @@ struct ObjectResponse {
     /// 200, 206 or 304.
     let status: HTTPResponseStatus
     /// All but `Content-Length`.
-    let headers: HTTPHeaders
+    var headers: HTTPHeaders
     /// Offsets in the object, within its size.
     let range: Range<UInt64>
 
     /// Initial capacity, sufficient for most objects and the headers that all responses have.
-    private static let usualHeaders = 16
+    static let usualHeaders = 16
 
     /// Bytes of ``range``.
     var bytes: UInt64 { self.range.upperBound - self.range.lowerBound }
@@ -47,7 +47,8 @@ struct ObjectResponse {
             self.range = 0..<0
             return
         }
-        let part = try ObjectPart(target, request, summary, parts)
+        let part =
+            target.contains("partNumber") ? try ObjectPart(target, request, summary, parts) : nil
         let range =
             if let part {
                 part.range

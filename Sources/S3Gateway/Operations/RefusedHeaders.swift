@@ -32,8 +32,10 @@ enum RefusedHeaders {
     /// The unsupported feature that the header requests; nil if there is none.
     private static func missing(_ header: HeaderField) -> String? {
         let name = header.name
-        // Fast path: on every request, and most headers have another prefix.
-        guard name.hasPrefix("x-amz-") else { return nil }
+        // Fast path: on every request, and most headers have another prefix or are signature fields.
+        guard name.hasPrefix("x-amz-"), name != "x-amz-date", name != "x-amz-content-sha256" else {
+            return nil
+        }
         if name.hasPrefix(Self.ofCustomer) || name.hasPrefix(Self.ofCustomerOfSource) {
             return "Encryption by the server with a key of the client, SSE-C"
         }

@@ -3,7 +3,9 @@ import S3Protocol
 import StoreModel
 
 /// A part of the gateway that uses the object store, whose errors become those of S3.
-protocol StoreClient: Sendable {
+///
+/// A class: each `async` call would copy a struct, and retain all of its references.
+protocol StoreClient: AnyObject, Sendable {
     var store: any ObjectStore { get }
 }
 
@@ -49,13 +51,13 @@ extension StoreClient {
 
     /// Calls the store, and translates its errors to those of S3.
     func withS3Errors<Value: Sendable>(
-        _ subject: ErrorSubject,
+        _ subject: @autoclosure () -> ErrorSubject,
         _ work: () async throws(ClusterError) -> Value
     ) async throws(S3Error) -> Value {
         do throws(ClusterError) {
             return try await work()
         } catch {
-            throw S3Error(error, about: subject)
+            throw S3Error(error, about: subject())
         }
     }
 }

@@ -2,26 +2,49 @@ package import NIOCore
 import ObjectStore
 import S3Protocol
 package import StoreModel
+import Synchronization
 
 /// The body of a request, verified against its signature, its length and its checksums.
 ///
 /// Verification completes before ``next()`` returns nil: a store that commits only then commits
-/// what the client sent. An actor, so that it can be passed to a store; it runs where its reader
-/// runs.
-package actor CheckedBody: BodySource {
+/// what the client sent. Not an actor: each call of one would be queued, and its return, too.
+package final class CheckedBody: BodySource {
+    private struct Progress {
+        var chunks: ChunkedDecoder?
+        /// Bytes of a chunked body that are not decoded yet.
+        var pending = ByteBuffer()
+        var digests: BodyDigests
+        var received: UInt64 = 0
+        var isDone = false
+        var verifiedAtEnd: [Checksum] = []
+
+        /// Decodes pending bytes up to the next content; nil if they have none.
+        mutating func decodeContent() throws -> ByteBuffer? {
+            while self.pending.readableBytes > 0 {
+                var piece = self.pending
+                let step = try unsafe piece.withUnsafeReadableBytes {
+                    try unsafe self.chunks?.decode($0)
+                }
+                guard let step else { preconditionFailure("The body is chunked.") }
+                self.pending.moveReaderIndex(forwardBy: step.consumed)
+                guard let range = step.content else { continue }
+                piece.moveReaderIndex(forwardBy: range.lowerBound)
+                if let content = piece.readSlice(length: range.count) { return content }
+            }
+            return nil
+        }
+    }
+
     /// Content length that the client declared, in bytes; nil if it did not.
-    nonisolated let announcedBytes: UInt64?
-    nonisolated let checks: BodyChecks
+    let announcedBytes: UInt64?
+    let checks: BodyChecks
 
     private let raw: any BodySource
+    private let isChunked: Bool
     private let bytesMax: UInt64
     private let record: RequestRecord
-    private var chunks: ChunkedDecoder?
-    private var pending = ByteBuffer()
-    private var digests: BodyDigests
-    private var received: UInt64 = 0
-    private var isDone = false
-    private var verifiedAtEnd: [Checksum] = []
+    /// Never contended: a body has one reader.
+    private let progress: Mutex<Progress>
 
     /// Throws `MissingContentLength` if the request does not declare the length of its body; with
     /// `isOptional` the body is then empty.
@@ -39,17 +62,14 @@ package actor CheckedBody: BodySource {
         if let announced, announced > bytesMax {
             throw Self.tooLarge(announced, bytesMax: bytesMax)
         }
+        var chunks: ChunkedDecoder?
         if let announced, isChunked {
             let trailers = BodyChecks.trailerName(headers).map { [$0] } ?? []
             switch sender {
             case .user(let verified, _):
-                self.chunks = ChunkedDecoder(
-                    verified,
-                    decodedBytes: announced,
-                    trailers: trailers
-                )
+                chunks = ChunkedDecoder(verified, decodedBytes: announced, trailers: trailers)
             case .anonymous:
-                self.chunks = ChunkedDecoder(unsignedBytes: announced, trailers: trailers)
+                chunks = ChunkedDecoder(unsignedBytes: announced, trailers: trailers)
             }
         }
         self.announcedBytes = announced
@@ -57,7 +77,9 @@ package actor CheckedBody: BodySource {
         self.raw = raw
         self.bytesMax = bytesMax
         self.record = record
-        self.digests = BodyDigests(checks, payload: sender.payload)
+        self.isChunked = chunks != nil
+        let digests = BodyDigests(checks, payload: sender.payload)
+        self.progress = Mutex(Progress(chunks: chunks, digests: digests))
     }
 
     /// Creates the body of a form's file, whose end the form determines.
@@ -67,60 +89,54 @@ package actor CheckedBody: BodySource {
         self.raw = raw
         self.bytesMax = Limit.objectBytes
         self.record = record
-        self.digests = BodyDigests(checks, payload: .unsigned)
+        self.isChunked = false
+        self.progress = Mutex(Progress(digests: BodyDigests(checks, payload: .unsigned)))
     }
 
     package func next() async throws -> ByteBuffer? {
-        if self.isDone { return nil }
+        if self.progress.withLock({ $0.isDone }) { return nil }
         guard let content = try await self.nextContent() else {
             try self.finish()
             return nil
         }
-        self.received += UInt64(content.readableBytes)
-        guard self.received <= self.bytesMax else {
-            throw Self.tooLarge(self.received, bytesMax: self.bytesMax)
+        try self.progress.withLock { progress in
+            progress.received += UInt64(content.readableBytes)
+            guard progress.received <= self.bytesMax else {
+                throw Self.tooLarge(progress.received, bytesMax: self.bytesMax)
+            }
+            progress.digests.update(content)
         }
-        self.digests.update(content)
         self.record.update { $0.bytesIn += UInt64(content.readableBytes) }
         return content
     }
 
     private func nextContent() async throws -> ByteBuffer? {
-        guard self.chunks != nil else { return try await self.raw.next() }
+        guard self.isChunked else { return try await self.raw.next() }
         while true {
-            while self.pending.readableBytes > 0 {
-                let step = try self.decode()
-                var piece = self.pending
-                self.pending.moveReaderIndex(forwardBy: step.consumed)
-                guard let range = step.content else { continue }
-                piece.moveReaderIndex(forwardBy: range.lowerBound)
-                if let content = piece.readSlice(length: range.count) { return content }
-            }
+            let content = try self.progress.withLock { try $0.decodeContent() }
+            if let content { return content }
             guard let buffer = try await self.raw.next() else { return nil }
-            self.pending = buffer
+            self.progress.withLock { $0.pending = buffer }
         }
-    }
-
-    private func decode() throws -> ChunkedDecoder.Step {
-        guard var chunks = self.chunks else { preconditionFailure("The body is chunked.") }
-        defer { self.chunks = chunks }
-        // A second reference would make the decoder copy its buffers.
-        self.chunks = nil
-        return try unsafe self.pending.withUnsafeReadableBytes { try unsafe chunks.decode($0) }
     }
 
     private func finish() throws {
-        self.isDone = true
         self.record.recordBodyEnd()
-        if let chunks = self.chunks {
-            try chunks.finish()
-        } else if let announced = self.announcedBytes, announced != self.received {
-            throw S3Error(.incompleteBody)
+        try self.progress.withLock { progress in
+            progress.isDone = true
+            if let chunks = progress.chunks {
+                try chunks.finish()
+            } else if let announced = self.announcedBytes, announced != progress.received {
+                throw S3Error(.incompleteBody)
+            }
+            let trailers = progress.chunks?.trailers ?? []
+            progress.verifiedAtEnd = try progress.digests.check(trailers: trailers)
         }
-        self.verifiedAtEnd = try self.digests.check(trailers: self.chunks?.trailers ?? [])
     }
 
-    package func checksumsAtEnd() -> [Checksum] { self.verifiedAtEnd }
+    package func checksumsAtEnd() async -> [Checksum] {
+        self.progress.withLock { $0.verifiedAtEnd }
+    }
 
     private static func tooLarge(_ bytes: UInt64, bytesMax: UInt64) -> S3Error {
         S3Error(

@@ -1,3 +1,5 @@
+import HTTPServer
+import NIOHTTP1
 import S3Protocol
 
 extension GatewayRequest {
@@ -18,6 +20,13 @@ extension GatewayRequest {
 }
 
 extension [HeaderField] {
+    /// The headers of a request as the decoder returns them.
+    init(_ headers: HTTPHeaders) {
+        self.init()
+        self.reserveCapacity(headers.capacity)
+        for (name, value) in headers { self.append(HeaderField(name, value.withoutEndSpace)) }
+    }
+
     /// The headers without empty ones that count as absent.
     ///
     /// They are removed before access control: a policy that requires a header must not find one

@@ -6,7 +6,9 @@ import S3Protocol
 import StoreModel
 
 /// A parsed request with its sender.
-struct GatewayRequest: Sendable {
+///
+/// An immutable class: each `async` call would copy a struct, and retain all of its references.
+final class GatewayRequest: Sendable {
     let method: HTTPMethod
     let target: RequestTarget
     let headers: [HeaderField]
@@ -16,12 +18,58 @@ struct GatewayRequest: Sendable {
     let record: RequestRecord
     let received: CalendarTime
     /// The body if it was needed to verify the signature.
-    var receivedBody: ReceivedBody?
+    let receivedBody: ReceivedBody?
     /// The bucket's access control; nil for the root user, and for requests without a bucket.
-    var access: BucketAccess?
-    var authorization = Authorization.none
+    let access: BucketAccess?
+    let authorization: Authorization
     /// Whether it is a POST form, whose fields are the headers.
-    var isForm = false
+    let isForm: Bool
+
+    init(
+        method: HTTPMethod,
+        target: RequestTarget,
+        headers: [HeaderField],
+        resource: RequestResource,
+        sender: Principal,
+        exchange: HTTPExchange,
+        record: RequestRecord,
+        received: CalendarTime,
+        receivedBody: ReceivedBody? = nil,
+        access: BucketAccess? = nil,
+        authorization: Authorization = .none,
+        isForm: Bool = false
+    ) {
+        self.method = method
+        self.target = target
+        self.headers = headers
+        self.resource = resource
+        self.sender = sender
+        self.exchange = exchange
+        self.record = record
+        self.received = received
+        self.receivedBody = receivedBody
+        self.access = access
+        self.authorization = authorization
+        self.isForm = isForm
+    }
+
+    /// The same request with the result of its authorization.
+    func with(_ authorization: Authorization, access: BucketAccess?) -> GatewayRequest {
+        GatewayRequest(
+            method: self.method,
+            target: self.target,
+            headers: self.headers,
+            resource: self.resource,
+            sender: self.sender,
+            exchange: self.exchange,
+            record: self.record,
+            received: self.received,
+            receivedBody: self.receivedBody,
+            access: access,
+            authorization: authorization,
+            isForm: self.isForm
+        )
+    }
 
     /// - Precondition: the request names an object.
     var object: ObjectName {

@@ -1,13 +1,27 @@
 import S3Protocol
 
 /// The fields of one request in the log.
-struct RequestLine: LogFields {
+final class RequestLine: LogFields {
     let fields: RequestRecord.Fields
     let requestID: String
     let milliseconds: UInt64
     /// The client's address and port.
     let remote: String?
     let userAgent: String?
+
+    init(
+        fields: RequestRecord.Fields,
+        requestID: String,
+        milliseconds: UInt64,
+        remote: String?,
+        userAgent: String?
+    ) {
+        self.fields = fields
+        self.requestID = requestID
+        self.milliseconds = milliseconds
+        self.remote = remote
+        self.userAgent = userAgent
+    }
 
     func forEach(_ body: (_ name: String, _ value: LogFieldValue) -> Void) {
         func add(_ name: String, _ text: String?) {
@@ -33,7 +47,7 @@ struct RequestLine: LogFields {
 
     /// Percent-encodes control characters, so that clients cannot inject log lines.
     private static func line(_ text: String) -> String {
-        guard text.utf8.contains(where: { $0 < 0x20 || $0 == 0x7F }) else { return text }
+        guard text.hasControlCharacters else { return text }
         return PercentEncoding.encode(text.utf8, escapingSlash: false)
     }
 }

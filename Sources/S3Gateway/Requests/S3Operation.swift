@@ -98,13 +98,7 @@ enum S3Operation: String, CaseIterable {
             return
         }
         let isCopy = headers.first("x-amz-copy-source") != nil
-        let subresources = target.query.map(\.name).filter { Subresource.all.contains($0) }
-        guard Set(subresources).count <= 1 || subresources.contains("uploadId") else {
-            throw .notImplemented("The combination \(subresources.joined(separator: " and "))")
-        }
-        // GetPart has `part` and `uploadId`.
-        let subresource =
-            ["part", "uploadId"].first { subresources.contains($0) } ?? subresources.first
+        let subresource = try Self.subresource(of: target)
         guard
             let operation = try Self.find(method, resource, subresource, target, isCopy: isCopy)
         else {
@@ -121,6 +115,17 @@ enum S3Operation: String, CaseIterable {
             try operation.check(item, method)
         }
         self = operation
+    }
+
+    /// The parameter that selects the operation; nil if there is none.
+    private static func subresource(of target: RequestTarget) throws(S3Error) -> String? {
+        guard !target.query.isEmpty else { return nil }
+        let subresources = target.query.map(\.name).filter { Subresource.all.contains($0) }
+        guard Set(subresources).count <= 1 || subresources.contains("uploadId") else {
+            throw .notImplemented("The combination \(subresources.joined(separator: " and "))")
+        }
+        // GetPart has `part` and `uploadId`.
+        return ["part", "uploadId"].first { subresources.contains($0) } ?? subresources.first
     }
 
     private static func find(

@@ -32,9 +32,12 @@ final class RequestSlots: Sendable {
 
     func release(for user: String) {
         self.slots.withLock { slots in
-            guard let used = slots.used[user] else { preconditionFailure("\(user) has no slot.") }
+            guard let index = slots.used.index(forKey: user) else {
+                preconditionFailure("\(user) has no slot.")
+            }
             slots.free += 1
-            slots.used[user] = used > 1 ? used - 1 : nil
+            slots.used.values[index] -= 1
+            if slots.used.values[index] == 0 { slots.used.remove(at: index) }
         }
     }
 }

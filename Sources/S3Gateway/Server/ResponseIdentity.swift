@@ -2,6 +2,7 @@ import NIOHTTP1
 import Runtime
 import S3Protocol
 import StoreModel
+import Synchronization
 
 /// Request id and host id of a response.
 struct ResponseIdentity {
@@ -17,13 +18,25 @@ struct ResponseIdentity {
         self.hostID = Hexadecimal.text(high: random.next(), low: random.next())
     }
 
-    /// The headers that all responses have.
-    func headers(server: String, at now: CalendarTime) -> HTTPHeaders {
-        [
-            "x-amz-request-id": self.requestID,
-            "x-amz-id-2": self.hostID,
-            "Date": now.httpDate,
-            "Server": server,
-        ]
+    /// Adds the headers that all responses have.
+    func addHeaders(to headers: inout HTTPHeaders, server: String, date: String) {
+        headers.add(name: "x-amz-request-id", value: self.requestID)
+        headers.add(name: "x-amz-id-2", value: self.hostID)
+        headers.add(name: "Date", value: date)
+        headers.add(name: "Server", value: server)
+    }
+}
+
+/// The value of the `Date` header, formatted once a second.
+final class DateHeader: Sendable {
+    private let last = Mutex<(time: CalendarTime, text: String)?>(nil)
+
+    func text(at now: CalendarTime) -> String {
+        self.last.withLock { last in
+            if let last, last.time == now { return last.text }
+            let text = now.httpDate
+            last = (now, text)
+            return text
+        }
     }
 }

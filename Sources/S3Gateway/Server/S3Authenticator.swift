@@ -2,13 +2,18 @@ import ObjectStore
 import S3Protocol
 
 /// Authenticates requests: AWS Signature Version 4.
-struct S3Authenticator: Sendable {
+final class S3Authenticator: Sendable {
     let credentials: any Credentials
     /// The only region accepted; nil accepts any.
     let region: String?
     let cache = SigningKeyCache()
     /// Slots of bodies that are read before their request is authenticated.
     let bodies = RequestSlots(count: ReceivedBody.countMax)
+
+    init(credentials: any Credentials, region: String?) {
+        self.credentials = credentials
+        self.region = region
+    }
 
     /// The sender of a request; anonymous without a signature.
     ///

@@ -11,6 +11,10 @@ final class S3Instruments: Sendable {
     /// Cached, since finding an instrument by name costs more than incrementing it.
     private let series = Mutex<[Kind: Series]>([:])
 
+    private let copySeries = Mutex<[CopyKind: CopySeries]>([:])
+    /// Created by the first copy that succeeds.
+    private let copied = Mutex<(pulled: CopiedSeries, referenced: CopiedSeries)?>(nil)
+
     /// Most cached kinds of requests.
     private static let kindsMax = 1_024
 
@@ -19,7 +23,7 @@ final class S3Instruments: Sendable {
         let status: Int
     }
 
-    private struct Series {
+    private final class Series: Sendable {
         let requests: Counter
         let duration: Timer
         let received: Counter
@@ -34,6 +38,37 @@ final class S3Instruments: Sendable {
             self.duration = Timer(label: "s3_request_duration_seconds", dimensions: operation)
             self.received = Counter(label: "s3_received_bytes_total", dimensions: operation)
             self.sent = Counter(label: "s3_sent_bytes_total", dimensions: operation)
+        }
+    }
+
+    /// The labels of a copy: each has a few fixed values.
+    private struct CopyKind: Hashable {
+        let kind: String
+        let mode: String
+        let result: String
+    }
+
+    private struct CopySeries {
+        let requests: Counter
+        let duration: Timer
+
+        init(_ copy: CopyKind) {
+            self.requests = Counter(
+                label: "copy_requests_total",
+                dimensions: [("kind", copy.kind), ("mode", copy.mode), ("result", copy.result)]
+            )
+            self.duration = Timer(label: "copy_duration_seconds", dimensions: [("kind", copy.kind)])
+        }
+    }
+
+    /// Bytes and chunks that were copied in one way.
+    private struct CopiedSeries {
+        let bytes: Counter
+        let chunks: Counter
+
+        init(how: String) {
+            self.bytes = Counter(label: "copy_bytes_total", dimensions: [("how", how)])
+            self.chunks = Counter(label: "copy_chunks_total", dimensions: [("how", how)])
         }
     }
 
@@ -81,29 +116,33 @@ final class S3Instruments: Sendable {
     ) {
         let isDone = fields.status == 200 && fields.error == nil
         let result = fields.isCancelled ? "cancelled" : isDone ? "ok" : "error"
-        Counter(
-            label: "copy_requests_total",
-            dimensions: [
-                ("kind", kind), ("mode", fields.copyMode ?? "none"), ("result", result),
-            ]
-        ).increment()
-        Timer(label: "copy_duration_seconds", dimensions: [("kind", kind)])
-            .record(duration: duration)
-        if let moved = fields.bytesMoved {
-            Counter(label: "copy_bytes_total", dimensions: [("how", "pulled")])
-                .increment(by: Int64(clamping: moved))
+        let copy = CopyKind(kind: kind, mode: fields.copyMode ?? "none", result: result)
+        let series = self.copySeries.withLock { all in
+            if let series = all[copy] { return series }
+            let series = CopySeries(copy)
+            all[copy] = series
+            return series
         }
-        if let pulled = fields.chunksPulled {
-            Counter(label: "copy_chunks_total", dimensions: [("how", "pulled")])
-                .increment(by: pulled)
+        series.requests.increment()
+        series.duration.record(duration: duration)
+        if fields.copyMode != nil { self.countCopied(fields) }
+    }
+
+    private func countCopied(_ fields: RequestRecord.Fields) {
+        let series = self.copied.withLock { known in
+            let series =
+                known ?? (
+                    pulled: CopiedSeries(how: "pulled"), referenced: CopiedSeries(how: "referenced")
+                )
+            known = series
+            return series
         }
-        if let referenced = fields.bytesReferenced {
-            Counter(label: "copy_bytes_total", dimensions: [("how", "referenced")])
-                .increment(by: Int64(clamping: referenced))
-            // The referenced bytes in chunks, rounded up.
-            let chunk = UInt64(Limit.chunkBytes)
-            Counter(label: "copy_chunks_total", dimensions: [("how", "referenced")])
-                .increment(by: Int64(clamping: (referenced + chunk - 1) / chunk))
-        }
+        series.pulled.bytes.increment(by: Int64(clamping: fields.bytesMoved ?? 0))
+        series.pulled.chunks.increment(by: fields.chunksPulled ?? 0)
+        let referenced = fields.bytesReferenced ?? 0
+        series.referenced.bytes.increment(by: Int64(clamping: referenced))
+        // The referenced bytes in chunks, rounded up.
+        let chunk = UInt64(Limit.chunkBytes)
+        series.referenced.chunks.increment(by: Int64(clamping: (referenced + chunk - 1) / chunk))
     }
 }

@@ -12,7 +12,7 @@ import Synchronization
 ///
 /// The operations are methods of ``BucketOperations``, ``ObjectOperations``, ``CopyOperations``,
 /// ``MultipartOperations`` and ``AccessControl``.
-package struct S3Service: HTTPResponder {
+package final class S3Service: HTTPResponder {
     let settings: S3Settings
     let environment: Environment
     let authenticator: S3Authenticator
@@ -24,6 +24,7 @@ package struct S3Service: HTTPResponder {
     private let instruments: S3Instruments
     private let slots: RequestSlots
     private let shedder = LoadShedder()
+    private let dates = DateHeader()
     private let overload: OverloadLog
     private let logger: Logger
 
@@ -152,12 +153,12 @@ package struct S3Service: HTTPResponder {
         _ exchange: HTTPExchange,
         _ record: RequestRecord
     ) async throws(S3Error) -> GatewayRequest {
-        let headers = head.headers.map { HeaderField($0.name, $0.value.withoutEndSpace) }
-        let hosts = headers.filter { $0.name == "host" }
-        guard hosts.count <= 1, hosts.count == 1 || head.version == .http1_0 else {
+        let headers = [HeaderField](head.headers)
+        let hostCount = headers.count(named: "host")
+        guard hostCount <= 1, hostCount == 1 || head.version == .http1_0 else {
             throw S3Error(.badRequest, "A request must have exactly one Host header.")
         }
-        guard !head.hasUnclearLength else {
+        guard !exchange.hasUnclearLength else {
             throw S3Error(
                 .badRequest,
                 "A request must have either Content-Length or Transfer-Encoding: chunked, once."
@@ -187,7 +188,7 @@ package struct S3Service: HTTPResponder {
         }
         let resource = try RequestResource(
             path: target.path,
-            host: hosts.first?.value,
+            host: headers.first("host"),
             domains: self.settings.domains
         )
         record.update {
@@ -242,7 +243,8 @@ package struct S3Service: HTTPResponder {
             if self.settings.hasEncryptedDisks {
                 DiskEncryption.report(in: &response, to: operation)
             }
-            response.headers.add(contentsOf: await self.buckets.corsHeaders(request))
+            let cors = await self.buckets.corsHeaders(request)
+            if !cors.isEmpty { response.headers.add(contentsOf: cors) }
             await self.send(response, on: request.exchange, request.record)
         }
     }
@@ -359,9 +361,8 @@ package struct S3Service: HTTPResponder {
 
     /// Adds the headers that all responses have.
     private func complete(_ response: inout HTTPResponse, _ identity: ResponseIdentity) {
-        response.headers.add(
-            contentsOf: identity.headers(server: self.settings.serverName, at: self.now)
-        )
+        let date = self.dates.text(at: self.now)
+        identity.addHeaders(to: &response.headers, server: self.settings.serverName, date: date)
     }
 
     /// One line per request; without an exchange, of input that is not a request.
@@ -375,14 +376,9 @@ package struct S3Service: HTTPResponder {
             fields: fields,
             requestID: identity.requestID,
             milliseconds: duration.wholeMicroseconds / 1_000,
-            remote: exchange?.remote.flatMap(Self.text),
+            remote: exchange?.remoteText,
             userAgent: exchange?.head?.headers.first(name: "user-agent")
         )
         self.logger.info("request", metadata: ["request": .stringConvertible(line)])
-    }
-
-    private static func text(_ address: SocketAddress) -> String? {
-        guard let host = address.ipAddress, let port = address.port else { return nil }
-        return host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
     }
 }

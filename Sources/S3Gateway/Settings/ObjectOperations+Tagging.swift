@@ -16,9 +16,10 @@ extension ObjectOperations {
     func setObjectTagging(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
         let body = try await request.wholeBody(bytesMax: Self.taggingBytesMax)
         let tags = try TagSet.read(document: body, of: .object)
-        var request = request
-        request.authorization.set(requestTags: tags)
-        return .empty(.ok, headers: Self.headers(try await self.setTags(tags, request)))
+        var authorization = request.authorization
+        authorization.set(requestTags: tags)
+        let tagged = request.with(authorization, access: request.access)
+        return .empty(.ok, headers: Self.headers(try await self.setTags(tags, tagged)))
     }
 
     func deleteObjectTagging(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {

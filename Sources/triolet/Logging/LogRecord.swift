@@ -48,8 +48,8 @@ struct LogRecord {
     private static func field(_ value: Logger.MetadataValue) -> Field {
         switch value {
         case .string(let text): .value(text)
-        case .stringConvertible(let id as RequestContext): .text(id.description)
         case .stringConvertible(let fields as any LogFields): .fields(fields)
+        case .stringConvertible(let id as RequestContext): .text(id.description)
         default: .value("\(value)")
         }
     }
@@ -65,11 +65,11 @@ struct LogRecord {
     func json() -> [UInt8] {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(Self.usualBytes)
-        bytes += #"{"ts":""#.utf8
+        bytes.append(literal: #"{"ts":""#)
         Self.writeTimestamp(self.date, into: &bytes)
-        bytes += #"","level":""#.utf8
-        bytes += self.level.rawValue.utf8
-        bytes += #"""#.utf8
+        bytes.append(literal: #"","level":""#)
+        bytes.append(text: self.level.rawValue)
+        bytes.append(UInt8(ascii: "\""))
         Self.add("msg", self.message, to: &bytes)
         Self.add("node", self.node, to: &bytes)
         Self.add("component", self.component, to: &bytes)
@@ -83,19 +83,19 @@ struct LogRecord {
                     case .text(let text): Self.add(name, text, isText: true, to: &bytes)
                     case .number(let number):
                         Self.begin(name, in: &bytes)
-                        bytes += String(number).utf8
+                        bytes.append(number: number)
                     }
                 }
             }
         }
-        bytes += "}\n".utf8
+        bytes.append(literal: "}\n")
         return bytes
     }
 
     private static func begin(_ name: String, in bytes: inout [UInt8]) {
-        bytes += ",".utf8
+        bytes.append(UInt8(ascii: ","))
         Self.quote(name, into: &bytes)
-        bytes += ":".utf8
+        bytes.append(UInt8(ascii: ":"))
     }
 
     private static func add(
@@ -108,7 +108,7 @@ struct LogRecord {
         Self.begin(name, in: &bytes)
         // Integers are JSON numbers, so that log collectors can aggregate them.
         if !isText, Self.isNumber(value) {
-            bytes += value.utf8
+            bytes.append(text: value)
         } else {
             Self.quote(value, into: &bytes)
         }
@@ -129,10 +129,13 @@ struct LogRecord {
 
     private static func quote(_ text: String, into bytes: inout [UInt8]) {
         bytes.append(UInt8(ascii: "\""))
-        if text.utf8.allSatisfy(Self.isPlain) {
-            bytes += text.utf8
-        } else {
-            for byte in text.utf8 { Self.escape(byte, into: &bytes) }
+        var text = text
+        text.withUTF8 { text in
+            if unsafe text.allSatisfy(Self.isPlain) {
+                unsafe bytes.append(contentsOf: text)
+            } else {
+                for index in 0..<text.count { Self.escape(unsafe text[index], into: &bytes) }
+            }
         }
         bytes.append(UInt8(ascii: "\""))
     }
@@ -144,14 +147,14 @@ struct LogRecord {
     /// All characters that JSON escapes are one byte long in UTF-8.
     private static func escape(_ byte: UInt8, into bytes: inout [UInt8]) {
         switch byte {
-        case UInt8(ascii: "\""): bytes += #"\""#.utf8
-        case UInt8(ascii: "\\"): bytes += #"\\"#.utf8
-        case UInt8(ascii: "\n"): bytes += #"\n"#.utf8
-        case UInt8(ascii: "\r"): bytes += #"\r"#.utf8
-        case UInt8(ascii: "\t"): bytes += #"\t"#.utf8
+        case UInt8(ascii: "\""): bytes.append(literal: #"\""#)
+        case UInt8(ascii: "\\"): bytes.append(literal: #"\\"#)
+        case UInt8(ascii: "\n"): bytes.append(literal: #"\n"#)
+        case UInt8(ascii: "\r"): bytes.append(literal: #"\r"#)
+        case UInt8(ascii: "\t"): bytes.append(literal: #"\t"#)
         case _ where !Self.isPlain(byte):
-            bytes += #"\u00"#.utf8
-            bytes += Hexadecimal.text([byte]).utf8
+            bytes.append(literal: #"\u00"#)
+            bytes.append(text: Hexadecimal.text([byte]))
         default: bytes.append(byte)
         }
     }
