@@ -74,7 +74,7 @@ class FastClient:
             self.connect()
         try:
             self.socket.sendall(self.head(method, path, query, body, headers or {}) + body)
-            return self.answer()
+            return self.answer(has_body=method != "HEAD")
         except OSError:
             self.close()
             raise

@@ -1,0 +1,55 @@
+"""A signed HEAD makes few heap allocations at the node that receives it."""
+
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+import pytest
+
+from cluster import QUIET, content, started, wait_until
+from fast import FastClient
+
+ALLOCATIONS_MAX = 238
+REQUESTS = 500
+ROUNDS = 5
+KEY = "photos/2026/cat.jpg"
+
+
+@pytest.fixture
+def quiet_cluster(tmp_path):
+    yield from started(tmp_path / "quiet", environment=QUIET)
+
+
+def test_allocations_of_a_head(quiet_cluster, tmp_path):
+    cluster = quiet_cluster
+    library, counter = tmp_path / "allocations.so", tmp_path / "allocations"
+    source = Path(__file__).with_name("allocations.c")
+    subprocess.run(["cc", "-O1", "-Wall", "-shared", "-fPIC", "-o", library, source], check=True)
+    counter.write_bytes(bytes(8))
+    cluster.kill(1)
+    cluster.environment = QUIET | {"LD_PRELOAD": str(library), "ALLOCATIONS_FILE": str(counter)}
+    cluster.serve(1)
+    cluster.environment = QUIET
+    wait_until(lambda: cluster.readiness(1) == "ready", "node 1 is ready")
+    client = FastClient(cluster.host(1), cluster.keys())
+    client.request("PUT", "/counted")
+    client.put("counted", KEY, content(1, 1024))
+
+    def allocations_of(work):
+        before = int.from_bytes(counter.read_bytes(), sys.byteorder)
+        work()
+        return int.from_bytes(counter.read_bytes(), sys.byteorder) - before
+
+    def heads():
+        for _ in range(REQUESTS):
+            client.request("HEAD", f"/counted/{KEY}")
+
+    # After its start a node computes the digests of its rows.
+    wait_until(lambda: allocations_of(lambda: time.sleep(0.3)) < REQUESTS, "node 1 is idle")
+    # Other background work and hedged requests only add to a round.
+    allocations = min(allocations_of(heads) for _ in range(ROUNDS)) / REQUESTS
+    client.close()
+    print(f"allocations of a HEAD: {allocations:.1f}")
+    assert allocations >= 1, "the counter is not loaded"
+    assert allocations <= ALLOCATIONS_MAX
