@@ -104,12 +104,11 @@ package struct FrameHeader: Hashable, Sendable {
             kind.payloadBytes.contains(payload.readableBytes) && kind.hasStream == (stream != 0),
             "The sender checks what the receiver checks."
         )
-        var header = Self.unchecked(kind, stream: stream, payloadBytes: payload.readableBytes)
-        var checksum = CRC32C()
-        checksum.update(header)
+        let bytes = payload.readableBytes
+        var checksum = Self.headerChecksum(kind, stream: stream, payloadBytes: bytes)
         checksum.update(payload)
-        header.writeInteger(checksum.value)
-        buffer.writeImmutableBuffer(header)
+        FrameHeader(kind: kind, stream: stream, payloadBytes: bytes, checksum: checksum.value)
+            .write(into: &buffer)
     }
 
     /// Writes the header into the first ``byteCount`` bytes of a buffer, whose other bytes are the
@@ -120,41 +119,53 @@ package struct FrameHeader: Hashable, Sendable {
             kind.payloadBytes.contains(payloadBytes) && kind.hasStream == (stream != 0),
             "The sender checks what the receiver checks."
         )
-        var header = Self.unchecked(kind, stream: stream, payloadBytes: payloadBytes)
-        var checksum = CRC32C()
-        checksum.update(header)
+        var checksum = Self.headerChecksum(kind, stream: stream, payloadBytes: payloadBytes)
         unsafe frame.withUnsafeReadableBytes { bytes in
             let payload = unsafe bytes[Self.byteCount...]
             unsafe checksum.update(UnsafeRawBufferPointer(rebasing: payload))
         }
-        header.writeInteger(checksum.value)
-        frame.setBuffer(header, at: frame.readerIndex)
+        frame.moveWriterIndex(to: frame.readerIndex)
+        FrameHeader(
+            kind: kind,
+            stream: stream,
+            payloadBytes: payloadBytes,
+            checksum: checksum.value
+        ).write(into: &frame)
+        frame.moveWriterIndex(forwardBy: payloadBytes)
     }
 
     /// The checksum of the header, to be continued with the payload.
     func checksumOfHeader() -> CRC32C {
-        var checksum = CRC32C()
-        checksum.update(
-            Self.unchecked(self.kind, stream: self.stream, payloadBytes: self.payloadBytes)
-        )
-        return checksum
+        Self.headerChecksum(self.kind, stream: self.stream, payloadBytes: self.payloadBytes)
     }
 
-    /// The header without its checksum.
-    private static func unchecked(
+    /// The checksum of the 20 bytes before the checksum field.
+    private static func headerChecksum(
         _ kind: FrameKind,
         stream: UInt64,
         payloadBytes: Int
-    ) -> ByteBuffer {
-        var header = ByteBufferAllocator().buffer(capacity: Self.byteCount)
-        header.writeMultipleIntegers(
+    ) -> CRC32C {
+        let fields = (
+            Self.magic.bigEndian, Self.version, kind.rawValue, UInt16(0), stream.bigEndian,
+            UInt32(payloadBytes).bigEndian
+        )
+        var checksum = CRC32C()
+        unsafe withUnsafeBytes(of: fields) { bytes in
+            assert(bytes.count == Self.byteCount - 4, "The fields need no padding.")
+            unsafe checksum.update(bytes)
+        }
+        return checksum
+    }
+
+    private func write(into buffer: inout ByteBuffer) {
+        buffer.writeMultipleIntegers(
             Self.magic,
             Self.version,
-            kind.rawValue,
+            self.kind.rawValue,
             UInt16(0),
-            stream,
-            UInt32(payloadBytes)
+            self.stream,
+            UInt32(self.payloadBytes),
+            self.checksum
         )
-        return header
     }
 }

@@ -76,6 +76,15 @@ package struct OutgoingMessage: Sendable {
         return [header, payload]
     }
 
+    /// The whole message as one frame; nil if it needs more.
+    package var singleFrame: ByteBuffer? {
+        guard !self.isStarted, self.prefix.contentBytes == self.prefix.firstPartBytes else {
+            return nil
+        }
+        var message = self
+        return message.firstFrame()
+    }
+
     private mutating func firstFrame() -> ByteBuffer {
         self.isStarted = true
         let part = Self.take(self.prefix.firstPartBytes, from: &self.head)
