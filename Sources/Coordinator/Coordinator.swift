@@ -31,7 +31,7 @@ package final class Coordinator: Sendable {
 
     /// Composes a coordinator for the own node of `network`.
     ///
-    /// `local` is that node, which maintenance calls directly. `inFlightOperations` is where it
+    /// `local` is that node, whose rows are accessed directly. `inFlightOperations` is where it
     /// answers from when another one requests what is in flight here. `makeLogger` creates the
     /// logger of each part from its label; nothing is logged by default.
     package init(
@@ -53,6 +53,7 @@ package final class Coordinator: Sendable {
         self.settings = settings
         self.metadata = MetadataClient(
             caller: caller,
+            local: local,
             layouts: layouts,
             environment: environment,
             ballots: ballots,

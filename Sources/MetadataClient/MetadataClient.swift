@@ -25,6 +25,7 @@ package final class MetadataClient: Sendable {
     /// Without a `logger` nothing is logged.
     package init(
         caller: PeerCaller,
+        local: any LocalStorage,
         layouts: LayoutHolder,
         environment: Environment,
         ballots: BallotGenerator,
@@ -40,24 +41,16 @@ package final class MetadataClient: Sendable {
         self.ballots = ballots
         self.proposer = RegisterProposer(
             replicas: ClusterReplicas(
-                caller: caller,
-                layouts: layouts,
-                environment: environment,
-                ballots: ballots,
-                settings: settings,
-                instruments: self.instruments,
-                detachedLists: DetachedListCache(leastBytes: settings.detachedListBytes),
-                replicaSelector: ReplicaSelector(
-                    own: caller.own,
+                client: ReplicaClient(
+                    caller: caller,
+                    local: local,
+                    environment: environment,
                     health: health,
-                    slow: NodeHealth(
-                        time: environment.time,
-                        suspicion: health.suspicion,
-                        hedgeDelay: health.hedgeDelay
-                    )
+                    settings: settings,
+                    instruments: self.instruments
                 ),
-                health: health,
-                hedgeTimer: HedgeTimer(after: settings.readHedgeDelay, environment: environment)
+                layouts: layouts,
+                ballots: ballots
             ),
             absenceTrust: min(.seconds(60), settings.tombstoneAge / 2)
         )

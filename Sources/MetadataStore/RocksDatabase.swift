@@ -36,14 +36,8 @@ import Runtime
         unsafe rocksdb_writeoptions_destroy(self.durableWriting)
     }
 
-    enum Cached {
-        case known([UInt8]?)
-        /// A file would have to be read.
-        case notInMemory
-    }
-
     /// The value, if the answer is in memory.
-    func cached(_ family: ColumnFamily, _ key: [UInt8]) throws(EngineError) -> Cached {
+    func cached(_ family: ColumnFamily, _ key: [UInt8]) throws(EngineError) -> RowLookup {
         try unsafe self.get(family, key, self.cachedReading)
     }
 
@@ -59,7 +53,7 @@ import Runtime
         _ family: ColumnFamily,
         _ key: [UInt8],
         _ options: OpaquePointer
-    ) throws(EngineError) -> Cached {
+    ) throws(EngineError) -> RowLookup {
         var message: UnsafeMutablePointer<CChar>?
         let slice = unsafe key.withUnsafeCharacters { key, count in
             unsafe rocksdb_get_pinned_cf(
@@ -74,7 +68,7 @@ import Runtime
         defer { if let slice = unsafe slice { unsafe rocksdb_pinnableslice_destroy(slice) } }
         if let text = unsafe RocksStatus.take(&message) {
             guard RocksStatus.isIncomplete(text) else { throw RocksStatus.error(text) }
-            return .notInMemory
+            return .wouldBlock
         }
         guard let slice = unsafe slice else { return .known(nil) }
         var count = 0

@@ -83,7 +83,7 @@ package final class RocksEngine: KeyValueEngine {
         do throws(EngineError) {
             switch try self.database.cached(family, key) {
             case .known(let value): return value
-            case .notInMemory: break
+            case .wouldBlock: break
             }
             let database = self.database
             return try await Self.run(on: self.readers) { () throws(EngineError) in
@@ -91,6 +91,18 @@ package final class RocksEngine: KeyValueEngine {
             }
         } catch {
             throw self.failed(error)
+        }
+    }
+
+    package func tryGet(_ family: ColumnFamily, _ key: [UInt8]) -> RowLookup {
+        do throws(EngineError) {
+            try self.enter()
+            defer { self.leave() }
+            return try self.database.cached(family, key)
+        } catch {
+            // The next `get` throws it.
+            _ = self.failed(error)
+            return .wouldBlock
         }
     }
 

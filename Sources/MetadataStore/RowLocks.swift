@@ -18,6 +18,14 @@ final class RowLocks: Sendable {
         try await self.locks[Self.stripe(of: row)].run(body)
     }
 
+    /// Runs `body` with the row locked; nil if another caller has the lock.
+    func tryRun<Value>(row: [UInt8], _ body: () -> Value?) -> Value? {
+        let lock = self.locks[Self.stripe(of: row)]
+        guard lock.tryAcquire() else { return nil }
+        defer { lock.release() }
+        return body()
+    }
+
     /// Runs `body` with several rows locked; in order of stripes, so that there is no deadlock.
     func run<Value, Failure: Error>(rows: [[UInt8]], _ body: () async throws(Failure) -> Value)
         async throws(Failure) -> Value

@@ -64,6 +64,16 @@ package final class TombstoneStore: Sendable {
         }
     }
 
+    /// The same without blocking.
+    func tryValue(of row: [UInt8]) -> RowLookup {
+        let ended = self.returns.withLock { $0.ended }
+        let live = self.engine.tryGet(.rows, row)
+        guard case .known(nil) = live else { return live }
+        let settled = self.engine.tryGet(.deleted, row)
+        guard case .known(nil) = settled else { return settled }
+        return self.returns.withLock { $0.begun } == ended ? .known(nil) : .wouldBlock
+    }
+
     /// Adds the removal of a settled tombstone to the batch that writes its row again.
     ///
     /// The caller calls ``endReturn()`` after the commit.

@@ -32,10 +32,15 @@ package final class HedgeTimer: Sendable {
     }
 
     /// Calls `action` after the hedge delay, needed or not; at once if there are too many waits.
-    package func start(_ action: @escaping @Sendable () -> Void) {
+    ///
+    /// `request` is the context of `action`; nil saves time if it logs nothing.
+    package func start(
+        for request: RequestContext? = RequestContext.current,
+        _ action: @escaping @Sendable () -> Void
+    ) {
         let wait = Wait(
             due: self.environment.time.now.advanced(by: self.hedgeDelay),
-            request: RequestContext.current,
+            request: request,
             action: action
         )
         let (isAdded, mustSleep) = self.state.withLock { state in
@@ -65,7 +70,11 @@ package final class HedgeTimer: Sendable {
             isFirst = false
             // A cancelled sleep returns early: the node is shutting down, and all waits end.
             for wait in self.take(until: max(self.environment.time.now, due)) {
-                RequestContext.$current.withValue(wait.request) { wait.action() }
+                if let request = wait.request {
+                    RequestContext.$current.withValue(request) { wait.action() }
+                } else {
+                    wait.action()
+                }
             }
         }
     }

@@ -1,7 +1,7 @@
 package import Register
 package import StoreModel
 
-/// Direct access to the rows and chunks of the own node, for maintenance.
+/// Direct access to the rows and chunks of the own node, for maintenance and for its registers.
 ///
 /// Garbage collection, repair, anti-entropy and layout change recovery read local rows and chunks
 /// all the time. Here no message is encoded or decoded; everything else is as for a request of
@@ -43,6 +43,15 @@ package protocol LocalStorage: Sendable {
         _ request: PeerRequest,
         under epoch: UInt64?
     ) async throws(PeerCallError) -> PeerReply
+
+    /// Executes a register request without blocking: a read or a prepare whose row is in memory.
+    ///
+    /// - Returns: nil, with nothing executed, if the request needs ``perform(_:under:)``.
+    func tryExecute(
+        _ request: RegisterRequest,
+        on key: RegisterKey,
+        under epoch: UInt64
+    ) -> RegisterReply?
 }
 
 // MARK: - Rows

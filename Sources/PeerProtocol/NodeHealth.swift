@@ -66,11 +66,8 @@ package final class NodeHealth: Sendable {
     package func trust(_ node: NodeID) { self.suspects.withLock { $0[node] = nil } }
 
     package func isSuspect(_ node: NodeID) -> Bool {
-        let now = self.time.now
-        return self.suspects.withLock { suspects in
-            guard let suspicion = suspects[node] else { return false }
-            return now.elapsed(since: suspicion.since) < self.suspicion
-        }
+        guard let since = self.suspects.withLock({ $0[node]?.since }) else { return false }
+        return self.time.now.elapsed(since: since) < self.suspicion
     }
 
     /// Splits nodes into trusted and suspect ones, both in the given order.

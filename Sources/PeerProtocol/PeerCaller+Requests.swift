@@ -1,11 +1,12 @@
 package import Register
+package import Runtime
 package import StoreModel
 package import Wire
 
 /// One function for each kind of request, which returns the reply that belongs to it.
 ///
-/// The epoch and the timeout are those of ``PeerCaller/request(_:_:_:_:_:)``; a reply of another
-/// kind is ``PeerCallError/invalid(_:)``. Bytes and bounds: docs/protocol/messages.md.
+/// The epoch and the timeout are those of ``PeerCaller/request(_:_:_:_:after:_:)``; a reply of
+/// another kind is ``PeerCallError/invalid(_:)``. Bytes and bounds: docs/protocol/messages.md.
 extension PeerCaller {
     /// For requests that are answered by ``PeerReply/done(_:)``.
     @discardableResult
@@ -99,9 +100,10 @@ extension PeerCaller {
         _ request: RegisterRequest,
         on node: NodeID,
         under epoch: UInt64? = nil,
-        within timeout: Duration
+        within timeout: Duration,
+        after first: CallResult? = nil
     ) async throws(PeerCallError) -> RegisterReply {
-        try await self.request(.register(key, request), node, epoch, timeout) {
+        try await self.request(.register(key, request), node, epoch, timeout, after: first) {
             if case .register(let reply) = $0 { reply } else { nil }
         }
     }

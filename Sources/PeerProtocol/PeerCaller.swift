@@ -28,6 +28,18 @@ package struct PeerCaller: Sendable {
 
     package var own: NodeID { self.network.own }
 
+    /// Sends a message to another node without a task: see ``Network``.
+    ///
+    /// Unless the result is the final reply, the caller passes it to the function of its request.
+    package func send(
+        _ message: PeerMessage,
+        to node: NodeID,
+        within timeout: Duration,
+        completion: @escaping @Sendable (CallResult) -> Void
+    ) {
+        self.network.send(message, to: node, within: timeout, completion: completion)
+    }
+
     /// Sends a request and returns the part of the reply that belongs to it.
     ///
     /// A node with an older layout gets the own one first, and then the request once more.
@@ -39,6 +51,7 @@ package struct PeerCaller: Sendable {
     ///   - node: The receiver, which may be the own node.
     ///   - epoch: Nil stands for the own node's layout.
     ///   - timeout: Longest wait for each reply.
+    ///   - first: The result of the first message, if that has been sent already.
     ///   - value: The content of a reply of the right kind; nil for any other.
     /// - Returns: the content.
     /// - Throws: See ``PeerCallError``. ``PeerCallError/staleLayout`` also if the node still lacks
@@ -48,18 +61,24 @@ package struct PeerCaller: Sendable {
         _ node: NodeID,
         _ epoch: UInt64?,
         _ timeout: Duration,
+        after first: CallResult? = nil,
         _ value: (PeerReply) -> Value?
     ) async throws(PeerCallError) -> Value {
         /// The layout that the node needs before the request.
         var push: PeerRequest?
         var hasPushed = false
+        var first = first
         while true {
             let message =
                 push?.message(epoch: self.layouts.epoch)
                 ?? request.message(epoch: epoch ?? self.layouts.epoch)
             let answer: PeerMessage
             do throws(NetworkError) {
-                answer = try await self.network.call(node, message, within: timeout)
+                if let result = first.take() {
+                    answer = try result.get()
+                } else {
+                    answer = try await self.network.call(node, message, within: timeout)
+                }
             } catch { throw .network(error) }
             let reply: PeerReply
             do throws(RecordError) { reply = try PeerReply(answer) } catch { throw .invalid(error) }

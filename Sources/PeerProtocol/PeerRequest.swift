@@ -147,6 +147,14 @@ extension PeerRequest {
         }
     }
 
+    /// Whether a message may be a request about a register without a value; decodes nothing.
+    package static func isRegisterWithoutValue(_ message: PeerMessage) -> Bool {
+        guard message.kind == MessageKind.register.rawValue,
+            let keyBytes = message.head.getInteger(at: message.head.readerIndex, as: UInt32.self)
+        else { return false }
+        return message.head.readableBytes <= 4 + Int(keyBytes) + 1 + Ballot.byteCount
+    }
+
     /// Reads a request.
     ///
     /// Throws the reason if the bytes are no request.

@@ -8,7 +8,7 @@ import Wire
 /// All functions are called on the loop.
 protocol ConnectionEnd: AnyObject {
     func receive(_ part: FrameDecoder.Part, on connection: FrameConnection) throws(FrameError)
-    /// The last frame of a message was handed to the socket.
+    /// The last frame of a queued message was handed to the socket.
     func didSend(_ stream: UInt64, on connection: FrameConnection)
     /// Called about every half of the ping interval.
     func tick(_ now: NIODeadline, on connection: FrameConnection)
@@ -38,6 +38,8 @@ final class FrameConnection: ChannelInboundHandler {
     private var decoder = FrameDecoder()
     private var outbox = Outbox()
     private var context: ChannelHandlerContext?
+    /// Bytes written to the channel since its last flush.
+    private var unflushedBytes = 0
     private var isPumpScheduled = false
     private var isPumping = false
     private var isClosed = false
@@ -70,10 +72,21 @@ final class FrameConnection: ChannelInboundHandler {
 
     // MARK: Sending
 
-    func send(_ message: OutgoingMessage) {
-        self.outbox.add(message)
+    /// Sends a message with the next flush; one of a single frame skips an empty queue.
+    ///
+    /// - Returns: whether it was queued: only then ``ConnectionEnd/didSend(_:on:)`` follows.
+    @discardableResult
+    func send(_ message: OutgoingMessage) -> Bool {
         self.instruments.sent(message.prefix)
         self.schedulePump()
+        if self.outbox.isEmpty, !self.isClosed, let context = self.context,
+            context.channel.isWritable, let frame = message.singleFrame
+        {
+            self.write(frame, to: context)
+            return false
+        }
+        self.outbox.add(message)
+        return true
     }
 
     func send(_ frame: ControlFrame) {
@@ -130,23 +143,21 @@ final class FrameConnection: ChannelInboundHandler {
         guard !self.isPumping, !self.isClosed, let context = self.context else { return }
         self.isPumping = true
         defer { self.isPumping = false }
-        var isWritten = true
-        while isWritten, !self.isClosed {
-            isWritten = false
-            var bytes = 0
+        while !self.isClosed {
             while context.channel.isWritable, let (frame, finished) = self.outbox.next() {
-                for buffer in frame {
-                    bytes += buffer.readableBytes
-                    context.write(self.wrapOutboundOut(buffer), promise: nil)
-                }
-                isWritten = true
+                for buffer in frame { self.write(buffer, to: context) }
                 if let finished { self.end.didSend(finished, on: self) }
             }
-            if isWritten {
-                self.instruments.sent(bytes: bytes)
-                context.flush()
-            }
+            guard self.unflushedBytes > 0 else { return }
+            self.instruments.sent(bytes: self.unflushedBytes)
+            self.unflushedBytes = 0
+            context.flush()
         }
+    }
+
+    private func write(_ buffer: ByteBuffer, to context: ChannelHandlerContext) {
+        self.unflushedBytes += buffer.readableBytes
+        context.write(self.wrapOutboundOut(buffer), promise: nil)
     }
 
     // MARK: Channel events

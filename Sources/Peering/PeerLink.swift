@@ -9,9 +9,15 @@ import StoreModel
 ///
 /// Unchecked: every variable is used on `loop` only; the entry points say so or hop there.
 final class PeerLink: ClientConnection.Owner, @unchecked Sendable {
-    private struct Call {
+    /// What gets the result of a call.
+    private enum Receiver: Sendable {
+        case task(Wakeup<CallResult>)
+        case handler(@Sendable (CallResult) -> Void)
+    }
+
+    private struct Call: Sendable {
         let pending: PendingCall
-        let wakeup: Wakeup<CallResult>
+        let receiver: Receiver
     }
 
     let node: NodeID
@@ -44,14 +50,27 @@ final class PeerLink: ClientConnection.Owner, @unchecked Sendable {
     ) async throws(NetworkError) -> PeerMessage {
         let pending = PendingCall(request, within: timeout)
         let result: CallResult = await withTaskCancellationHandler {
-            await suspended { wakeup in
-                self.onLoop { self.start(Call(pending: pending, wakeup: wakeup)) }
-            }
+            await suspended { self.submit(Call(pending: pending, receiver: .task($0))) }
         } onCancel: {
             pending.cancel()
             self.loop.execute { self.giveUp(ObjectIdentifier(pending), .cancelled) }
         }
         return try result.get()
+    }
+
+    func send(
+        _ request: PeerMessage,
+        within timeout: Duration,
+        completion: @escaping @Sendable (CallResult) -> Void
+    ) {
+        let pending = PendingCall(request, within: timeout)
+        self.submit(Call(pending: pending, receiver: .handler(completion)))
+    }
+
+    /// Starts a call on the loop; allocates no closure if the caller is on it.
+    private func submit(_ call: Call) {
+        if self.loop.inEventLoop { return self.start(call) }
+        self.loop.execute { self.start(call) }
     }
 
     private func onLoop(_ work: @escaping @Sendable () -> Void) {
@@ -83,7 +102,10 @@ final class PeerLink: ClientConnection.Owner, @unchecked Sendable {
 
     private func finish(_ call: Call, _ result: CallResult) {
         self.dialer.ended(call.pending, to: self.node, result)
-        call.wakeup.resume(returning: result)
+        switch call.receiver {
+        case .task(let wakeup): wakeup.resume(returning: result)
+        case .handler(let completion): completion(result)
+        }
     }
 
     private func fail(_ unsent: [Call]) {

@@ -56,6 +56,23 @@ package final class PeerNetwork: Network, SeedConnector {
         _ request: PeerMessage,
         within timeout: Duration
     ) async throws(NetworkError) -> PeerMessage {
+        try self.check(request, to: node)
+        return try await self.link(to: node, self.lane).call(request, within: timeout)
+    }
+
+    package func send(
+        _ request: PeerMessage,
+        to node: NodeID,
+        within timeout: Duration,
+        completion: @escaping @Sendable (CallResult) -> Void
+    ) {
+        do throws(NetworkError) { try self.check(request, to: node) } catch {
+            return completion(.failure(error))
+        }
+        self.link(to: node, self.lane).send(request, within: timeout, completion: completion)
+    }
+
+    private func check(_ request: PeerMessage, to node: NodeID) throws(NetworkError) {
         precondition(
             node != self.dialer.settings.own,
             "The own node is not called over the network."
@@ -66,7 +83,6 @@ package final class PeerNetwork: Network, SeedConnector {
         guard request.body.readableBytes <= PeerMessage.bodyBytesMax else {
             throw .refused("body of \(request.body.readableBytes) bytes")
         }
-        return try await self.link(to: node, self.lane).call(request, within: timeout)
     }
 
     /// Connects to an address and returns the node that answers there, which can be called from

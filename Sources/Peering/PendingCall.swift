@@ -22,6 +22,3 @@ final class PendingCall: Sendable {
 
     func cancel() { self.cancelled.withLock { $0 = true } }
 }
-
-/// What a call ends with.
-typealias CallResult = Result<PeerMessage, NetworkError>

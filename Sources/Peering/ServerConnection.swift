@@ -8,8 +8,8 @@ import Wire
 ///
 ///     receiving ──► waiting ──► running ──► replying ──► (closed)
 ///
-/// A cancel frame closes a stream in any state. All functions are called on the loop of the
-/// connection.
+/// Only a request that the handler cannot answer without blocking is *running*, in a task. A cancel
+/// frame closes a stream in any state. All functions are called on the loop of the connection.
 final class ServerConnection: ConnectionEnd {
     private enum Stream {
         case receiving(IncomingStream)
@@ -154,6 +154,11 @@ final class ServerConnection: ConnectionEnd {
             guard case .waiting(let request, let context, let bytes)? = self.streams[stream] else {
                 continue
             }
+            if let reply = self.handler.tryHandle(request, from: self.node) {
+                self.budget.release(bytes)
+                self.send(reply, of: stream, on: connection)
+                continue
+            }
             self.runningTasks += 1
             let bound = NIOLoopBound((self, connection), eventLoop: connection.loop)
             let (handler, node, loop) = (self.handler, self.node, connection.loop)
@@ -176,6 +181,10 @@ final class ServerConnection: ConnectionEnd {
         // The stream may have been cancelled.
         guard case .running(_, let reservedBytes)? = self.streams[stream] else { return }
         self.budget.release(reservedBytes)
+        self.send(reply, of: stream, on: connection)
+    }
+
+    private func send(_ reply: PeerMessage, of stream: UInt64, on connection: FrameConnection) {
         let (head, body) = (reply.head.readableBytes, reply.body.readableBytes)
         guard head <= PeerMessage.headBytesMax, body <= PeerMessage.bodyBytesMax else {
             self.streams[stream] = nil
@@ -185,9 +194,7 @@ final class ServerConnection: ConnectionEnd {
             )
             return connection.close(because: "a reply broke the limits")
         }
-        self.streams[stream] = .replying(bytes: head + body)
-        self.unsentReplyBytes += head + body
-        connection.send(
+        let isQueued = connection.send(
             OutgoingMessage(
                 .reply,
                 stream: stream,
@@ -197,6 +204,13 @@ final class ServerConnection: ConnectionEnd {
                 body: reply.body
             )
         )
+        if isQueued {
+            self.streams[stream] = .replying(bytes: head + body)
+            self.unsentReplyBytes += head + body
+        } else {
+            self.streams[stream] = nil
+            self.closeIfDrained(connection)
+        }
     }
 
     func didSend(_ stream: UInt64, on connection: FrameConnection) {

@@ -94,6 +94,13 @@ package struct Layout: Hashable, Sendable {
             || self.record.old?[partition].contains(index) == true
     }
 
+    /// The same for a node's id.
+    func hasReplica(_ node: NodeID, of partition: PartitionID) -> Bool {
+        let isNode = { (index: UInt16) in self.record.nodes[Int(index)].id == node }
+        return self.record.sets[partition].contains(where: isNode)
+            || self.record.old?[partition].contains(where: isNode) == true
+    }
+
     /// The epoch of the layout that made a node a replica of a partition; nil if it is none.
     package func entryEpoch(of node: NodeID, in partition: PartitionID) -> UInt64? {
         guard let index = self.index(of: node), self.isReplica(index, of: partition) else {

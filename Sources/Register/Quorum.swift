@@ -77,6 +77,23 @@ package struct Quorum: Hashable, Sendable {
         return true
     }
 
+    /// Whether the replicas whose replies count are a quorum; allocates nothing.
+    ///
+    /// - Precondition: the indices are distinct.
+    package func isMet(
+        byReplies replies: [(replica: Int, reply: RegisterReply)],
+        where counts: (RegisterReply) -> Bool
+    ) -> Bool {
+        let isMet = zip(self.sets, self.needed).allSatisfy { set, needed in
+            replies.count { set[$0.replica] && counts($0.reply) } >= needed
+        }
+        assert(
+            isMet == self.isMet(by: replies.filter { counts($0.reply) }.map(\.replica)),
+            "There is one quorum rule."
+        )
+        return isMet
+    }
+
     /// Whether the other replicas can still be a quorum.
     ///
     /// - Precondition: the indices are distinct.

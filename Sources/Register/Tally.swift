@@ -128,20 +128,23 @@ struct AcceptTally {
 /// The replies to one read.
 struct ReadTally {
     let group: ReplicaGroup
-    private(set) var rows: [(replica: Int, accepted: Ballot, value: RegisterValue?)] = []
+    private let replies: [(replica: Int, reply: RegisterReply)]
 
     init(_ replies: [(replica: Int, reply: RegisterReply)], of group: ReplicaGroup) {
-        self.group = group
         assert(group.quorum.areDistinct(replies.map(\.replica)), "A replica replies once.")
-        for (replica, reply) in replies {
-            if case .row(let accepted, let value) = reply {
-                self.rows.append((replica: replica, accepted: accepted, value: value))
-            }
+        self.group = group
+        self.replies = replies
+    }
+
+    var rows: [(replica: Int, accepted: Ballot, value: RegisterValue?)] {
+        self.replies.compactMap { replica, reply in
+            guard case .row(let accepted, let value) = reply else { return nil }
+            return (replica: replica, accepted: accepted, value: value)
         }
     }
 
     /// Whether a quorum has replied, with one ballot or several.
-    var isQuorum: Bool { self.group.quorum.isMet(by: self.rows.map(\.replica)) }
+    var isQuorum: Bool { self.group.quorum.isMet(byReplies: self.replies) { $0.rowBallot != nil } }
 
     /// Indices of the replicas that show this ballot.
     func holders(of ballot: Ballot) -> [Int] {
@@ -152,10 +155,13 @@ struct ReadTally {
     ///
     /// "No row" is a state of its own, different from a tombstone.
     var agreed: RegisterState? {
-        for row in self.rows
-        where self.group.quorum.isMet(by: self.holders(of: row.accepted)) {
+        let quorum = self.group.quorum
+        for (_, reply) in self.replies {
+            guard case .row(let accepted, let value) = reply,
+                quorum.isMet(byReplies: self.replies, where: { $0.rowBallot == accepted })
+            else { continue }
             assert(self.isQuorum, "The replicas that agree are among those that have replied.")
-            return RegisterState(ballot: row.accepted, value: row.value)
+            return RegisterState(ballot: accepted, value: value)
         }
         return nil
     }
@@ -164,5 +170,12 @@ struct ReadTally {
         self.rows.max { $0.accepted < $1.accepted }.map {
             RegisterState(ballot: $0.accepted, value: $0.value)
         }
+    }
+}
+
+extension RegisterReply {
+    /// The accepted ballot in the reply to a read; nil for other replies.
+    fileprivate var rowBallot: Ballot? {
+        if case .row(let accepted, _) = self { accepted } else { nil }
     }
 }

@@ -38,6 +38,14 @@ package final class AsyncMutex: Sendable {
         }
     }
 
+    /// Takes the lock if it is free; if it returns true, followed by one ``release()``.
+    package func tryAcquire() -> Bool {
+        self.state.withLock { state in
+            defer { state.isHeld = true }
+            return !state.isHeld
+        }
+    }
+
     package func release() {
         let next: Wakeup<Void>? = self.state.withLock { state in
             precondition(state.isHeld, "Released without being acquired.")

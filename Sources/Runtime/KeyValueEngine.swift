@@ -41,6 +41,14 @@ package struct RowBatch: Sendable {
     }
 }
 
+/// The result of a non-blocking read of a row.
+package enum RowLookup: Hashable, Sendable {
+    /// The value; nil if there is no such row.
+    case known([UInt8]?)
+    /// The disk would have to be read.
+    case wouldBlock
+}
+
 /// Where an iteration over rows goes on.
 package enum IterationStep: Hashable, Sendable {
     case next
@@ -73,6 +81,11 @@ extension RawSpan {
 package protocol KeyValueEngine: Sendable {
     func get(_ family: ColumnFamily, _ key: [UInt8]) async throws(EngineError) -> [UInt8]?
 
+    /// The same without blocking, from memory alone.
+    ///
+    /// A failed engine returns ``RowLookup/wouldBlock``; ``get(_:_:)`` throws its error.
+    func tryGet(_ family: ColumnFamily, _ key: [UInt8]) -> RowLookup
+
     /// Iterates over a snapshot of the rows with `start <= key < end`, in order; `end` nil means to
     /// the last row.
     ///
@@ -98,6 +111,8 @@ package protocol KeyValueEngine: Sendable {
 }
 
 extension KeyValueEngine {
+    package func tryGet(_ family: ColumnFamily, _ key: [UInt8]) -> RowLookup { .wouldBlock }
+
     /// Rows with `start <= key < end` in order, at most `limit`; `end` nil means to the last row.
     package func scan(
         _ family: ColumnFamily,

@@ -22,6 +22,17 @@ package struct LoopbackNetwork: Network {
         if node == self.own { return await self.handler.handle(request, from: self.own) }
         return try await self.remote.call(node, request, within: timeout)
     }
+
+    /// - Precondition: `node` is not the own node, whose handler needs a task.
+    package func send(
+        _ request: PeerMessage,
+        to node: NodeID,
+        within timeout: Duration,
+        completion: @escaping @Sendable (CallResult) -> Void
+    ) {
+        precondition(node != self.own, "The own node is called in a task.")
+        self.remote.send(request, to: node, within: timeout, completion: completion)
+    }
 }
 
 /// Finds the node at an address, before there is a layout that has the addresses of all nodes.

@@ -17,6 +17,9 @@ package enum NetworkError: Error, Hashable, Sendable {
     case overloaded
 }
 
+/// What a call ends with.
+package typealias CallResult = Result<PeerMessage, NetworkError>
+
 /// Requests to other nodes.
 package protocol Network: Sendable {
     /// Sends `request` to `node` and waits for the reply, at most `timeout`.
@@ -30,15 +33,33 @@ package protocol Network: Sendable {
         _ request: PeerMessage,
         within timeout: Duration
     ) async throws(NetworkError) -> PeerMessage
+
+    /// The same with a completion handler: it needs no task, and cannot be cancelled.
+    ///
+    /// `completion` is called once, on any thread, possibly before this returns. It must neither
+    /// block nor use the network.
+    func send(
+        _ request: PeerMessage,
+        to node: NodeID,
+        within timeout: Duration,
+        completion: @escaping @Sendable (CallResult) -> Void
+    )
 }
 
 /// Answers the requests of other nodes.
 package protocol PeerHandler: Sendable {
     /// Answers one request. Does not throw: the node's errors are replies, too.
     func handle(_ request: PeerMessage, from node: NodeID) async -> PeerMessage
+
+    /// Answers one request without blocking, on the caller's event loop.
+    ///
+    /// - Returns: nil, with nothing executed, if the request needs ``handle(_:from:)``.
+    func tryHandle(_ request: PeerMessage, from node: NodeID) -> PeerMessage?
 }
 
 extension PeerHandler {
+    package func tryHandle(_ request: PeerMessage, from node: NodeID) -> PeerMessage? { nil }
+
     /// Answers one request on behalf of an S3 request, if `context` has one.
     package func handle(
         _ request: PeerMessage,

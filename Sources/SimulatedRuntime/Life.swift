@@ -25,6 +25,8 @@ package final class Life: TaskExecutor, Background {
 
     package var isAlive: Bool { self.state.withLock { $0.isAlive } }
 
+    var isPaused: Bool { self.state.withLock { $0.isPaused } }
+
     /// Ends the life: its tasks never resume.
     func end() {
         let parked = self.state.withLock { state in

@@ -4,12 +4,10 @@ import Synchronization
 
 /// A call in flight; ends with the first of: reply, failure, timeout, cancellation.
 final class SimulatedCall: Sendable {
-    typealias Outcome = Result<PeerMessage, NetworkError>
-
     private enum State {
         case idle
-        case waiting(Wakeup<Outcome>)
-        case ended(Outcome)
+        case waiting(@Sendable (CallResult) -> Void)
+        case ended(CallResult)
     }
 
     let target: NodeID
@@ -36,30 +34,25 @@ final class SimulatedCall: Sendable {
 
     func deliver() { self.delivered.withLock { $0 = true } }
 
-    /// Suspends the caller, unless the call has ended already.
-    func wait(_ wakeup: Wakeup<Outcome>) {
-        let outcome: Outcome? = self.state.withLock { state in
-            if case .ended(let outcome) = state { return outcome }
-            state = .waiting(wakeup)
+    /// Calls `completion` when the call ends; at once if it has ended already.
+    func onEnd(_ completion: @escaping @Sendable (CallResult) -> Void) {
+        let result: CallResult? = self.state.withLock { state in
+            if case .ended(let result) = state { return result }
+            state = .waiting(completion)
             return nil
         }
-        if let outcome { wakeup.resume(returning: outcome) }
+        if let result { completion(result) }
     }
 
     /// Ends the call; only the first end counts.
-    func end(_ outcome: Outcome) {
-        let wakeup: Wakeup<Outcome>? = self.state.withLock { state in
-            switch state {
-            case .ended: return nil
-            case .idle:
-                state = .ended(outcome)
-                return nil
-            case .waiting(let wakeup):
-                state = .ended(outcome)
-                return wakeup
-            }
+    func end(_ result: CallResult) {
+        let former: State = self.state.withLock { state in
+            let former = state
+            if case .ended = former { return former }
+            state = .ended(result)
+            return former
         }
         self.timeout.disarm()
-        wakeup?.resume(returning: outcome)
+        if case .waiting(let completion) = former { completion(result) }
     }
 }

@@ -27,6 +27,8 @@ package final class SimulatedEngine: KeyValueEngine {
         /// Grows with each crash, which stops the writer.
         var generation = 0
         var failsNextSync = false
+        /// Of 1,000 non-blocking reads, those whose row is not in memory.
+        var missPermille = 250
         /// The row of a register that was written last.
         var newestRow: [UInt8]?
         /// Injected bug: batches that are acknowledged as durable although they are not.
@@ -82,6 +84,19 @@ package final class SimulatedEngine: KeyValueEngine {
         if let failure { throw failure }
         return value
     }
+
+    package func tryGet(_ family: ColumnFamily, _ key: [UInt8]) -> RowLookup {
+        let permille = self.state.withLock { $0.missPermille }
+        guard !self.simulator.isOver, !self.simulator.draw({ $0.chance(permille: permille) }) else {
+            return .wouldBlock
+        }
+        return self.state.withLock {
+            $0.failure == nil ? .known($0.rows.get(family, key)) : .wouldBlock
+        }
+    }
+
+    /// Sets how many of 1,000 non-blocking reads miss the memory.
+    package func setMisses(permille: Int) { self.state.withLock { $0.missPermille = permille } }
 
     package func iterate<State: Sendable>(
         _ family: ColumnFamily,

@@ -127,26 +127,31 @@ extension SimulatedNetwork {
         }
         guard !Task.isCancelled else { throw .cancelled }
         let call = SimulatedCall(to: target)
-        let outcome: SimulatedCall.Outcome = await withTaskCancellationHandler {
-            await suspended { (wakeup: Wakeup<SimulatedCall.Outcome>) in
-                call.wait(wakeup)
+        let result: CallResult = await withTaskCancellationHandler {
+            await suspended { (wakeup: Wakeup<CallResult>) in
+                call.onEnd { wakeup.resume(returning: $0) }
                 guard !call.isOver else { return }
-                call.timeout.arm { call.end(.failure(.timedOut)) }
-                self.simulator.set(call.timeout, after: timeout.wholeNanoseconds)
-                self.begin(call, request, from: source, at: machine)
+                self.begin(call, request, within: timeout, from: source, at: machine)
             }
         } onCancel: {
             call.end(.failure(.cancelled))
         }
-        return try outcome.get()
+        return try result.get()
     }
 
-    private func begin(
+    func begin(
         _ call: SimulatedCall,
         _ request: PeerMessage,
+        within timeout: Duration,
         from source: NodeID,
         at machine: SimulatedMachine
     ) {
+        if self.simulator.isOver {
+            return self.simulator.after(.microseconds(100)) { call.end(.failure(.cancelled)) }
+        }
+        // Weak: a call that outlasts the run is released with the network's state.
+        call.timeout.arm { [weak call] in call?.end(.failure(.timedOut)) }
+        self.simulator.set(call.timeout, after: timeout.wholeNanoseconds)
         let target = self.state.withLock { state in
             state.pending.append(call)
             if state.pending.count > 1_000 { state.pending.removeAll { $0.isOver } }
@@ -181,6 +186,10 @@ extension SimulatedNetwork {
             return
         }
         call.deliver()
+        if !host.life.isPaused, let reply = host.handler.tryHandle(request, from: source) {
+            self.send(from: host.machine.name, to: machine.name) { call.end(.success(reply)) }
+            return
+        }
         host.life.run {
             let reply = await host.handler.handle(request, from: source, of: call.context)
             self.send(from: host.machine.name, to: machine.name) { call.end(.success(reply)) }
@@ -263,6 +272,17 @@ package struct SimulatedPeers: Network, SeedConnector {
             from: self.node,
             at: self.machine
         )
+    }
+
+    package func send(
+        _ request: PeerMessage,
+        to node: NodeID,
+        within timeout: Duration,
+        completion: @escaping @Sendable (CallResult) -> Void
+    ) {
+        let call = SimulatedCall(to: node)
+        call.onEnd(completion)
+        self.network.begin(call, request, within: timeout, from: self.node, at: self.machine)
     }
 
     package func connect(to address: String) async throws(NetworkError) -> NodeID {

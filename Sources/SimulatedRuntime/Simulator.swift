@@ -219,6 +219,9 @@ extension Simulator {
 
     package var steps: UInt64 { self.state.withLock { $0.steps } }
 
+    /// Tasks that all machines have started through their environments, or for requests.
+    package var tasksStarted: UInt64 { self.state.withLock { $0.tasksStarted } }
+
     /// Identifies a run: a hash of all choices, times and recorded events.
     package var traceHash: UInt64 { self.state.withLock { $0.trace.value } }
 

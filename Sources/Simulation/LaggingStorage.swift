@@ -1,4 +1,5 @@
 import PeerProtocol
+import Register
 import StoreModel
 
 /// A node whose coordinator has not learned yet that all members read the newest format.
@@ -21,5 +22,11 @@ struct LaggingStorage: LocalStorage {
         -> PeerReply
     {
         try await self.node.perform(request, under: epoch)
+    }
+
+    func tryExecute(_ request: RegisterRequest, on key: RegisterKey, under epoch: UInt64)
+        -> RegisterReply?
+    {
+        self.node.tryExecute(request, on: key, under: epoch)
     }
 }

@@ -49,6 +49,10 @@ struct BuggyNode: PeerHandler {
     let node: any PeerHandler
     let bugs: NodeBugs
 
+    func tryHandle(_ request: PeerMessage, from sender: NodeID) -> PeerMessage? {
+        self.node.tryHandle(request, from: sender)
+    }
+
     func handle(_ request: PeerMessage, from sender: NodeID) async -> PeerMessage {
         guard !self.bugs.isEmpty, let known = try? PeerRequest(request) else {
             return await self.node.handle(request, from: sender)

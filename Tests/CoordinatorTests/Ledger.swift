@@ -177,6 +177,19 @@ struct CountingNetwork: Network {
         self.ledger.note(reply, to: entry)
         return reply
     }
+
+    func send(
+        _ request: PeerMessage,
+        to node: NodeID,
+        within timeout: Duration,
+        completion: @escaping @Sendable (CallResult) -> Void
+    ) {
+        let entry = self.ledger.note(request, isRemote: true)
+        self.remote.send(request, to: node, within: timeout) { result in
+            if case .success(let reply) = result { self.ledger.note(reply, to: entry) }
+            completion(result)
+        }
+    }
 }
 
 /// A handler that records the requests to the own node.
@@ -192,7 +205,7 @@ struct CountingHandler: PeerHandler {
     }
 }
 
-/// The way of maintenance to the own node, which needs no messages: counted as if it did.
+/// The direct way to the own node, which needs no messages: counted as if it did.
 struct CountingStorage: LocalStorage {
     let node: any LocalStorage
     let ledger: Ledger
@@ -217,5 +230,14 @@ struct CountingStorage: LocalStorage {
     ) async throws(PeerCallError) -> PeerReply {
         _ = self.ledger.note(request.message(epoch: epoch ?? 0), isRemote: false)
         return try await self.node.perform(request, under: epoch)
+    }
+
+    func tryExecute(_ request: RegisterRequest, on key: RegisterKey, under epoch: UInt64)
+        -> RegisterReply?
+    {
+        guard let reply = self.node.tryExecute(request, on: key, under: epoch) else { return nil }
+        let message = PeerRequest.register(key, request).message(epoch: epoch)
+        _ = self.ledger.note(message, isRemote: false)
+        return reply
     }
 }

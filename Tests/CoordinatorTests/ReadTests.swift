@@ -67,6 +67,40 @@ struct ReadTests {
         }
     }
 
+    @Test("Reads of rows in memory start no tasks but the hedge timer's; others one per replica")
+    func tasks() throws {
+        try TestCluster.run(settings: Self.knowing) { cluster in
+            let name = object("a")
+            try await cluster[0].put(name, content(100))
+            for (missPermille, expected) in [(0, 0...10), (1_000, 200...210)] {
+                for node in cluster.nodes { node.machine.engine.setMisses(permille: missPermille) }
+                await cluster.wait()
+                let before = cluster.simulator.tasksStarted
+                for _ in 0..<100 {
+                    let found = try await cluster[0].open(name)
+                    #expect(found.summary.size == 100)
+                }
+                let tasks = Int(cluster.simulator.tasksStarted - before)
+                #expect(expected.contains(tasks), "\(tasks) tasks for 100 reads")
+            }
+        }
+    }
+
+    @Test("A reply after the hedge delay still counts")
+    func late() throws {
+        try TestCluster.run(settings: Self.knowing) { cluster in
+            let name = object("a")
+            try await cluster[0].put(name, content(100))
+            await cluster.wait()
+            let second = try await Self.second(cluster, name)
+            Self.isolate(3 - second, in: cluster)
+            cluster.nodes[second].machine.pause(for: .milliseconds(50))
+            let read = try await Self.read(cluster, name)
+            #expect(read.size == 100)
+            #expect(read.reads == 3, "No request is repeated.")
+        }
+    }
+
     @Test("If two replicas differ, the third decides, and nothing is written")
     func disagreement() throws {
         try TestCluster.run { cluster in

@@ -21,6 +21,58 @@ struct PeerCallTests {
         await pair.shutdown()
     }
 
+    @Test("A handler that need not block answers without a task, at any length")
+    func nonBlocking() async throws {
+        /// Echoes requests of kind 1 without blocking; the epoch says whether in a task.
+        struct Handler: PeerHandler {
+            func tryHandle(_ request: PeerMessage, from node: NodeID) -> PeerMessage? {
+                guard request.kind == 1 else { return nil }
+                let isInTask = unsafe withUnsafeCurrentTask { unsafe $0 != nil }
+                return PeerMessage(kind: 64, epoch: isInTask ? 1 : 0, head: request.head)
+            }
+
+            func handle(_ request: PeerMessage, from node: NodeID) async -> PeerMessage {
+                PeerMessage(kind: 65, epoch: 1, head: request.head)
+            }
+        }
+        let pair = try await PeerPair(Handler()) { $0.streamsPerConnection = 4 }
+        var random = SplitMix64(seed: 1)
+        for length in [0, 1, 1_000, 300_000, 2, 3] {
+            let head = random.bytes(length)
+            let direct = try await pair.call(PeerMessage(kind: 1, epoch: 1, head: head))
+            #expect(direct.kind == 64 && direct.epoch == 0 && direct.head == head)
+            let other = try await pair.call(PeerMessage(kind: 2, epoch: 1, head: head))
+            #expect(other.kind == 65 && other.head == head)
+        }
+        #expect(pair.server.budget.left == pair.server.budget.total)
+        await pair.shutdown()
+    }
+
+    @Test("A completion handler gets the reply, or the error")
+    func completion() async throws {
+        let pair = try await PeerPair()
+        func send(_ request: PeerMessage, within timeout: Duration) async -> CallResult {
+            await suspended { (wakeup: Wakeup<CallResult>) in
+                pair.network.send(request, to: PeerPair.serverNode, within: timeout) {
+                    wakeup.resume(returning: $0)
+                }
+            }
+        }
+        func error(_ request: PeerMessage, within timeout: Duration) async -> NetworkError? {
+            guard case .failure(let error) = await send(request, within: timeout) else {
+                return nil
+            }
+            return error
+        }
+        let reply = try await send(message("hello"), within: .seconds(10)).get()
+        #expect(String(buffer: reply.head) == "hello")
+        #expect(await error(message("late"), within: .zero) == .timedOut)
+        let long = message("", body: ByteBuffer(repeating: 0, count: PeerMessage.bodyBytesMax + 1))
+        #expect(await error(long, within: .seconds(10)) != nil)
+        await pair.shutdown()
+        #expect(await error(message("closed"), within: .seconds(10)) == .unreachable)
+    }
+
     @Test(
         "Heads and bodies of any length come through both ways unchanged",
         arguments: [

@@ -14,8 +14,12 @@ extension VersionArchive {
         _ name: VersionName?,
         of target: ObjectLocation
     ) async throws(ClusterError) -> Version {
-        let found = try await self.read(target) { record, pages in
-            name.map { pages.version($0, of: record) } ?? record.newest
+        let found: Version?
+        if let name {
+            found = try await self.read(target) { record, pages in pages.version(name, of: record) }
+        } else {
+            // The newest version is never archived.
+            found = try await self.metadata.record(target).newest
         }
         guard let found else {
             throw ClusterError(name == nil ? .objectNotFound : .versionNotFound)
@@ -48,14 +52,15 @@ extension VersionArchive {
         let bucket: BucketRecord
         var result: Result<Version, ClusterError>?
         if let cached = self.metadata.freshCachedBucket(of: name.bucket) {
-            let found = await find(in: cached)
-            if case .success(let version) = found {
-                return (ObjectLocation(name: name, bucket: cached), version)
+            let target = ObjectLocation(name: name, bucket: cached)
+            do throws(ClusterError) {
+                return (target, try await self.version(version, of: target))
+            } catch {
+                // Without a quorum revalidation would time out as well.
+                if error.code == .quorumUnavailable { throw error }
+                bucket = try await self.metadata.bucketRecord(name.bucket)
+                if bucket.isSameGeneration(as: cached) { result = .failure(error) }
             }
-            // Without a quorum revalidation would time out as well.
-            if case .failure(let error) = found, error.code == .quorumUnavailable { throw error }
-            bucket = try await self.metadata.bucketRecord(name.bucket)
-            if bucket.isSameGeneration(as: cached) { result = found }
         } else {
             (bucket, result) = try await self.metadata.withCachedBucket(
                 in: name.bucket,

@@ -5,12 +5,12 @@ import Register
 import StoreModel
 
 extension ClusterReplicas {
-    var skipsRecommits: Bool { self.settings.injects(.refusalWithoutRecommit) }
+    var skipsRecommits: Bool { self.client.settings.injects(.refusalWithoutRecommit) }
 
     /// A quorum rule with too few replicas; nil if the bug is not injected.
     func quorumTooSmall(of members: [NodeID], _ sets: [[NodeID]]) -> Quorum? {
-        if self.settings.injects(.registerQuorumOfOne) { return .anyOne(of: members.count) }
-        guard self.settings.injects(.jointQuorumOfNewSet), sets.count > 1 else { return nil }
+        if self.client.settings.injects(.registerQuorumOfOne) { return .anyOne(of: members.count) }
+        guard self.client.settings.injects(.jointQuorumOfNewSet), sets.count > 1 else { return nil }
         let newSet = members.indices.filter { sets[1].contains(members[$0]) }
         return Quorum(majoritiesOf: [newSet], count: members.count)
     }
@@ -21,7 +21,7 @@ extension ClusterReplicas {
         of request: RegisterRequest,
         from count: Int
     ) -> [(replica: Int, reply: RegisterReply)] {
-        let bugs = self.settings.injectedBugs
+        let bugs = self.client.settings.injectedBugs
         guard !bugs.isEmpty, let first = replies.first else { return replies }
         switch request {
         case .read where bugs.contains(.readFromOneReplica):

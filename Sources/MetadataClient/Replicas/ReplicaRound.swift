@@ -4,7 +4,7 @@ import Runtime
 /// One round of requests to the replicas of a register: decides which replicas get the request, and
 /// when the round ends.
 ///
-/// Pure: ``ClusterReplicas`` performs the actions and delivers the events.
+/// Pure: ``RoundExchange`` performs the actions and delivers the events.
 ///
 ///     begin ─► [actions] ─► event ─► receive ─► [actions] ─► event ─► … ─► nil: the round is over
 struct ReplicaRound {
@@ -31,8 +31,10 @@ struct ReplicaRound {
     private let began: MonotonicInstant
     /// In order of arrival.
     private(set) var replies: [(replica: Int, reply: RegisterReply)] = []
-    /// Replicas without a reply so far.
-    private var pending: [Int] = []
+    /// Replicas that have got the request at the beginning.
+    private var first: ArraySlice<Int> = []
+    /// Number of requested replicas that have neither replied nor failed.
+    private var pendingCount = 0
     /// Replicas that get the request only if the others do not decide the round.
     private var waiting: ArraySlice<Int> = []
     /// How much later than the first replicas the others got the request, because the first ones
@@ -49,10 +51,13 @@ struct ReplicaRound {
 
     /// Requests the first `count` replicas of `order`; the others may follow.
     mutating func begin(_ order: [Int], first count: Int) -> [Action] {
-        self.pending = Array(order.prefix(count))
+        self.first = order.prefix(count)
+        self.pendingCount = self.first.count
         self.waiting = order.dropFirst(count)
         self.replies.reserveCapacity(order.count)
-        var actions = self.pending.map { Action.request($0) }
+        var actions: [Action] = []
+        actions.reserveCapacity(self.first.count + 1)
+        for replica in self.first { actions.append(.request(replica)) }
         if !self.waiting.isEmpty { actions.append(.startHedgeTimer) }
         return actions
     }
@@ -72,22 +77,24 @@ struct ReplicaRound {
         var actions: [Action] = []
         switch event {
         case .stragglerTimeoutElapsed: return nil
-        case .hedgeDelayElapsed: self.requestOthers(than: self.pending, &actions)
+        case .hedgeDelayElapsed:
+            let replied = self.replies.map(\.replica)
+            self.requestOthers(than: self.first.filter { !replied.contains($0) }, &actions)
         case .reply(let replica, let reply?):
-            self.pending.removeAll { $0 == replica }
+            self.pendingCount -= 1
             self.replies.append((replica, reply))
             if enough(self.replies) { return nil }
         case .reply(let replica, nil):
-            self.pending.removeAll { $0 == replica }
+            self.pendingCount -= 1
             self.requestOthers(than: [replica], &actions)
         }
-        if self.pending.isEmpty, !self.waiting.isEmpty {
+        if self.pendingCount == 0, !self.waiting.isEmpty {
             self.headStart = now().elapsed(since: self.began)
             self.requestOthers(than: [], &actions)
         }
-        if self.pending.isEmpty { return nil }
+        if self.pendingCount == 0 { return nil }
         if let timeout = self.stragglerTimeout, !self.hasStragglerTimer,
-            self.group.quorum.isMet(by: self.replies.map(\.replica))
+            self.group.quorum.isMet(byReplies: self.replies, where: { _ in true })
         {
             self.hasStragglerTimer = true
             let taken = now().elapsed(since: self.began)
@@ -101,7 +108,7 @@ struct ReplicaRound {
         guard !self.waiting.isEmpty else { return }
         actions += slow.map { .markSlow($0) }
         actions += self.waiting.map { .request($0) }
-        self.pending += self.waiting
+        self.pendingCount += self.waiting.count
         self.waiting = []
     }
 }

@@ -40,7 +40,8 @@ final class ReplicaSelector: Sendable {
                 order.append(index)
             }
         }
-        return (order + slow, group.quorum.least)
+        order += slow
+        return (order, group.quorum.least)
     }
 
     private func isSlow(_ node: NodeID) -> Bool {

@@ -1,0 +1,146 @@
+import PeerProtocol
+import Register
+import Runtime
+import StoreModel
+
+/// A register request as replicas get it.
+struct ReplicaRequest: Sendable {
+    let key: RegisterKey
+    let epoch: UInt64
+    let whole: RegisterRequest
+    /// Names the detached segment list instead of carrying it; nil if replicas may lack that list.
+    var short: RegisterRequest?
+
+    /// What a replica gets first.
+    var first: RegisterRequest { self.short ?? self.whole }
+}
+
+/// Sends a register request to one replica: to the own one as a typed value, to others as a
+/// message.
+final class ReplicaClient: Sendable {
+    let caller: PeerCaller
+    let environment: Environment
+    let settings: MetadataSettings
+    let instruments: MetadataInstruments
+    let selector: ReplicaSelector
+    let hedgeTimer: HedgeTimer
+    let own: NodeID
+    private let local: any LocalStorage
+    private let health: NodeHealth
+    private let detachedLists: DetachedListCache
+
+    init(
+        caller: PeerCaller,
+        local: any LocalStorage,
+        environment: Environment,
+        health: NodeHealth,
+        settings: MetadataSettings,
+        instruments: MetadataInstruments
+    ) {
+        self.caller = caller
+        self.environment = environment
+        self.settings = settings
+        self.instruments = instruments
+        self.selector = ReplicaSelector(
+            own: caller.own,
+            health: health,
+            slow: NodeHealth(
+                time: environment.time,
+                suspicion: health.suspicion,
+                hedgeDelay: health.hedgeDelay
+            )
+        )
+        self.hedgeTimer = HedgeTimer(after: settings.readHedgeDelay, environment: environment)
+        self.own = caller.own
+        self.local = local
+        self.health = health
+        self.detachedLists = DetachedListCache(leastBytes: settings.detachedListBytes)
+    }
+
+    func request(
+        _ request: RegisterRequest,
+        about key: RegisterKey,
+        under epoch: UInt64
+    ) -> ReplicaRequest {
+        let short = self.detachedLists.shortened(request, about: key)
+        return ReplicaRequest(key: key, epoch: epoch, whole: request, short: short)
+    }
+
+    /// The own replica's reply; nil if that needs ``reply(to:from:after:)``.
+    func tryOwnReply(to request: ReplicaRequest) -> RegisterReply? {
+        self.local.tryExecute(request.first, on: request.key, under: request.epoch)
+            .flatMap { self.received($0, to: request, from: self.own) }
+    }
+
+    /// The reply in the result of a first message; nil if that needs ``reply(to:from:after:)``.
+    func tryReply(in result: CallResult, to request: ReplicaRequest, from node: NodeID)
+        -> RegisterReply?
+    {
+        guard case .success(let message) = result,
+            case .register(let reply)? = try? PeerReply(message)
+        else { return nil }
+        if case .detachedListMissing = reply { return nil }
+        return self.received(reply, to: request, from: node)
+    }
+
+    /// Requests a replica; nil if it fails or its row is corrupt.
+    ///
+    /// A replica without the detached segment list gets the whole request after the short one.
+    /// `first` is the result of the first message, if that has been sent already.
+    func reply(
+        to request: ReplicaRequest,
+        from node: NodeID,
+        after first: CallResult? = nil
+    ) async -> RegisterReply? {
+        let key = request.key
+        do throws(PeerCallError) {
+            let reply = try await self.call(node, request, after: first)
+            guard reply == .detachedListMissing, request.short != nil else {
+                return self.received(reply, to: request, from: node)
+            }
+            self.health.heard(node)
+            self.detachedLists.remove(key)
+            var whole = request
+            whole.short = nil
+            return self.received(try await self.call(node, whole), to: whole, from: node)
+        } catch {
+            self.instruments.failed(key, on: node, error)
+            return nil
+        }
+    }
+
+    private func call(
+        _ node: NodeID,
+        _ request: ReplicaRequest,
+        after first: CallResult? = nil
+    ) async throws(PeerCallError) -> RegisterReply {
+        if node == self.own {
+            return try await self.local.register(request.key, request.first, under: request.epoch)
+        }
+        return try await self.caller.register(
+            request.key,
+            request.first,
+            on: node,
+            under: request.epoch,
+            within: self.settings.registerTimeout,
+            after: first
+        )
+    }
+
+    /// Records a reply, and returns it unless the row is corrupt.
+    private func received(
+        _ reply: RegisterReply,
+        to request: ReplicaRequest,
+        from node: NodeID
+    ) -> RegisterReply? {
+        self.health.heard(node)
+        #if INJECTED_BUGS
+        if self.settings.injects(.absentIsTombstone), reply.isTombstone { return .noRow }
+        #endif
+        if request.short == nil {
+            self.detachedLists.observe(reply, to: request.whole, about: request.key)
+        }
+        if case .corrupt = reply { return nil }
+        return reply
+    }
+}
