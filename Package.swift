@@ -185,7 +185,7 @@ let package = Package(
         module("ChunkStore", on: ["Runtime", "StoreModel", "Wire"], using: [nioCore, logging]),
         module(
             "MetadataStore",
-            on: ["CRocksDB", "Register", "Runtime", "StoreModel", "Wire"],
+            on: ["CRocksDB", "CRocksReads", "Register", "Runtime", "StoreModel", "Wire"],
             using: [nioPosix, logging]
         ),
         module(
@@ -324,6 +324,7 @@ let package = Package(
         // C.
         .target(name: "CChecksum"),
         .target(name: "CPlatform"),
+        .target(name: "CRocksReads", linkerSettings: [.linkedLibrary("rocksdb")]),
         .systemLibrary(
             name: "CZlib",
             pkgConfig: "zlib",

@@ -1,7 +1,8 @@
 import CRocksDB
+import CRocksReads
 import Runtime
 
-/// An open RocksDB database; each call blocks its thread.
+/// An open RocksDB database; each call but ``tryGet(_:_:)`` may block its thread.
 ///
 /// Unchecked: the handles are constants, and RocksDB allows calls from any number of threads until
 /// it is closed; ``RocksEngine`` closes it after the last call has returned.
@@ -9,7 +10,6 @@ import Runtime
     private let database: OpaquePointer
     private let families: [OpaquePointer]
     private let reading: OpaquePointer
-    private let cachedReading: OpaquePointer
     private let writing: OpaquePointer
     private let durableWriting: OpaquePointer
 
@@ -19,8 +19,6 @@ import Runtime
         defer { options.destroy() }
         (unsafe self.database, unsafe self.families) = try unsafe options.open(path)
         unsafe self.reading = rocksdb_readoptions_create()
-        unsafe self.cachedReading = rocksdb_readoptions_create()
-        unsafe rocksdb_readoptions_set_read_tier(self.cachedReading, 1)  // kBlockCacheTier
         unsafe self.writing = rocksdb_writeoptions_create()
         unsafe self.durableWriting = rocksdb_writeoptions_create()
         unsafe rocksdb_writeoptions_set_sync(self.durableWriting, 1)
@@ -31,34 +29,25 @@ import Runtime
         unsafe self.families.forEach { unsafe rocksdb_column_family_handle_destroy($0) }
         unsafe rocksdb_close(self.database)
         unsafe rocksdb_readoptions_destroy(self.reading)
-        unsafe rocksdb_readoptions_destroy(self.cachedReading)
         unsafe rocksdb_writeoptions_destroy(self.writing)
         unsafe rocksdb_writeoptions_destroy(self.durableWriting)
     }
 
-    /// The value, if the answer is in memory.
-    func cached(_ family: ColumnFamily, _ key: [UInt8]) throws(EngineError) -> RowLookup {
-        try unsafe self.get(family, key, self.cachedReading)
-    }
-
-    func get(_ family: ColumnFamily, _ key: [UInt8]) throws(EngineError) -> [UInt8]? {
-        guard case .known(let value) = try unsafe self.get(family, key, self.reading) else {
-            throw .failed("a read from disk was left incomplete")
-        }
-        return value
+    /// The value, if RocksDB's memory and the page cache suffice to find it.
+    func tryGet(_ family: ColumnFamily, _ key: [UInt8]) throws(EngineError) -> RowLookup {
+        crocksreads_begin()
+        let result = Result { () throws(EngineError) in try self.get(family, key) }
+        guard crocksreads_end() else { return .wouldBlock }
+        return .known(try result.get())
     }
 
     /// Copies the value once, out of the cache's own memory.
-    private func get(
-        _ family: ColumnFamily,
-        _ key: [UInt8],
-        _ options: OpaquePointer
-    ) throws(EngineError) -> RowLookup {
+    func get(_ family: ColumnFamily, _ key: [UInt8]) throws(EngineError) -> [UInt8]? {
         var message: UnsafeMutablePointer<CChar>?
         let slice = unsafe key.withUnsafeCharacters { key, count in
             unsafe rocksdb_get_pinned_cf(
                 self.database,
-                options,
+                self.reading,
                 self.families[Int(family.rawValue)],
                 key,
                 count,
@@ -66,14 +55,11 @@ import Runtime
             )
         }
         defer { if let slice = unsafe slice { unsafe rocksdb_pinnableslice_destroy(slice) } }
-        if let text = unsafe RocksStatus.take(&message) {
-            guard RocksStatus.isIncomplete(text) else { throw RocksStatus.error(text) }
-            return .wouldBlock
-        }
-        guard let slice = unsafe slice else { return .known(nil) }
+        if let text = unsafe RocksStatus.take(&message) { throw RocksStatus.error(text) }
+        guard let slice = unsafe slice else { return nil }
         var count = 0
         let bytes = unsafe rocksdb_pinnableslice_value(slice, &count)
-        return .known(unsafe Array(UnsafeRawBufferPointer(start: bytes, count: count)))
+        return unsafe Array(UnsafeRawBufferPointer(start: bytes, count: count))
     }
 
     /// Iterates over a range, as ``KeyValueEngine/iterate(_:from:to:_:visit:)`` requires.

@@ -6,8 +6,8 @@ import Synchronization
 ///
 /// Group commit: one thread writes all waiting batches as one, with one sync of the log if any of
 /// them must be durable; batches that arrive during a sync share the next. Reads answered from
-/// memory run on the caller's thread and take microseconds; reads of files, and scans, run on
-/// reader threads.
+/// memory, the page cache included, run on the caller's thread and take microseconds; reads of the
+/// disk, and scans, run on reader threads.
 ///
 /// After a failed write, or any damage found, the engine refuses all calls: the state on disk is
 /// unknown.
@@ -81,7 +81,7 @@ package final class RocksEngine: KeyValueEngine {
         try self.enter()
         defer { self.leave() }
         do throws(EngineError) {
-            switch try self.database.cached(family, key) {
+            switch try self.database.tryGet(family, key) {
             case .known(let value): return value
             case .wouldBlock: break
             }
@@ -98,7 +98,7 @@ package final class RocksEngine: KeyValueEngine {
         do throws(EngineError) {
             try self.enter()
             defer { self.leave() }
-            return try self.database.cached(family, key)
+            return try self.database.tryGet(family, key)
         } catch {
             // The next `get` throws it.
             _ = self.failed(error)

@@ -1,4 +1,5 @@
 import CRocksDB
+import CRocksReads
 import Runtime
 
 /// Options of the database.
@@ -10,6 +11,7 @@ import Runtime
         unsafe self.options = rocksdb_options_create()
         unsafe self.cache = rocksdb_cache_create_lru(settings.blockCacheBytes)
         let options = unsafe self.options
+        unsafe crocksreads_install(UnsafeMutableRawPointer(options))
         unsafe rocksdb_options_set_create_if_missing(options, 1)
         unsafe rocksdb_options_set_create_missing_column_families(options, 1)
         unsafe rocksdb_options_set_paranoid_checks(options, 1)

@@ -4,7 +4,7 @@ import Runtime
 /// Decodes RocksDB's error texts: the C interface has no codes.
 ///
 /// The texts come from `Status::ToString`, kind first: "Corruption: ...", "IO error: No space left
-/// on device: ...", "Result incomplete: ...".
+/// on device: ...".
 enum RocksStatus {
     /// Copies and frees the text; nil if there was no error.
     static func take(_ message: inout UnsafeMutablePointer<CChar>?) -> String? {
@@ -15,9 +15,6 @@ enum RocksStatus {
         }
         return unsafe String(cString: text)
     }
-
-    /// A read from memory alone could not be answered.
-    static func isIncomplete(_ text: String) -> Bool { text.hasPrefix("Result incomplete") }
 
     static func error(_ text: String) -> EngineError {
         text.contains("No space left on device") ? .full : .failed(text)

@@ -13,7 +13,7 @@ struct ImportTests {
     static let own: [String: Set<String>] = [
         "Cryptography": ["CLibcrypto", "CXxhash"],
         "Wire": ["CChecksum", "CZlib"],
-        "MetadataStore": ["CRocksDB", "NIOPosix"],
+        "MetadataStore": ["CRocksDB", "CRocksReads", "NIOPosix"],
         "Peering": ["NIOPosix"],
         "Platform": ["CPlatform", "NIOPosix"],
         "HTTPServer": ["NIOHTTP1", "NIOPosix", "ServiceLifecycle", "Glibc"],
