@@ -46,7 +46,7 @@ struct ResponseEncoderTests {
     }
 
     @Test("A status without a body has neither a length nor chunks")
-    func noBody() {
+    func withoutBody() {
         #expect(
             Self.head(.notModified, ["Content-Length": "9"], length: 0)
                 == "HTTP/1.1 304 Not Modified\r\n\r\n"

@@ -32,7 +32,7 @@ enum RefusedHeaders {
     /// The unsupported feature that the header requests; nil if there is none.
     private static func missing(_ header: HeaderField) -> String? {
         let name = header.name
-        // Fast path: on every request, and most headers have another prefix or are signature fields.
+        // Fast path: most headers have another prefix, or belong to the signature.
         guard name.hasPrefix("x-amz-"), name != "x-amz-date", name != "x-amz-content-sha256" else {
             return nil
         }
