@@ -149,7 +149,9 @@ package struct HTTPChannel: Sendable {
         let exchange = HTTPExchange(head: head, state, connection: connection)
         await self.responder.answer(exchange)
         guard await connection.with({ $0.endExchange() }) else { return false }
-        return await self.drain(exchange, connection)
+        guard await self.drain(exchange, connection) else { return false }
+        // Backpressure: a client that pipelines requests has to read their responses.
+        return (try? await connection.awaitWritable()) != nil
     }
 
     /// Reads and discards the rest of a body: at most ``HTTPLimits/drainBytes``.

@@ -27,14 +27,16 @@ def test_allocations_of_a_head(quiet_cluster, tmp_path):
     source = Path(__file__).with_name("allocations.c")
     subprocess.run(["cc", "-O1", "-Wall", "-shared", "-fPIC", "-o", library, source], check=True)
     counter.write_bytes(bytes(8))
+    # Before the restart, after which a replica refuses writes for up to a second.
+    cluster.s3(1).create_bucket(Bucket="counted")
+    cluster.s3(1).put_object(Bucket="counted", Key=KEY, Body=content(1, 1024))
+    time.sleep(0.5)
     cluster.kill(1)
     cluster.environment = QUIET | {"LD_PRELOAD": str(library), "ALLOCATIONS_FILE": str(counter)}
     cluster.serve(1)
     cluster.environment = QUIET
     wait_until(lambda: cluster.readiness(1) == "ready", "node 1 is ready")
     client = FastClient(cluster.host(1), cluster.keys())
-    client.request("PUT", "/counted")
-    client.put("counted", KEY, content(1, 1024))
 
     def allocations_of(work):
         before = int.from_bytes(counter.read_bytes(), sys.byteorder)

@@ -5,6 +5,7 @@ import resource
 import signal
 import socket
 
+import pytest
 from cluster import content, digest, wait_until
 from test_peer_port import is_closed
 
@@ -42,6 +43,17 @@ def test_silent_connections(cluster):
     for name in ("s3", "admin", "peer"):
         dropped = cluster.node_total(1, "triolet_connections_dropped_total", port=name)
         assert dropped > 0, name
+
+
+def test_pipelining_without_reading(fresh_cluster):
+    """A node stops answering a client that reads no responses, instead of buffering them"""
+    request, count = b"GET / HTTP/1.1\r\nHost: x\r\nPadding: " + b"x" * 500 + b"\r\n\r\n", 100_000
+    with socket.create_connection(("127.0.0.1", fresh_cluster.base_port), timeout=3) as client:
+        with pytest.raises(TimeoutError):
+            for _ in range(count):
+                client.sendall(request)
+        # The buffers of the sockets take some megabytes of responses.
+        assert fresh_cluster.node_total(1, "triolet_s3_requests_total") < count / 2
 
 
 def test_crash(fresh_cluster):
