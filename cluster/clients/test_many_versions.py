@@ -132,7 +132,7 @@ def test_versions_are_listed_read_and_deleted(versioned):
         assert timed(times, other.request, "GET", f"/{BUCKET}/key", {"versionId": ids[number]}) == body(number)
     timed(times, delete, other, [("key", version) for version in reversed(ids)])
     print(f"listed in {times[0]:.1f} s, GET by id {median(times) * 1e3:.2f} ms, deleted {COUNT / times[-1]:.0f} a second")
-    delete(s3, [("short", version) for version in short])
+    delete(other, [("short", version) for version in short])
     check_empty(versioned)
 
 

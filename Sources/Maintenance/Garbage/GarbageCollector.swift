@@ -24,7 +24,7 @@ package final class GarbageCollector: MaintenancePart {
     /// How long a full garbage list is left to the coordinator that has filled it.
     private static let writerTurn = Duration.seconds(2)
     /// References of one key that are released at the same time: they share syncs.
-    static let parallelReleases = 64
+    static let parallelReleases = 200
 
     let context: MaintenanceContext
     private let orphans: OrphanSearch
