@@ -7,6 +7,7 @@ import PeerProtocol
 import Register
 import Runtime
 import StoreModel
+import Synchronization
 
 /// Garbage collector: deletes what committed changes have dropped, and erases tombstones.
 ///
@@ -23,6 +24,9 @@ package final class GarbageCollector: MaintenancePart {
     private static let keyGarbageMax = 100
     /// How long a full garbage list is left to the coordinator that has filled it.
     private static let writerTurn = Duration.seconds(2)
+    /// A backlog waits for such a coordinator in steps of this length, ``yieldsMax`` for each page.
+    private static let yieldStep = Duration.milliseconds(50)
+    private static let yieldsMax = 20
     /// References of one key that are released at the same time: they share syncs.
     static let parallelReleases = 200
 
@@ -33,6 +37,8 @@ package final class GarbageCollector: MaintenancePart {
     /// Where the next search for expired tombstones continues.
     let tombstonePosition = ScanPosition()
     private let flights = SingleFlight<RegisterKey>()
+    /// The last key that a pass has found with more than ``keyGarbageMax`` entries.
+    private let crowdedKey = Mutex<RegisterKey?>(nil)
     private let garbagePosition = ScanPosition()
     private let passLog = PassLog<GarbageSummary>()
 
@@ -85,8 +91,21 @@ package final class GarbageCollector: MaintenancePart {
             await self.collect(page.rows.map(\.key), isBacklog: page.next != nil, into: &summary)
             guard let next = page.next else { break }
             after = next
+            await self.yieldToWriter()
             // Garbage that has to wait must not keep the pass from reaching the other rows.
             if summary.rows >= rowsMax { self.garbagePosition.move(to: next) }
+        }
+    }
+
+    /// Waits while a change waits for room in a garbage list: clients go before disk space.
+    private func yieldToWriter() async {
+        guard let key = self.crowdedKey.withLock({ $0 }) else { return }
+        for _ in 0..<Self.yieldsMax {
+            // A row that cannot be read delays nothing.
+            guard case .row(_, let value)? = try? await self.local.register(key, .read),
+                let record = try? ObjectRecord(value), self.isJustFilled(record)
+            else { return }
+            await self.environment.time.sleep(for: Self.yieldStep)
         }
     }
 
@@ -257,6 +276,7 @@ extension GarbageCollector {
             min(garbage.fence.round, record.modified.microseconds)
         }
         summary.oldestDropped = record.garbage.map(dropped).min()
+        if record.garbage.count > Self.keyGarbageMax { self.crowdedKey.withLock { $0 = key } }
         let isCrowded =
             record.garbage.count > Self.keyGarbageMax
             && (generation != nil || self.metadata.turn(of: key) == 0 && !self.isJustFilled(record))
