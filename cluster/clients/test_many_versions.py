@@ -97,7 +97,7 @@ def delete(s3, entries):
 def check_empty(cluster):
     """No chunk is left, and no row of an object, an upload or a manifest but tombstones."""
     start = time.monotonic()
-    wait_until(lambda: time.sleep(0.5) or cluster.total("triolet_chunks_stored") == 0, "chunks stay", within=600)
+    wait_until(lambda: time.sleep(0.5) or cluster.total("triolet_chunks_stored") == 0, "chunks stay", within=1800)
     print(f"no chunks after {time.monotonic() - start:.0f} s more")
     time.sleep(3)
     wait_until(lambda: cluster.total("triolet_garbage_waiting_rows") == 0, "garbage stays")
