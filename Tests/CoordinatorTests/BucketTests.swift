@@ -202,7 +202,8 @@ struct BucketTests {
                 #expect(
                     await code { _ = try await cluster[2].bucket(photos) } == .bucketNotFound
                 )
-            case (.bucketNotEmpty?, nil):
+            // The deletion may complete a put whose own coordinator the fence keeps from doing so.
+            case (.bucketNotEmpty?, nil), (.bucketNotEmpty?, .outcomeUnknown?):
                 let kept = try await cluster[2].get(object("a"))
                 #expect(kept == content(30_000))
             default:
