@@ -198,6 +198,26 @@ struct OrphanTests {
         ChunkName(manifest: manifest, part: part, attempt: 0, index: 0)
     }
 
+    @Test(
+        "One late answer does not fail an operation in flight; a silent node's is abandoned",
+        arguments: [(3, 0), (60, 1)]
+    )
+    func lateAnswer(seconds: Int, creationsPrevented: Int) throws {
+        try Self.run { cluster in
+            let wanted = try await Self.wanted("d", cluster)
+            let manifest = cluster[0].metadata.ballots.manifest(in: wanted.key.partition)
+            await Self.store(Self.chunk(manifest), cluster)
+            cluster[0].manifests.begin([.manifest(manifest)])
+            cluster.network.clog(
+                from: cluster.nodes[0].machine,
+                to: cluster.nodes[1].machine,
+                for: .seconds(seconds)
+            )
+            let summary = await cluster.nodes[1].coordinator.maintenance.orphans.search()
+            #expect(summary.creationsPrevented == creationsPrevented)
+        }
+    }
+
     @Test("R7: chunks without a manifest are deleted once its creation is prevented")
     func orphanChunks() throws {
         try Self.run { cluster in

@@ -21,6 +21,9 @@ package final class OrphanSearch: MaintenancePart {
     private static let longPages = 60
     /// Most further pages of long lists in one interval.
     private static let extraPagesMax = 1_000
+    /// Requests that must time out before an operation counts as abandoned. One is no evidence:
+    /// the own process may have been paused.
+    private static let inFlightAttemptsMax = 3
 
     let context: MaintenanceContext
     let uploads: UploadCleaner
@@ -100,12 +103,21 @@ package final class OrphanSearch: MaintenancePart {
         else {
             return false
         }
-        return await self.logger.attempt("ask whether an operation is in flight") {
-            try await self.metadata.caller.isInFlight(
-                operation,
-                on: nodes[Int(ballot.node)].id,
-                within: self.metadata.settings.registerTimeout
-            )
-        } ?? false
+        for _ in 0..<Self.inFlightAttemptsMax {
+            do throws(PeerCallError) {
+                return try await self.metadata.caller.isInFlight(
+                    operation,
+                    on: nodes[Int(ballot.node)].id,
+                    within: self.metadata.settings.registerTimeout
+                )
+            } catch {
+                self.logger.debug(
+                    "no answer whether an operation is in flight",
+                    metadata: ["error": "\(error)"]
+                )
+                guard error == .network(.timedOut) else { break }
+            }
+        }
+        return false
     }
 }
