@@ -33,6 +33,28 @@ struct LocalClusterTests {
         #expect(await child.ended(within: .seconds(5)))
     }
 
+    @Test("A process runs until its last thread has exited, not only its main thread")
+    func lastThread() async throws {
+        let process = Process()
+        process.executableURL = URL(fileURLWithPath: "/usr/bin/env")
+        let script = """
+            import ctypes, threading, time
+            threading.Thread(target=time.sleep, args=[600]).start()
+            ctypes.CDLL(None).pthread_exit(None)
+            """
+        process.arguments = ["python3", "-c", script]
+        try process.run()
+        let id = process.processIdentifier
+        defer { kill(id, SIGKILL) }
+        while try !String(contentsOfFile: "/proc/\(id)/stat", encoding: .utf8).contains(") Z ") {
+            try await Task.sleep(for: .milliseconds(10))
+        }
+        let child = try #require(ChildProcess(id: id))
+        #expect(child.isRunning)
+        child.send(SIGKILL)
+        #expect(await child.ended(within: .seconds(5)))
+    }
+
     @Test("A data directory is locked; the error names the process that uses it")
     func oneNodePerDirectory() throws {
         let directory = try TemporaryDirectory()

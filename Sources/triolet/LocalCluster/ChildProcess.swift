@@ -11,7 +11,7 @@ struct ChildProcess: Hashable, Sendable {
 
     /// nil if no process has the id.
     init?(id: Int32) {
-        guard let status = Self.status(of: id), status.state != "Z" else { return nil }
+        guard let status = Self.status(of: id), !status.hasExited else { return nil }
         self.id = id
         self.startTicks = status.startTicks
     }
@@ -32,8 +32,7 @@ struct ChildProcess: Hashable, Sendable {
 
     var isRunning: Bool {
         guard let status = Self.status(of: self.id) else { return false }
-        // A zombie has exited and is not reaped yet.
-        return status.state != "Z" && status.startTicks == self.startTicks
+        return !status.hasExited && status.startTicks == self.startTicks
     }
 
     /// Sends a signal unless the process has exited.
@@ -53,15 +52,17 @@ struct ChildProcess: Hashable, Sendable {
         return true
     }
 
-    /// Fields 3 and 22 of `/proc/ID/stat`; the name in field 2 may contain anything but ends with
-    /// `)`.
-    private static func status(of id: Int32) -> (state: Substring, startTicks: UInt64)? {
+    /// Reads fields 3, 20 and 22 of `/proc/ID/stat`; the name in field 2 may contain anything but
+    /// ends with `)`.
+    private static func status(of id: Int32) -> (hasExited: Bool, startTicks: UInt64)? {
         guard
             let text = try? String(contentsOfFile: "/proc/\(id)/stat", encoding: .utf8),
             let end = text.lastIndex(of: ")")
         else { return nil }
         let fields = text[text.index(after: end)...].split(separator: " ")
         guard fields.count > 19, let ticks = UInt64(fields[19]) else { return nil }
-        return (state: fields[0], startTicks: ticks)
+        // The state is that of the main thread. Files and their locks stay open until the last
+        // thread has exited.
+        return (hasExited: fields[0] == "Z" && fields[17] == "1", startTicks: ticks)
     }
 }
