@@ -38,11 +38,13 @@ def upload(cluster, bucket, part_mebibytes, mebibytes=64, compressible=False):
 
 
 def disk_bytes(cluster):
-    """Disk space of all data directories, in bytes."""
+    """Disk space of all data directories, in bytes.
+
+    Without RocksDB's tables: new rows count in its log, and an idle node flushes earlier ones at any time."""
     total = 0
     for node in range(1, cluster.nodes + 1):
         for directory, _, files in os.walk(cluster.data(node)):
-            for name in files:
+            for name in (name for name in files if not name.endswith(".sst")):
                 try:
                     total += os.stat(os.path.join(directory, name)).st_blocks * 512
                 except FileNotFoundError:
