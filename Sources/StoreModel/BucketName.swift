@@ -7,7 +7,7 @@ package struct BucketName: Hashable, Comparable, Sendable, BinaryRecord, CustomS
     /// 3 to 63 of `a-z 0-9 . -`, a letter or digit at both ends, no `..`, and not an IPv4 address.
     /// Source: S3, "General purpose bucket naming rules".
     package init?(_ text: String) {
-        let bytes = Array(text.utf8)
+        let bytes = text.utf8
         func isAlphanumeric(_ byte: UInt8) -> Bool {
             (0x61...0x7A).contains(byte) || (0x30...0x39).contains(byte)
         }
@@ -30,8 +30,9 @@ package struct BucketName: Hashable, Comparable, Sendable, BinaryRecord, CustomS
     }
 
     private static func isAddress(_ text: String) -> Bool {
-        let parts = text.split(separator: ".", omittingEmptySubsequences: false)
-        return parts.count == 4 && parts.allSatisfy { UInt8($0) != nil }
+        text.utf8.count { $0 == 0x2E } == 3
+            && text.split(separator: ".", omittingEmptySubsequences: false)
+                .allSatisfy { UInt8($0) != nil }
     }
 
     package func encode(into writer: inout ByteWriter) { writer.writeString(self.text) }

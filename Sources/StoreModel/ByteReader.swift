@@ -39,10 +39,14 @@ package struct ByteReader: Sendable {
     /// specialised code.
     private mutating func readWord(_ count: Int) throws(RecordError) -> UInt64 {
         precondition(count <= 8, "Integers have at most 64 bits.")
-        guard self.left >= count else { throw .truncated(needed: count, left: self.left) }
-        let start = self.position - self.bytes.startIndex
+        let (start, left) = (self.offset, self.left)
+        guard left >= count else { throw .truncated(needed: count, left: left) }
         self.position += count
         return unsafe self.bytes.withUnsafeBytes { bytes in
+            if left >= 8 {
+                let word = unsafe bytes.loadUnaligned(fromByteOffset: start, as: UInt64.self)
+                return word.bigEndian >> (64 - 8 * count)
+            }
             var value: UInt64 = 0
             for index in start..<(start + count) {
                 value = value << 8 | UInt64(unsafe bytes[index])
@@ -62,7 +66,7 @@ package struct ByteReader: Sendable {
     package mutating func readRaw(_ count: Int) throws(RecordError) -> [UInt8] {
         let start = self.position
         try self.skip(count)
-        return Array(self.bytes[start..<self.position])
+        return unsafe self.bytes[start..<self.position].withUnsafeBufferPointer { unsafe Array($0) }
     }
 
     /// Reads a u32 length, at most `limit`.
