@@ -105,21 +105,31 @@ final class ObjectCopier: Sendable {
         }
     }
 
+    /// Reads the source and, unless it is cached, the target's bucket at the same time.
+    private func findBucketAndSource(
+        of request: CopyRequest,
+        cached: BucketRecord?
+    ) async throws(ClusterError) -> (BucketRecord, (ObjectLocation, Version)) {
+        let archive = self.manifests.archive
+        if let cached {
+            return (cached, try await archive.findSource(request.source, request.sourceVersion))
+        }
+        async let found = outcome { () throws(ClusterError) in
+            try await archive.findSource(request.source, request.sourceVersion)
+        }
+        let bucket = try await self.metadata.writableBucket(request.target.bucket)
+        return (bucket, try await found.get())
+    }
+
     /// Copies into the cached bucket; reads the bucket if that is nil.
     private func copy(
         _ request: CopyRequest,
         to cached: BucketRecord?,
         _ progress: CopyProgress
     ) async throws(ClusterError) -> CopyResult {
-        async let found = outcome { () throws(ClusterError) in
-            try await self.manifests.archive.findSource(request.source, request.sourceVersion)
-        }
-        let bucket =
-            if let cached { cached } else {
-                try await self.metadata.writableBucket(request.target.bucket)
-            }
+        let (bucket, found) = try await self.findBucketAndSource(of: request, cached: cached)
         let target = ObjectLocation(name: request.target, bucket: bucket)
-        var (source, version) = try await found.get()
+        var (source, version) = found
         var versionID = self.metadata.newVersion()
         for attempt in 1...Self.sourceAttempts {
             try request.sourceCheck(ObjectSummary(version, in: source.bucket))

@@ -78,6 +78,8 @@ final class KeepAliveResponse: Sendable {
 
     private enum Event: Sendable {
         case done(Result<Content, S3Error>)
+        /// The work has not finished within ``KeepAliveResponse/watchDelay``.
+        case slow
         case tick
         /// Whether a majority of the target's replicas responds.
         case majority(Bool)
@@ -102,12 +104,10 @@ final class KeepAliveResponse: Sendable {
                     return .tick
                 }
             }
-            addTick(after: self.settings.keepAliveDelay)
-            if stopping == .withClient {
-                group.addTask {
-                    await self.exchange.awaitClientClose()
-                    return .clientClosed
-                }
+            let watchDelay = min(Self.watchDelay, self.settings.keepAliveDelay)
+            group.addTask {
+                await self.time.sleep(for: watchDelay)
+                return .slow
             }
             var hasBegun = false
             while let event = await group.next() {
@@ -118,7 +118,16 @@ final class KeepAliveResponse: Sendable {
                 case .clientClosed:
                     // No client waits any more; the cancelled work ends with its own result.
                     group.cancelAll()
-                case .tick where group.isCancelled, .majority where group.isCancelled: break
+                case .slow where group.isCancelled, .tick where group.isCancelled,
+                    .majority where group.isCancelled:
+                    break
+                case .slow:
+                    addTick(after: self.settings.keepAliveDelay - watchDelay)
+                    guard stopping == .withClient else { break }
+                    group.addTask {
+                        await self.exchange.awaitClientClose()
+                        return .clientClosed
+                    }
                 case .tick where hasBegun:
                     await self.sendSpaces()
                     addTick(after: self.settings.keepAliveInterval)
@@ -134,6 +143,8 @@ final class KeepAliveResponse: Sendable {
         }
     }
 
+    /// Time after which a closed connection is noticed: most copies end sooner, and save a task.
+    private static let watchDelay = Duration.milliseconds(200)
     /// Delay between two checks for a majority.
     private static let majorityPause = Duration.milliseconds(100)
 
