@@ -99,8 +99,11 @@ struct PeerLinkState<Call, Connection: AnyObject> {
     }
 
     mutating func sent(_ id: CallID, on connection: Connection, stream: UInt64) {
-        self.entries[id]?.stream = (connection, stream)
-        self.entries[id]?.connectBy = nil
+        // Not changed in place: for a generic entry that allocates three times.
+        guard var entry = self.entries[id] else { return }
+        entry.stream = (connection, stream)
+        entry.connectBy = nil
+        self.entries[id] = entry
     }
 
     /// Removes a call that ends: with its reply, or because it is given up.

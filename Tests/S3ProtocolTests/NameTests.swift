@@ -80,14 +80,18 @@ struct NameTests {
         #expect(metadata.contentType == "text/plain")
         #expect(metadata.contentEncoding == "gzip")
         #expect(metadata.user.map { "\($0.name)=\($0.value)" } == ["a=é,x", "b=2"])
-        let written = MetadataHeaders.write(metadata).map { "\($0.name): \($0.value)" }
+        func written(_ metadata: ObjectMetadata) -> [String] {
+            var lines: [String] = []
+            MetadataHeaders.write(metadata) { lines.append("\($0): \($1)") }
+            return lines
+        }
         #expect(
-            written == [
+            written(metadata) == [
                 "Content-Type: text/plain", "Content-Encoding: gzip", "x-amz-meta-a: é,x",
                 "x-amz-meta-b: 2",
             ]
         )
-        #expect(MetadataHeaders.write(ObjectMetadata()).first?.value == "binary/octet-stream")
+        #expect(written(ObjectMetadata()) == ["Content-Type: binary/octet-stream"])
     }
 
     @Test("Metadata that is too large or would break a header is rejected")

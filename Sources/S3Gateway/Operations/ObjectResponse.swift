@@ -143,9 +143,7 @@ extension HTTPHeaders {
         if summary.storageClass != .standard {
             self.add(name: "x-amz-storage-class", value: summary.storageClass.rawValue)
         }
-        for (name, value) in MetadataHeaders.write(summary.metadata) {
-            self.add(name: name, value: value)
-        }
+        MetadataHeaders.write(summary.metadata) { self.add(name: $0, value: $1) }
     }
 
     /// Replaces headers by the values of `response-…` parameters.

@@ -34,14 +34,15 @@ package enum MetadataHeaders {
         return metadata
     }
 
-    /// The headers of a response, without names that headers cannot have.
-    package static func write(_ metadata: ObjectMetadata) -> [(name: String, value: String)] {
-        var headers: [(name: String, value: String)] = [
-            ("Content-Type", metadata.contentType ?? "binary/octet-stream")
-        ]
+    /// Passes each header of a response to `header`, without names that headers cannot have.
+    package static func write(
+        _ metadata: ObjectMetadata,
+        to header: (_ name: String, _ value: String) -> Void
+    ) {
         func add(_ name: String, _ value: String?) {
-            if let value { headers.append((name, value)) }
+            if let value { header(name, value) }
         }
+        add("Content-Type", metadata.contentType ?? "binary/octet-stream")
         add("Cache-Control", metadata.cacheControl)
         add("Content-Disposition", metadata.contentDisposition)
         add("Content-Encoding", metadata.contentEncoding)
@@ -49,9 +50,8 @@ package enum MetadataHeaders {
         add("Expires", metadata.expires)
         add("x-amz-website-redirect-location", metadata.websiteRedirect)
         for item in metadata.user where Self.isToken(item.name) {
-            headers.append((Self.prefix + item.name, item.value))
+            header(Self.prefix + item.name, item.value)
         }
-        return headers
     }
 
     private static func user(

@@ -15,12 +15,14 @@ package enum PayloadHash: Hashable, Sendable {
     static let header = "x-amz-content-sha256"
 
     package static let empty = PayloadHash.sha256(Digest.sha256(of: []))
+    private static let emptyText = Hexadecimal.text(Digest.sha256(of: []))
 
     /// The hash of a complete body.
     package init(of body: [UInt8]) { self = .sha256(Digest.sha256(of: body)) }
 
     package init(parsing text: String) throws(S3Error) {
         switch text {
+        case Self.emptyText: self = .empty
         case "UNSIGNED-PAYLOAD": self = .unsigned
         case "STREAMING-AWS4-HMAC-SHA256-PAYLOAD": self = .signedChunks(trailer: false)
         case "STREAMING-AWS4-HMAC-SHA256-PAYLOAD-TRAILER": self = .signedChunks(trailer: true)

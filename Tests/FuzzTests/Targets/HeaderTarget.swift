@@ -85,7 +85,8 @@ enum HeaderTarget {
     private static func checkMetadata(_ headers: [HeaderField]) throws {
         guard let metadata = try? MetadataHeaders.read(headers) else { return }
         try require(metadata.userBytes <= Limit.userMetadataBytes, "too much metadata")
-        let written = MetadataHeaders.write(metadata)
+        var written: [(name: String, value: String)] = []
+        MetadataHeaders.write(metadata) { written.append(($0, $1)) }
         for header in written {
             let isSafe = header.value.utf8.allSatisfy { $0 >= 0x20 && $0 != 0x7F || $0 == 9 }
             try require(isSafe, "unsafe: \(header)")
