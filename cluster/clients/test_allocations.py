@@ -10,7 +10,7 @@ import pytest
 from cluster import QUIET, content, started, wait_until
 from fast import FastClient
 
-ALLOCATIONS_MAX = 110
+ALLOCATIONS_MAX = 95
 REQUESTS = 500
 ROUNDS = 5
 KEY = "photos/2026/cat.jpg"

@@ -21,8 +21,9 @@ package final class OrphanSearch: MaintenancePart {
     private static let longPages = 60
     /// Most further pages of long lists in one interval.
     private static let extraPagesMax = 1_000
-    /// Requests that must time out before an operation counts as abandoned. One is no evidence:
-    /// the own process may have been paused.
+    /// Requests that must time out before an operation counts as abandoned.
+    ///
+    /// One is no evidence: the own process may have been paused.
     private static let inFlightAttemptsMax = 3
 
     let context: MaintenanceContext
