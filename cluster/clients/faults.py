@@ -1,5 +1,6 @@
 """Fault injection by signals."""
 
+import contextlib
 import os
 import signal
 import threading
@@ -20,6 +21,17 @@ def paused(cluster, *nodes):
             os.kill(pid, signal.SIGCONT)
 
 
+def repeat(s3, bucket, source, target, times):
+    """Creates an object with the content of another one several times, by reference."""
+    names = {"Bucket": bucket, "Key": target}
+    names["UploadId"] = s3.create_multipart_upload(**names)["UploadId"]
+    parts = []
+    for number in range(1, times + 1):
+        copied = s3.upload_part_copy(**names, PartNumber=number, CopySource={"Bucket": bucket, "Key": source})
+        parts.append({"PartNumber": number, "ETag": copied["CopyPartResult"]["ETag"]})
+    s3.complete_multipart_upload(**names, MultipartUpload={"Parts": parts})
+
+
 class StandStill(threading.Thread):
     """Pauses nodes 2 and 3 once node 1 stores chunks of a copy.
 
@@ -29,7 +41,8 @@ class StandStill(threading.Thread):
 
     # Shorter than the read timeout of 2 s, so that other requests can start in the meantime.
     PAUSE = 1.5
-    # Seconds between pauses: enough to store about one chunk.
+    # Seconds between pauses. A fast machine stores up to 30 MiB in them: a copy must be several times longer than that
+    # for each moment that it is to last.
     MOMENT = 0.03
 
     def __init__(self, cluster, seconds=None, then_for_good=False):
@@ -50,6 +63,9 @@ class StandStill(threading.Thread):
         return self
 
     def run(self):
+        # On a busy machine this thread would wake up late, and the moments would be longer.
+        with contextlib.suppress(PermissionError):
+            os.sched_setscheduler(0, os.SCHED_FIFO, os.sched_param(1))
         while not self.over.is_set() and self.pulls() == self.before:
             time.sleep(0.01)
         if self.over.is_set():

@@ -15,13 +15,15 @@ from botocore.credentials import Credentials
 from botocore.exceptions import BotoCoreError, ClientError
 from cluster import content, digest, started
 from drivers import DRIVERS
-from faults import StandStill
+from faults import StandStill, repeat
 
 MEBIBYTE = 1 << 20
 BUCKET = "late"
 # The response has started before the nodes stop permanently.
 LATE_ERROR = {"seconds": 8, "then_for_good": True}
-SOURCE = content(21, 128 * MEBIBYTE)
+SOURCE = content(21, 192 * MEBIBYTE)
+# Copies that are to fail have the source so many times; below 1 GiB, from which s3cmd copies in parts.
+LONG = 5
 REDUCED = "REDUCED_REDUNDANCY"
 
 
@@ -31,6 +33,7 @@ def slow_cluster(tmp_path_factory):
         s3 = cluster.s3(1)
         s3.create_bucket(Bucket=BUCKET)
         s3.put_object(Bucket=BUCKET, Key="source", Body=SOURCE)
+        repeat(s3, BUCKET, "source", "long", LONG)
         yield cluster
 
 
@@ -115,25 +118,25 @@ def test_broken_response_is_a_failure_and_a_move_keeps_its_source(
     key = f"{name}-to-move"
     # By reference: fast.
     slow_cluster.s3(1).copy_object(
-        Bucket=BUCKET, Key=key, CopySource={"Bucket": BUCKET, "Key": "source"}
+        Bucket=BUCKET, Key=key, CopySource={"Bucket": BUCKET, "Key": "long"}
     )
     errors = (AssertionError, BotoCoreError, ClientError)
     with StandStill(slow_cluster, **LATE_ERROR), pytest.raises(errors) as failure:
         copy(client, "move", key, f"{name}-moved")
     print(f"{name}: {str(failure.value).splitlines()[-1][:300]}")
     wait_until_responsive(slow_cluster)
-    assert head(slow_cluster, key)["ContentLength"] == len(SOURCE)
+    assert head(slow_cluster, key)["ContentLength"] == LONG * len(SOURCE)
     assert head(slow_cluster, f"{name}-moved") is None
 
 
-def raw_copy(cluster, target):
+def raw_copy(cluster, source, target):
     """Sends a signed CopyObject to node 1 and returns the connection with the unread response."""
     keys = cluster.keys()
     request = AWSRequest(
         "PUT",
         f"{cluster.endpoint(1)}/{BUCKET}/{target}",
         headers={
-            "x-amz-copy-source": f"{BUCKET}/source",
+            "x-amz-copy-source": f"{BUCKET}/{source}",
             "x-amz-storage-class": REDUCED,
             "x-amz-content-sha256": "UNSIGNED-PAYLOAD",
         },
@@ -153,7 +156,7 @@ DECLARATION = b'<?xml version="1.0" encoding="UTF-8"?>\n'
 def test_raw_response_of_a_late_success(slow_cluster):
     started = time.monotonic()
     with StandStill(slow_cluster, seconds=12):
-        answer = raw_copy(slow_cluster, "raw").getresponse()
+        answer = raw_copy(slow_cluster, "source", "raw").getresponse()
         assert answer.status == 200
         begun = time.monotonic() - started
         body = answer.read()
@@ -167,7 +170,7 @@ def test_raw_response_of_a_late_success(slow_cluster):
 def test_raw_response_of_a_late_error(slow_cluster):
     body = b""
     with StandStill(slow_cluster, **LATE_ERROR):
-        answer = raw_copy(slow_cluster, "raw-error").getresponse()
+        answer = raw_copy(slow_cluster, "long", "raw-error").getresponse()
         assert answer.status == 200
         with pytest.raises((http.client.IncompleteRead, ConnectionError)):
             while data := answer.read1(65536):
@@ -181,7 +184,7 @@ def test_raw_response_of_a_late_error(slow_cluster):
 
 def test_a_node_crash_during_a_late_response_resets_the_connection(slow_cluster):
     with StandStill(slow_cluster, seconds=30):
-        answer = raw_copy(slow_cluster, "raw-reset").getresponse()
+        answer = raw_copy(slow_cluster, "long", "raw-reset").getresponse()
         assert answer.status == 200
         slow_cluster.kill(1)
         with pytest.raises((http.client.IncompleteRead, ConnectionError)):
@@ -189,4 +192,4 @@ def test_a_node_crash_during_a_late_response_resets_the_connection(slow_cluster)
     slow_cluster.restart(1)
     wait_until_responsive(slow_cluster)
     found = head(slow_cluster, "raw-reset")
-    assert found is None or found["ContentLength"] == len(SOURCE)
+    assert found is None or found["ContentLength"] == LONG * len(SOURCE)

@@ -14,7 +14,7 @@ import pytest
 from botocore.exceptions import ConnectionClosedError
 from cluster import content, digest, wait_until
 from drivers import AwsCli
-from faults import StandStill
+from faults import StandStill, repeat
 from mounts import S3fs
 
 MIB = 1 << 20
@@ -71,9 +71,9 @@ def is_old_or_whole(world, key="c", old=None):
 def test_101_slow_copy_is_kept_alive(world):
     """A slow copy starts its response after 2.5 s and sends whitespace every 10 s"""
     # Some chunks are copied each time the nodes run for a moment.
-    longer = LARGE + LARGE[: 80 * MIB]
-    world.writer.put(world.S, "longer", longer).succeeds()
+    longer = 3 * LARGE
     s3 = world.s3(1, read_timeout=8)
+    repeat(s3, world.S, "large", "longer", 3)
     with ThreadPoolExecutor(1) as pool, StandStill(world.cluster, seconds=32):
         started = time.monotonic()
         by_boto3 = pool.submit(
