@@ -60,6 +60,8 @@ class Free:
         self.spent = Spent(cluster)
 
     def __enter__(self):
+        # A PUT returns before its last replica is stored.
+        self.cluster.settled_bytes()
         self.spent.__enter__()
         self.disk = disk_bytes(self.cluster)
 
