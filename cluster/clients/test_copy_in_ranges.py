@@ -1,6 +1,6 @@
 """Copies above 8 MiB as clients make them: UploadPartCopy of ranges that are not aligned with chunks."""
 
-import os
+import contextlib
 import tempfile
 
 import pytest
@@ -37,41 +37,43 @@ def upload(cluster, bucket, part_mebibytes, mebibytes=64, compressible=False):
     return {"Bucket": bucket, "Key": "object"}
 
 
-def disk_bytes(cluster):
-    """Disk space of all data directories, in bytes.
+def file_sizes(cluster):
+    """The length of each file in the data directories, in bytes.
 
+    Not its blocks: RocksDB preallocates 35 MiB with the first write to a new log, after any flush.
     Without RocksDB's tables: new rows count in its log, and an idle node flushes earlier ones at any time."""
-    total = 0
+    sizes = {}
     for node in range(1, cluster.nodes + 1):
-        for directory, _, files in os.walk(cluster.data(node)):
-            for name in (name for name in files if not name.endswith(".sst")):
-                try:
-                    total += os.stat(os.path.join(directory, name)).st_blocks * 512
-                except FileNotFoundError:
-                    pass
-    return total
+        for path in cluster.data(node).rglob("*"):
+            if path.suffix != ".sst":
+                with contextlib.suppress(FileNotFoundError):
+                    sizes[path] = path.stat().st_size
+    return sizes
 
 
 class Free:
-    """Fails if the block moves content or uses a mebibyte of disk space."""
+    """Fails if the block moves content or writes a mebibyte to the data directories."""
 
     def __init__(self, cluster):
         self.cluster = cluster
         self.spent = Spent(cluster)
 
     def __enter__(self):
-        # A PUT returns before its last replica is stored.
-        self.cluster.settled_bytes()
         self.spent.__enter__()
-        self.disk = disk_bytes(self.cluster)
+        self.sizes = file_sizes(self.cluster)
 
     def __exit__(self, kind, *_):
         self.spent.__exit__()
         if kind is None:
             assert set(moved(self.spent).values()) == {0}, moved(self.spent)
             assert self.spent("triolet_copy_bytes_total", how="pulled") == 0
-            grown = disk_bytes(self.cluster) - self.disk
-            assert grown < MEBIBYTE, f"the data directories grew by {grown} bytes"
+            # File by file, so that a deleted log does not offset growth.
+            grown = {
+                path: size - self.sizes.get(path, 0)
+                for path, size in file_sizes(self.cluster).items()
+                if size > self.sizes.get(path, 0)
+            }
+            assert sum(grown.values()) < MEBIBYTE, grown
 
 
 def sha256(cluster, node, bucket, key):
