@@ -19,6 +19,11 @@ extension ObjectOperations {
     /// Most attempts to open an object whose content is deleted before the first bytes are read.
     private static let opensMax = 3
 
+    /// Longest body that is sent with its head in one step (128 KiB).
+    ///
+    /// A connection buffers more without back-pressure, so a stream would not wait either.
+    private static let wholeBytesMax: UInt64 = 128 << 10
+
     /// Rejects `response-…` parameters of anonymous requests.
     ///
     /// Otherwise a link to a public text could make a browser run it as a page of this host.
@@ -62,6 +67,11 @@ extension ObjectOperations {
         do throws(ClusterError) { first = try await reader.next() } catch {
             if error.code == .versionGone { return nil }
             throw S3Error(error, about: request.subject)
+        }
+        if let first, first.readableBytes == response.bytes, response.bytes <= Self.wholeBytesMax {
+            return .whole(
+                HTTPResponse(response.status, headers: response.headers, body: .bytes(first))
+            )
         }
         let body = ObjectStream(first: first, rest: reader)
         return .stream(response.status, headers: response.headers, body, length: response.bytes)
