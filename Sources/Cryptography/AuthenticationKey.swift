@@ -21,14 +21,23 @@ package struct AuthenticationKey: Sendable, CustomStringConvertible, CustomRefle
     }
 
     package func code(for message: [UInt8]) -> [UInt8] {
-        Digest.sha256(of: self.outer, Digest.sha256(of: self.inner, message))
+        self.withCode(for: message) { code in unsafe code.withUnsafeBytes { unsafe Array($0) } }
     }
 
     /// Compares in constant time.
     package func isCode(_ code: [UInt8], for message: [UInt8]) -> Bool {
-        let right = self.code(for: message)
-        guard code.count == right.count else { return false }
-        return unsafe CRYPTO_memcmp(code, right, right.count) == 0
+        self.withCode(for: message) { right in
+            guard code.count == right.count else { return false }
+            return unsafe right.withUnsafeBytes {
+                unsafe CRYPTO_memcmp(code, $0.baseAddress, code.count) == 0
+            }
+        }
+    }
+
+    private func withCode<Value>(for message: [UInt8], _ body: (Span<UInt8>) -> Value) -> Value {
+        Digest.withSHA256(of: self.inner, message.span) { digest in
+            Digest.withSHA256(of: self.outer, digest, body)
+        }
     }
 
     package var description: String { "<authentication key>" }

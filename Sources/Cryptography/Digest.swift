@@ -39,19 +39,25 @@ package struct Digest: Sendable {
     package static func sha256(of bytes: [UInt8]) -> [UInt8] { Self.digest(.sha256, of: bytes) }
     package static func sha512(of bytes: [UInt8]) -> [UInt8] { Self.digest(.sha512, of: bytes) }
 
-    /// The digest of two strings, one after the other.
-    static func sha256(of first: [UInt8], _ second: [UInt8]) -> [UInt8] {
-        Self.digest(.sha256, of: first, second)
-    }
-
-    private static func digest(
-        _ algorithm: Algorithm,
+    /// Passes the SHA-256 of two strings, one after the other, to `body`; it is on the stack.
+    static func withSHA256<Value>(
         of first: [UInt8],
-        _ second: [UInt8] = []
-    ) -> [UInt8] {
-        let context = DigestContext.idle(algorithm)
+        _ second: Span<UInt8>,
+        _ body: (Span<UInt8>) -> Value
+    ) -> Value {
+        let context = DigestContext.idle(.sha256)
         unsafe first.withUnsafeBytes { unsafe context.update($0) }
         unsafe second.withUnsafeBytes { unsafe context.update($0) }
+        var digest = InlineArray<32, UInt8>(repeating: 0)
+        var output = digest.mutableSpan
+        unsafe output.withUnsafeMutableBufferPointer { unsafe context.finalize(into: $0) }
+        context.release()
+        return body(digest.span)
+    }
+
+    private static func digest(_ algorithm: Algorithm, of bytes: [UInt8]) -> [UInt8] {
+        let context = DigestContext.idle(algorithm)
+        unsafe bytes.withUnsafeBytes { unsafe context.update($0) }
         defer { context.release() }
         return context.finalize()
     }
@@ -104,14 +110,21 @@ private final class DigestContext: @unchecked Sendable {
         precondition(isTaken == 1, "libcrypto takes no bytes.")
     }
 
+    private var digestBytes: Int { Int(unsafe EVP_MD_get_size(EVP_MD_CTX_get0_md(self.context))) }
+
     /// - Precondition: only ``begin(_:)`` or ``release()`` follows.
     func finalize() -> [UInt8] {
-        let byteCount = Int(unsafe EVP_MD_get_size(EVP_MD_CTX_get0_md(self.context)))
+        let byteCount = self.digestBytes
         return unsafe [UInt8](unsafeUninitializedCapacity: byteCount) { buffer, count in
-            let isDone = unsafe EVP_DigestFinal_ex(self.context, buffer.baseAddress, nil)
-            precondition(isDone == 1, "libcrypto ends no digest.")
+            unsafe self.finalize(into: buffer)
             count = byteCount
         }
+    }
+
+    func finalize(into digest: UnsafeMutableBufferPointer<UInt8>) {
+        precondition(digest.count >= self.digestBytes, "The digest fits.")
+        let isDone = unsafe EVP_DigestFinal_ex(self.context, digest.baseAddress, nil)
+        precondition(isDone == 1, "libcrypto ends no digest.")
     }
 }
 
