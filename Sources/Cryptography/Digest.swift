@@ -78,15 +78,15 @@ private final class DigestContext: @unchecked Sendable {
         precondition(isReady == 1, "libcrypto begins no digest.")
     }
 
-    /// Contexts for digests of whole messages: creating one costs more than a short digest.
-    private static let idle = Mutex<[DigestContext]>([])
-    private static let idleMax = 16
+    /// A context for digests of whole messages: creating one costs more than a short digest.
+    ///
+    /// Without a mutex, on which many threads form a lock convoy (docs/reports/profiles.md).
+    private static let idle = unsafe Atomic<Unmanaged<DigestContext>?>(nil)
 
-    /// An idle context, which now begins a digest; a new one if there is none.
+    /// The idle context, which now begins a digest; a new one if another thread has it.
     static func idle(_ algorithm: Digest.Algorithm) -> DigestContext {
-        guard let context = Self.idle.withLock({ $0.popLast() }) else {
-            return DigestContext(algorithm)
-        }
+        let context = unsafe Self.idle.exchange(nil, ordering: .acquiring)?.takeRetainedValue()
+        guard let context else { return DigestContext(algorithm) }
         context.begin(algorithm)
         return context
     }
@@ -95,7 +95,7 @@ private final class DigestContext: @unchecked Sendable {
     ///
     /// - Precondition: the caller does not use it again.
     func release() {
-        Self.idle.withLock { if $0.count < Self.idleMax { $0.append(self) } }
+        unsafe Self.idle.exchange(.passRetained(self), ordering: .acquiringAndReleasing)?.release()
     }
 
     init(copying other: DigestContext) {
