@@ -10,7 +10,8 @@ import pytest
 from cluster import QUIET, content, started, wait_until
 from fast import FastClient
 
-ALLOCATIONS_MAX = 95
+# 79.7 on an idle machine. Timers add up to four on a slow one.
+ALLOCATIONS_MAX = 84
 REQUESTS = 500
 ROUNDS = 5
 KEY = "photos/2026/cat.jpg"
