@@ -15,6 +15,8 @@ enum MetricHelp {
         "connections_dropped_total": "Connections closed or refused because too many were open.",
         "ring_epoch": "Epoch of the layout in force; 0 before the first.",
         "cluster_nodes": "Nodes of the layout in force.",
+        "clock_skew_seconds": "How far this node's clock is ahead of the median of all members.",
+        "clock_spread_seconds": "Distance from the earliest to the latest clock of all members.",
         "disk_free_bytes": "Free bytes of the file system that holds the data directory.",
         "disk_size_bytes": "Size of the file system that holds the data directory.",
         "node_messages_total": "Readable requests from peers and from the node's own coordinator.",

@@ -27,6 +27,7 @@ package final class Membership: Sendable {
     let settings: MembershipSettings
     let logger: Logger
     let log: LayoutChangeLog
+    package let clocks: ClockMonitor
 
     /// `local` is the own node; `logger` writes nothing by default.
     package init(
@@ -45,6 +46,7 @@ package final class Membership: Sendable {
         self.settings = settings
         self.logger = logger
         self.log = LayoutChangeLog(logger, self.environment.time)
+        self.clocks = ClockMonitor(metadata: manifests.metadata, logger: logger)
     }
 
     /// Pause between two checks of the own node's layout.

@@ -54,6 +54,14 @@ extension PeerCaller {
         }
     }
 
+    /// A node's wall clock, in microseconds since 1970.
+    package func clock(
+        of node: NodeID,
+        within timeout: Duration
+    ) async throws(PeerCallError) -> UInt64 {
+        try await self.execute(.clock, node, nil, timeout)
+    }
+
     /// Returns once the node has made the layout, or a newer one, durable.
     package func pushLayout(
         _ layout: LayoutRecord,

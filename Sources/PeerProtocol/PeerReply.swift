@@ -172,7 +172,7 @@ extension PeerReply {
         case .register, .scan, .fence, .writeChunk, .readChunk, .pullChunk, .dropManifest,
             .pushLayout, .describe, .digests, .ballots, .announce, .inFlight, .haveChunks,
             .listChunks, .dropCopies, .scrubChunks, .heldRows, .install, .fences, .raiseFences,
-            .floors, .raiseFloors, .change, .composeChunk, .format, .compareRows:
+            .floors, .raiseFloors, .change, .composeChunk, .format, .clock, .compareRows:
             throw .unknownTag(message.kind)
         }
         try reader.finish()

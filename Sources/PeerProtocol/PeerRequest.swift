@@ -23,6 +23,8 @@ package enum PeerRequest: Sendable {
     case describe
     /// Which ``ClusterFormat`` the node reads and writes; answered in any epoch.
     case format
+    /// The node's wall clock, in microseconds since 1970; answered in any epoch.
+    case clock
     /// The digests of a partition's ranges; nil requests one digest for each partition.
     case digests(PartitionID?)
     case ballots(BallotRequest)
@@ -82,7 +84,7 @@ extension PeerRequest {
             manifest.encode(into: &writer)
             writer.writeList(kept) { $1.encode(into: &$0) }
         case .pushLayout(let layout): layout.encode(into: &writer)
-        case .describe, .format: break
+        case .describe, .format, .clock: break
         case .digests(let partition): writer.writeOptional(partition) { $1.encode(into: &$0) }
         case .ballots(let request): request.encode(into: &writer)
         case .compareRows(let rows): writer.writeList(rows) { $1.encode(into: &$0) }
@@ -128,6 +130,7 @@ extension PeerRequest {
         case .pushLayout: .pushLayout
         case .describe: .describe
         case .format: .format
+        case .clock: .clock
         case .digests: .digests
         case .ballots: .ballots
         case .compareRows: .compareRows
@@ -190,6 +193,7 @@ extension PeerRequest {
         case .pushLayout: self = .pushLayout(try LayoutRecord(from: &reader))
         case .describe: self = .describe
         case .format: self = .format
+        case .clock: self = .clock
         case .digests:
             self = .digests(
                 try reader.readOptional {

@@ -58,7 +58,7 @@ final class AdmissionControl: Sendable {
         case .scrubChunks: return (self.chunks, Limit.chunkBytes)
         case .register, .fence, .dropManifest, .pushLayout, .describe, .digests, .ballots,
             .announce, .inFlight, .haveChunks, .listChunks, .dropCopies, .fences, .raiseFences,
-            .floors, .raiseFloors, .change, .format, .compareRows:
+            .floors, .raiseFloors, .change, .format, .clock, .compareRows:
             return nil
         }
     }

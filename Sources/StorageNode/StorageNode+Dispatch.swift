@@ -71,6 +71,7 @@ extension StorageNode {
             return .done(
                 UInt64(self.clusterFormat.number) << 8 | UInt64(ClusterFormat.newest.number)
             )
+        case .clock: return .done(self.environment.time.wallMicroseconds)
         case .describe:
             let layout = self.layouts.layout?.record
             return .description(NodeDescription(node: self.description, layout: layout))

@@ -267,7 +267,7 @@ extension StorageNode {
     /// under different layouts.
     private func refusal(of request: PeerRequest, epoch: UInt64) -> PeerReply? {
         switch request {
-        case .describe, .format, .pushLayout, .announce: return nil
+        case .describe, .format, .clock, .pushLayout, .announce: return nil
         default: break
         }
         guard self.announcement.withLock({ $0.isComplete }) else {

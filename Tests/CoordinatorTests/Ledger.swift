@@ -116,6 +116,7 @@ final class Ledger: Sendable {
         case .pushLayout: return "push layout"
         case .describe: return "describe"
         case .format: return "format"
+        case .clock: return "clock"
         case .digests: return "digests"
         case .ballots: return "ballots"
         case .compareRows: return "compare rows"

@@ -136,9 +136,9 @@ struct TestCluster: Sendable {
     }
 
     /// Restarts a crashed node; does not wait until it serves.
-    func restarted(_ index: Int) async throws -> TestCluster {
+    func restarted(_ index: Int, skewSeconds: Int64 = 0) async throws -> TestCluster {
         let machine = self.nodes[index].machine
-        machine.restart()
+        machine.restart(skewMicroseconds: skewSeconds * 1_000_000)
         var cluster = self
         cluster.nodes[index] = try await Self.open(
             machine,

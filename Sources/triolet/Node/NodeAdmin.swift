@@ -46,7 +46,8 @@ struct NodeAdmin: AdminSource {
         self.connections = connections
     }
 
-    /// Ready if this node is a member, its restart is announced, and a quorum replies.
+    /// Ready if this node is a member with a usable clock, has announced its restart, and a quorum
+    /// replies.
     ///
     /// A quorum read of a bucket that does not exist proves the latter. In a rolling restart the
     /// next node may stop once this one is ready.
@@ -77,6 +78,16 @@ struct NodeAdmin: AdminSource {
         } catch  where error.code != .bucketNotFound {
             return .notReady("no quorum of nodes answers")
         } catch {}
+        guard let skew = coordinator.membership.clocks.skew else {
+            return .notReady("comparing the clock with the other nodes")
+        }
+        guard skew.level < .excessive else {
+            let direction = skew.seconds > 0 ? "ahead of" : "behind"
+            return .notReady(
+                "the clock is \(abs(skew.wholeSeconds)) s \(direction) the other nodes: "
+                    + "run timedatectl set-ntp true"
+            )
+        }
         let needsStartup = !membership.buckets.isEmpty || node.clusterFormat < .newest
         guard !needsStartup || membership.startup.isComplete else {
             return .notReady("negotiating the cluster format, and creating buckets")
@@ -115,6 +126,7 @@ struct NodeAdmin: AdminSource {
             repairState: self.coordinator.maintenance.repair.status,
             space: space
         )
+        if let skew = self.coordinator.membership.clocks.skew { self.gauges.record(skew) }
     }
 
     func answering(_ nodes: [LayoutNode]) async -> Set<NodeID> {
@@ -154,10 +166,17 @@ private struct NodeGauges: Sendable {
     private let repairsOldest = Gauge(label: "chunk_repairs_oldest_seconds")
     private let diskFree = Gauge(label: "disk_free_bytes")
     private let diskSize = Gauge(label: "disk_size_bytes")
+    private let clockSkew = Gauge(label: "clock_skew_seconds")
+    private let clockSpread = Gauge(label: "clock_spread_seconds")
     private let process = ProcessMetrics()
 
     init() {
         Gauge(label: "build_info", dimensions: [("version", ProductVersion.text)]).record(1)
+    }
+
+    func record(_ skew: ClockSkew) {
+        self.clockSkew.record(skew.seconds)
+        self.clockSpread.record(skew.spreadSeconds)
     }
 
     func record(

@@ -93,10 +93,11 @@ struct MembershipService: Service {
                     "epoch": "\(self.coordinator.layout?.epoch ?? 0)",
                 ]
             )
-            await self.coordinator.membership.raiseFormat()
-            for bucket in self.buckets { await self.create(bucket) }
-            self.startup.flag.store(true, ordering: .relaxed)
             await withDiscardingTaskGroup { group in
+                group.addTask { await self.coordinator.membership.clocks.run() }
+                await self.coordinator.membership.raiseFormat()
+                for bucket in self.buckets { await self.create(bucket) }
+                self.startup.flag.store(true, ordering: .relaxed)
                 group.addTask { await self.coordinator.maintenance.lifecycle.run() }
                 await self.coordinator.runMaintenance()
             }
