@@ -106,7 +106,7 @@ let pinned: [Target.Dependency] = [
 let fuzzed: [Target.Dependency] = [
     "StoreModel", "Register", "Content", "Wire", "S3Protocol", "Runtime", "PeerProtocol",
     "Peering", "ChunkStore", "MetadataStore", "ObjectStore", "MetadataClient", "ChunkClient",
-    "Manifests", "Maintenance", "Membership", "Coordinator", "S3Gateway",
+    "Manifests", "Maintenance", "Membership", "Coordinator", "HTTPServer", "S3Gateway",
 ]
 
 /// The same sources twice: a program that makes inputs up, and tests that replay those kept.

@@ -18,7 +18,8 @@ x-settings: &settings
   TRIOLET_ROOT_SECRET_KEY: ${ROOT_SECRET_KEY:?see the first lines of this file}
   TRIOLET_ADMIN_LISTEN: 0.0.0.0:7331
   TRIOLET_ADMIN_TOKEN: ${ADMIN_TOKEN:?see the first lines of this file}
-  # All clients have the address of the load balancer.
+  # All clients have the address of the load balancer. With a fixed one for it, set TRIOLET_S3_TRUSTED_PROXIES
+  # instead: docs/operate/load-balancer.md.
   TRIOLET_S3_CONNECTIONS_PER_CLIENT: "1024"
 
 services:

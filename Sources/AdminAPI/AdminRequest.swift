@@ -31,7 +31,7 @@ struct AdminRequest: Sendable {
         }
         self.method = head.method
         self.headers = HTTPHeaders(head.headers.map { ($0.name, $0.value.withoutEndSpace) })
-        self.remote = exchange.remote
+        self.remote = exchange.client.socket
         self.body = exchange.body
     }
 

@@ -65,7 +65,7 @@ struct AdminRouter: HTTPResponder {
             response = self.response(to: error)
         } catch let end as HTTPConnectionError {
             // Without a response the connection is reset.
-            guard let refusal = self.refusal(of: end) else { return }
+            guard let refusal = self.refusal(of: end, from: exchange.client) else { return }
             response = refusal
         } catch {
             self.logger.error(
@@ -93,12 +93,12 @@ struct AdminRouter: HTTPResponder {
                 "method": "\(head.method.rawValue)",
                 "path": "\(head.uri)",
                 "status": "\(status.code)",
-                "remote": "\(exchange.remote?.ipAddress ?? "unknown")",
+                "remote": "\(exchange.client.socket?.ipAddress ?? "unknown")",
             ]
         )
     }
 
-    func refusal(of end: HTTPConnectionError) -> HTTPResponse? {
+    func refusal(of end: HTTPConnectionError, from _: ClientAddress) -> HTTPResponse? {
         switch end {
         case .malformed: self.response(to: AdminError(.invalid, "invalid HTTP request"))
         case .headerTooLarge: HTTPResponse(.requestHeaderFieldsTooLarge)

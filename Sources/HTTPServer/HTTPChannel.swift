@@ -2,13 +2,14 @@ package import NIOCore
 import NIOHTTP1
 package import Runtime
 import ServiceLifecycle
+import Synchronization
 
 /// Request handler of a port.
 package protocol HTTPResponder: Sendable {
     /// Answers one request; if the response is incomplete on return, the connection is reset.
     func answer(_ exchange: HTTPExchange) async
     /// The response to input that is not a request; nil closes the connection without one.
-    func refusal(of error: HTTPConnectionError) -> HTTPResponse?
+    func refusal(of error: HTTPConnectionError, from client: ClientAddress) -> HTTPResponse?
 }
 
 /// Creates the TLS handler of one new connection.
@@ -26,6 +27,7 @@ package struct HTTPChannel: Sendable {
     let limits: HTTPLimits
     private let responder: any HTTPResponder
     private let connections: ConnectionLimiter
+    private let proxies: TrustedProxies
     private let tls: TLSHandlerFactory?
 
     /// Without `tls` connections are not encrypted.
@@ -33,8 +35,10 @@ package struct HTTPChannel: Sendable {
         limits: HTTPLimits,
         responder: any HTTPResponder,
         connections: ConnectionLimiter,
+        proxies: TrustedProxies = TrustedProxies(),
         tls: TLSHandlerFactory? = nil
     ) {
+        self.proxies = proxies
         self.tls = tls
         self.limits = limits
         self.connections = connections
@@ -43,8 +47,12 @@ package struct HTTPChannel: Sendable {
 
     /// Adds the handlers of an accepted connection, or closes it if the limiter rejects it.
     func configure(_ channel: any Channel) -> EventLoopFuture<HTTPConnection> {
-        let connection = channel.eventLoop.makeCompletedFuture {
-            guard let entry = self.connections.admit(channel) else {
+        let configured = channel.eventLoop.makeCompletedFuture {
+            // A connection that was reset before its accept has no address, which policies need.
+            guard channel.remoteAddress != nil else { throw ChannelError.ioOnClosedChannel }
+            let isProxy = self.proxies.contains(channel.remoteAddress)
+            let hasProxyHeader = isProxy && self.proxies.header == .proxyProtocol
+            guard let entry = self.connections.admit(channel, isProxy: isProxy) else {
                 throw ChannelError.ioOnClosedChannel
             }
             try Self.setOptions(channel)
@@ -53,34 +61,52 @@ package struct HTTPChannel: Sendable {
                 limits: self.limits,
                 firstByteTimeout: isCrowded ? self.limits.firstByteTimeout : self.limits.idleTimeout
             )
-            var decoding = NIOHTTPDecoderLimitConfiguration()
-            decoding.maxHeaderFieldSize = self.limits.headerBytes
-            decoding.maxHeaderListSize = self.limits.headerBytes
-            decoding.maxHeaderFieldCount = self.limits.headerFields
-            let decoder = HTTPRequestDecoder(
-                leftOverBytesStrategy: .dropBytes,
-                limitConfiguration: decoding
-            )
-            if let tls = self.tls {
-                // The handshake counts as part of the first head: it has the same timeout.
-                try channel.pipeline.syncOperations.addHandler(tls(), name: Self.tlsHandlerName)
-            }
-            // The decoder buffers spaces before a value, and bytes after an upgrade, without
-            // counting them.
-            let bytesMax = self.limits.headerBytes
-            try channel.pipeline.syncOperations.addHandlers([
-                ByteToMessageHandler(decoder, maximumBufferSize: bytesMax), handler,
-            ])
-            return HTTPConnection(
+            let connection = HTTPConnection(
                 channel: channel,
                 handler: handler,
                 entry: entry,
+                proxies: isProxy && !hasProxyHeader ? self.proxies : nil,
                 isSecure: self.tls != nil
             )
+            let pipeline = channel.pipeline.syncOperations
+            if hasProxyHeader {
+                try pipeline.addHandler(ProxyProtocolHandler { self.admit($0, on: connection) })
+            }
+            // The handshake counts as part of the first head: it has the same timeout.
+            if let tls = self.tls { try pipeline.addHandler(tls(), name: Self.tlsHandlerName) }
+            try pipeline.addHandlers([self.decoder(), handler])
+            return connection
         }
         // The listener closes only connections that were configured.
-        connection.whenFailure { _ in channel.close(promise: nil) }
-        return connection
+        configured.whenFailure { _ in channel.close(promise: nil) }
+        return configured
+    }
+
+    private func decoder() -> ByteToMessageHandler<HTTPRequestDecoder> {
+        var decoding = NIOHTTPDecoderLimitConfiguration()
+        decoding.maxHeaderFieldSize = self.limits.headerBytes
+        decoding.maxHeaderListSize = self.limits.headerBytes
+        decoding.maxHeaderFieldCount = self.limits.headerFields
+        let decoder = HTTPRequestDecoder(
+            leftOverBytesStrategy: .dropBytes,
+            limitConfiguration: decoding
+        )
+        // The decoder buffers spaces before a value, and bytes after an upgrade, without counting
+        // them.
+        return ByteToMessageHandler(decoder, maximumBufferSize: self.limits.headerBytes)
+    }
+
+    /// Counts a proxy's connection as that of the client in its header.
+    ///
+    /// - Returns: false if the limiter refuses it; it is being closed then.
+    private func admit(_ header: ProxyHeader, on connection: HTTPConnection) -> Bool {
+        guard case .client(let socket) = header else { return true }
+        let address = ClientAddress(socket)
+        self.connections.release(connection.origin.withLock { $0.entry })
+        guard let entry = self.connections.admit(connection.channel, client: address.limitKey)
+        else { return false }
+        connection.origin.withLock { $0 = HTTPConnection.Origin(address: address, entry: entry) }
+        return true
     }
 
     /// Reads on demand only, into buffers that grow to 256 KiB with the traffic.
@@ -127,9 +153,10 @@ package struct HTTPChannel: Sendable {
         while true {
             switch await connection.read(head: true) {
             case .head(let head):
-                connection.entry.beginRequest()
+                let entry = connection.origin.withLock { $0.entry }
+                entry.beginRequest()
                 let isOpen = await self.answer(head, on: connection)
-                let isReplaced = !connection.entry.endRequest()
+                let isReplaced = !entry.endRequest()
                 guard isOpen else { return }
                 guard !isReplaced else { return await connection.with { $0.closeGracefully() } }
             case .failed(let error):
@@ -167,9 +194,9 @@ package struct HTTPChannel: Sendable {
     }
 
     private func refuse(_ error: HTTPConnectionError, on connection: HTTPConnection) async {
-        if let response = self.responder.refusal(of: error) {
+        let exchange = HTTPExchange(head: nil, ExchangeState(), connection: connection)
+        if let response = self.responder.refusal(of: error, from: exchange.client) {
             await connection.with { $0.beginExchange(ExchangeState()) }
-            let exchange = HTTPExchange(head: nil, ExchangeState(), connection: connection)
             // The connection closes even if the client does not read the response.
             _ = try? await exchange.send(response)
             await connection.with { $0.closeRejected() }

@@ -1,20 +1,27 @@
 import NIOCore
 import NIOHTTP1
 import Runtime
+import Synchronization
 
 /// Client connection, as its serving task uses it.
 ///
 /// Usable from any thread. On the connection's event loop, where the task runs, calls do not switch
 /// threads.
 final class HTTPConnection: Sendable {
+    /// The other end of the socket, or the client that a PROXY header has named.
+    struct Origin {
+        let address: ClientAddress
+        /// The entry in the port's ``ConnectionLimiter``.
+        let entry: OpenConnection
+    }
+
     let channel: any Channel
     /// Whether the connection uses TLS.
     let isSecure: Bool
-    /// The entry in the port's ``ConnectionLimiter``.
-    let entry: OpenConnection
-    let remote: SocketAddress?
-    /// The client's address and port.
-    let remoteText: String?
+    /// Set if the other end is a proxy that names the client in each request.
+    let proxies: TrustedProxies?
+    /// Changes at most once, before the first request.
+    let origin: Mutex<Origin>
     private let loop: any EventLoop
     private let bound: NIOLoopBound<ConnectionHandler>
 
@@ -22,14 +29,13 @@ final class HTTPConnection: Sendable {
         channel: any Channel,
         handler: ConnectionHandler,
         entry: OpenConnection,
+        proxies: TrustedProxies?,
         isSecure: Bool
     ) {
-        let remote = channel.remoteAddress
         self.channel = channel
-        self.entry = entry
         self.isSecure = isSecure
-        self.remote = remote
-        self.remoteText = remote.flatMap(Self.text)
+        self.proxies = proxies
+        self.origin = Mutex(Origin(address: ClientAddress(channel.remoteAddress), entry: entry))
         self.loop = channel.eventLoop
         self.bound = NIOLoopBound(handler, eventLoop: channel.eventLoop)
     }
@@ -94,10 +100,5 @@ final class HTTPConnection: Sendable {
         } else {
             self.loop.execute { body(self.bound.value) }
         }
-    }
-
-    private static func text(_ address: SocketAddress) -> String? {
-        guard let host = address.ipAddress, let port = address.port else { return nil }
-        return host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
     }
 }

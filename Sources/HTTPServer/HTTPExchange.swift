@@ -1,6 +1,6 @@
 package import NIOCore
 package import NIOHTTP1
-import Runtime
+import Synchronization
 
 /// One request and its response.
 ///
@@ -11,16 +11,10 @@ package struct HTTPExchange: Sendable {
     package let head: HTTPRequestHead?
     /// See ``NIOHTTP1/HTTPRequestHead/hasUnclearLength``.
     package let hasUnclearLength: Bool
+    /// The other end of the connection, or the client that a trusted proxy has named.
+    package let client: ClientAddress
     private let isHead: Bool
     private let connection: HTTPConnection
-
-    package var remote: SocketAddress? { self.connection.remote }
-
-    /// The client's address and port, for logs.
-    package var remoteText: String? { self.connection.remoteText }
-
-    /// The client address as ``ConnectionLimiter`` counts it.
-    package var client: String { self.connection.entry.client }
 
     /// Whether the connection is encrypted (TLS).
     package var isSecure: Bool { self.connection.isSecure }
@@ -31,6 +25,9 @@ package struct HTTPExchange: Sendable {
     init(head: HTTPRequestHead?, _ state: ExchangeState, connection: HTTPConnection) {
         self.head = head
         self.hasUnclearLength = state.hasUnclearLength
+        self.client =
+            head.flatMap { connection.proxies?.client(in: $0.headers) }
+            ?? connection.origin.withLock { $0.address }
         self.isHead = state.isHead
         self.connection = connection
     }

@@ -82,11 +82,20 @@ package final class ConnectionLimiter: Sendable {
 
     /// Counts a new connection until it closes, and closes another one for it at a limit.
     ///
+    /// `client` replaces the channel's own address: the client behind a proxy. Only the limit of
+    /// the port applies to a proxy (`isProxy`), whose connections serve many clients.
+    ///
     /// - Returns: nil if the connection is refused; it is being closed then.
     /// - Complexity: O(open connections) at a limit, otherwise O(1).
-    package func admit(_ channel: any Channel) -> OpenConnection? {
-        let connection = OpenConnection(channel, client: Self.client(channel.remoteAddress))
-        switch self.table.withLock({ self.decide(connection, &$0) }) {
+    package func admit(
+        _ channel: any Channel,
+        client: String? = nil,
+        isProxy: Bool = false
+    ) -> OpenConnection? {
+        let client = client ?? Self.client(channel.remoteAddress)
+        let connection = OpenConnection(channel, client: client)
+        let ownMax = isProxy ? .max : self.connectionsPerClient
+        switch self.table.withLock({ self.decide(connection, ownMax: ownMax, &$0) }) {
         case .admit: break
         case .replace(let other):
             self.replaced.increment()
@@ -100,9 +109,13 @@ package final class ConnectionLimiter: Sendable {
         return connection
     }
 
-    private func decide(_ connection: OpenConnection, _ table: inout Table) -> Decision {
+    private func decide(
+        _ connection: OpenConnection,
+        ownMax: Int,
+        _ table: inout Table
+    ) -> Decision {
         let own = table.open[connection.client]?.count ?? 0
-        let isClientFull = own >= self.connectionsPerClient
+        let isClientFull = own >= ownMax
         guard isClientFull || table.count >= self.connectionsMax else {
             table.insert(connection)
             return .admit
@@ -144,7 +157,7 @@ package final class ConnectionLimiter: Sendable {
 
     /// The client by which connections are counted: an IPv4 address, or the first 64 bits of an
     /// IPv6 address, since one host can have all addresses with them.
-    static func client(_ address: SocketAddress?) -> String {
+    package static func client(_ address: SocketAddress?) -> String {
         guard let text = address?.ipAddress else { return "" }
         guard text.contains(":") else { return text }
         // An IPv4 client of a socket for both.

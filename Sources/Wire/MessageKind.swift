@@ -54,6 +54,7 @@ package enum MessageKind: UInt8, Hashable, Sendable, CaseIterable {
     case compareRows = 30
     /// Nothing → the cluster formats that the node reads and writes.
     case format = 31
+    case clock = 32
     /// A forwarded change of a register → changeReply.
     case change = 18
 

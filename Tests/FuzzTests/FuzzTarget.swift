@@ -25,6 +25,7 @@ struct FuzzTarget: Sendable {
         FuzzTarget("headers", HeaderTarget.check),
         FuzzTarget("object-reads", ObjectReadTarget.check),
         FuzzTarget("form", FormTarget.check),
+        FuzzTarget("proxies", ProxyTarget.check),
     ]
 
     /// Input from peers and disks.

@@ -24,7 +24,7 @@ struct ListenerTests {
             await self.after()
         }
 
-        func refusal(of end: HTTPConnectionError) -> HTTPResponse? { nil }
+        func refusal(of end: HTTPConnectionError, from _: ClientAddress) -> HTTPResponse? { nil }
     }
 
     private static func channel(_ responder: Responder = Responder()) -> HTTPChannel {

@@ -268,6 +268,18 @@ struct ConfigurationTests {
         #expect(again.root == cluster.root)
     }
 
+    @Test("Trusted proxies are addresses or ranges, and their header needs some")
+    func proxies() {
+        let header = ["TRIOLET_S3_PROXY_HEADER": "proxy-protocol"]
+        func errors(_ list: String) -> [String] {
+            self.errors(flags: ["--s3-trusted-proxies", list], environment: header)
+        }
+        #expect(errors("10.0.0.9, 2001:db8::/32").isEmpty)
+        #expect(errors("haproxy,10.0.0.9,10.0.0.0/33").count == 2)
+        #expect(errors("0.0.0.0/0,::/0,10.0.0.9/8,10.0.0.8/29,10.0.0.9/29").count == 4)
+        #expect(self.errors(environment: header) == ["s3.proxy_header needs s3.trusted_proxies"])
+    }
+
     @Test("docs/reference/settings.md has the table of `triolet config settings`")
     func documentation() throws {
         let page = try Repository.text("docs/reference/settings.md")

@@ -13,7 +13,7 @@ extension GatewayRequest {
         var context = PolicyContext()
         context["aws:CurrentTime"] = [self.received.iso8601]
         context["aws:EpochTime"] = [String(self.received.seconds)]
-        context["aws:SourceIp"] = self.exchange.remote?.ipAddress.map { [$0] }
+        context["aws:SourceIp"] = self.exchange.client.socket?.ipAddress.map { [$0] }
         context["aws:SecureTransport"] = [String(self.exchange.isSecure)]
         context["aws:UserAgent"] = self.headers.first("user-agent").map { [$0] }
         context["aws:Referer"] = self.headers.first("referer").map { [$0] }

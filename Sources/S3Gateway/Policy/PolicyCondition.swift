@@ -1,3 +1,4 @@
+import HTTPServer
 import S3Protocol
 
 /// One condition of a statement: an operator, a key and the values it is compared with.

@@ -93,7 +93,7 @@ struct HealthResponder: HTTPResponder {
         }
     }
 
-    func refusal(of error: HTTPConnectionError) -> HTTPResponse? {
-        self.service.refusal(of: error)
+    func refusal(of error: HTTPConnectionError, from client: ClientAddress) -> HTTPResponse? {
+        self.service.refusal(of: error, from: client)
     }
 }

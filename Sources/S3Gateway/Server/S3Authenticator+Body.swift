@@ -21,8 +21,9 @@ extension S3Authenticator {
                 let claim = try SignatureClaim.find(in: request, region: self.region),
                 claim.mayCoverBody
             else { throw error }
-            guard self.bodies.take(for: exchange.client) else { throw S3Error(.slowDown) }
-            defer { self.bodies.release(for: exchange.client) }
+            let client = exchange.client.limitKey
+            guard self.bodies.take(for: client) else { throw S3Error(.slowDown) }
+            defer { self.bodies.release(for: client) }
             let received = try await ReceivedBody.read(exchange.body, time)
             let sender = try await self.sender(claim.accessKey, claim.scope) {
                 key throws(S3Error) in

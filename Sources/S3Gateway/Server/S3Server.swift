@@ -58,6 +58,7 @@ package struct S3Server: Service {
             limits: self.service.settings.limits,
             responder: health ?? self.service,
             connections: self.connections,
+            proxies: self.service.settings.proxies,
             tls: self.settings.tls
         )
         let listener = HTTPListener(

@@ -96,7 +96,7 @@ package final class S3Service: HTTPResponder {
         self.shedder.record(fields, from: started)
         let duration = self.environment.time.now.elapsed(since: started)
         self.instruments.count(fields, duration: duration)
-        self.log(fields, identity, exchange, duration: duration)
+        self.log(fields, identity, exchange.client, head, duration: duration)
     }
 
     /// Answers a request if its user has a free slot.
@@ -105,7 +105,7 @@ package final class S3Service: HTTPResponder {
         _ identity: ResponseIdentity,
         from started: MonotonicInstant
     ) async throws(S3Error) {
-        let user = request.sender.user?.id ?? request.exchange.client
+        let user = request.sender.user?.id ?? request.exchange.client.limitKey
         let share = self.shedder.share(at: started)
         self.overload.update(isSlow: share < .max)
         guard self.slots.take(for: user, atMost: share) else {
@@ -123,7 +123,10 @@ package final class S3Service: HTTPResponder {
         }
     }
 
-    package func refusal(of reason: HTTPConnectionError) -> HTTPResponse? {
+    package func refusal(
+        of reason: HTTPConnectionError,
+        from client: ClientAddress
+    ) -> HTTPResponse? {
         let error: S3Error
         switch reason {
         case .malformed: error = S3Error(.badRequest, "The request is not well-formed HTTP.")
@@ -142,7 +145,7 @@ package final class S3Service: HTTPResponder {
         fields.status = error.status
         fields.error = error.code.rawValue
         fields.cause = "\(reason)"
-        self.log(fields, identity)
+        self.log(fields, identity, client)
         return self.response(error, identity)
     }
 
@@ -365,19 +368,20 @@ package final class S3Service: HTTPResponder {
         identity.addHeaders(to: &response.headers, server: self.settings.serverName, date: date)
     }
 
-    /// One line per request; without an exchange, of input that is not a request.
+    /// One line per request; without a head, of input that is not a request.
     private func log(
         _ fields: RequestRecord.Fields,
         _ identity: ResponseIdentity,
-        _ exchange: HTTPExchange? = nil,
+        _ client: ClientAddress,
+        _ head: HTTPRequestHead? = nil,
         duration: Duration = .zero
     ) {
         let line = RequestLine(
             fields: fields,
             requestID: identity.requestID,
             milliseconds: duration.wholeMicroseconds / 1_000,
-            remote: exchange?.remoteText,
-            userAgent: exchange?.head?.headers.first(name: "user-agent")
+            remote: client.text,
+            userAgent: head?.headers.first(name: "user-agent")
         )
         self.logger.info("request", metadata: ["request": .stringConvertible(line)])
     }

@@ -26,6 +26,8 @@ package struct S3Settings: Sendable {
     /// Interval of the whitespace in such a response; at most 5 s.
     package var keepAliveInterval: Duration = .seconds(5)
     package var limits = HTTPLimits()
+    /// None by default: then no header changes the address of a client.
+    package var proxies = TrustedProxies()
     /// Most requests in progress; further ones are refused with 503 SlowDown.
     ///
     /// Fewer than connections, so that some are left to send that response. An incoming body uses

@@ -3,6 +3,7 @@ import ChunkStore
 import Content
 import Coordinator
 import FoundationEssentials
+import HTTPServer
 import Maintenance
 import MetadataClient
 import MetadataStore
@@ -27,6 +28,7 @@ struct NodeConfiguration: Sendable {
         var connectionsMax: Int
         /// nil: a share of ``connectionsMax``.
         var connectionsPerClient: Int?
+        var proxies: TrustedProxies
         var requestsMax: Int
         /// Largest source of a copy, in bytes.
         var copyBytesMax: UInt64
@@ -156,6 +158,7 @@ struct NodeConfiguration: Sendable {
         let listen = reader.address("s3.listen")
         let connections = reader.count("s3.connections")
         let connectionsPerClient = reader.count("s3.connections_per_client")
+        let proxies = Self.proxies(&reader)
         let requests = reader.count("s3.requests")
         let copyLimit = reader.limit("s3.copy_limit")
         let encryptedDisks = reader.choice("s3.encrypted_disks")
@@ -168,10 +171,29 @@ struct NodeConfiguration: Sendable {
             domains: reader.list("s3.domains").map { $0.lowercased() },
             connectionsMax: connections,
             connectionsPerClient: connectionsPerClient,
+            proxies: proxies,
             requestsMax: requests,
             copyBytesMax: copyLimit,
             hasEncryptedDisks: encryptedDisks == "true"
         )
+    }
+
+    private static func proxies(_ reader: inout SettingReader) -> TrustedProxies {
+        let texts = reader.list("s3.trusted_proxies")
+        for text in texts {
+            // `10.0.0.9/8` is how `ip address` prints one host; clients could be in that range.
+            if let range = AddressRange(text), range.isNetwork, range.bits > 0 { continue }
+            reader.addError(
+                "invalid s3.trusted_proxies: \"\(text)\" (expected an address such as 10.0.0.9, or "
+                    + "a range without clients such as 10.0.0.8/29)"
+            )
+        }
+        let header =
+            reader.choice("s3.proxy_header").flatMap(TrustedProxies.Header.init) ?? .xForwardedFor
+        if texts.isEmpty, header != .xForwardedFor {
+            reader.addError("s3.proxy_header needs s3.trusted_proxies")
+        }
+        return TrustedProxies(texts.compactMap(AddressRange.init), header: header)
     }
 
     private static func tls(_ reader: inout SettingReader) -> TLS? {

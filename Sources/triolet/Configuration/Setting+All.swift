@@ -73,8 +73,20 @@ extension Setting {
             "s3.connections_per_client",
             .count(1...100_000),
             "[three quarters of s3.connections]",
-            "Most connections of one client address (IPv6: of one /64). Behind a single proxy: "
-                + "s3.connections."
+            "Most connections of one client address (IPv6: of one /64), except a trusted proxy."
+        ),
+        Setting(
+            "s3.trusted_proxies",
+            .list,
+            "[none]",
+            "Addresses or ranges (10.0.0.0/28) of load balancers, which name the client for logs, "
+                + "policies and limits. No client may have one of them."
+        ),
+        Setting(
+            "s3.proxy_header",
+            .choice(TrustedProxies.Header.allCases.map(\.rawValue)),
+            TrustedProxies.Header.xForwardedFor.rawValue,
+            "How all of s3.trusted_proxies name the client. The other ways are ignored."
         ),
         Setting(
             "s3.requests",

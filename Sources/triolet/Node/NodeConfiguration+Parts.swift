@@ -79,6 +79,7 @@ extension NodeConfiguration {
         settings.hasEncryptedDisks = self.s3.hasEncryptedDisks
         settings.limits.connectionsMax = self.s3.connectionsMax
         settings.limits.connectionsPerClient = self.s3.connectionsPerClient
+        settings.proxies = self.s3.proxies
         settings.requestsMax = self.s3.requestsMax
         let logger = Logger(label: "triolet.s3")
         return S3Server(

@@ -37,7 +37,9 @@ struct StatusPage: Service, HTTPResponder {
         _ = try? await exchange.send(await self.response(to: head))
     }
 
-    func refusal(of _: HTTPConnectionError) -> HTTPResponse? { HTTPResponse(.badRequest) }
+    func refusal(of _: HTTPConnectionError, from _: ClientAddress) -> HTTPResponse? {
+        HTTPResponse(.badRequest)
+    }
 
     private func response(to head: HTTPRequestHead) async -> HTTPResponse {
         guard head.method == .GET || head.method == .HEAD else {

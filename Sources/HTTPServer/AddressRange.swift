@@ -1,13 +1,11 @@
-import S3Protocol
-
 /// An IP address, or a range of them: `192.0.2.0/24`, `2001:db8::/32`.
-struct AddressRange: Hashable, Sendable {
+package struct AddressRange: Hashable, Sendable {
     /// Four bytes, or sixteen.
-    let bytes: [UInt8]
+    package let bytes: [UInt8]
     /// The first bits, which are the same in the whole range.
-    let bits: Int
+    package let bits: Int
 
-    init?(_ text: String) {
+    package init?(_ text: String) {
         let parts = text.split(separator: "/", omittingEmptySubsequences: false)
         guard parts.count <= 2, let address = parts.first,
             let bytes = address.contains(":")
@@ -63,8 +61,13 @@ struct AddressRange: Hashable, Sendable {
         return head + [UInt8](repeating: 0, count: 16 - head.count - tail.count) + tail
     }
 
+    /// Whether the bits behind the prefix are 0: true for `10.0.0.0/8`, false for `10.0.0.9/8`.
+    package var isNetwork: Bool {
+        (self.bits..<self.bytes.count * 8).allSatisfy { self.bytes[$0 / 8] & 0x80 >> ($0 % 8) == 0 }
+    }
+
     /// Whether all addresses of the other range are in this one.
-    func contains(_ other: AddressRange) -> Bool {
+    package func contains(_ other: AddressRange) -> Bool {
         guard other.bytes.count == self.bytes.count, other.bits >= self.bits else { return false }
         for bit in 0..<self.bits {
             let mask = UInt8(0x80) >> UInt8(bit % 8)
@@ -77,7 +80,7 @@ struct AddressRange: Hashable, Sendable {
 extension UInt8 {
     /// Decimal digits without a sign.
     fileprivate init?(digits text: Substring) {
-        guard text.hasOnlyDigits else { return nil }
+        guard text.utf8.allSatisfy({ (0x30...0x39).contains($0) }) else { return nil }
         self.init(text)
     }
 }

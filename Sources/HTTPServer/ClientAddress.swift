@@ -1,0 +1,38 @@
+package import NIOCore
+import Runtime
+
+/// A client's address, in the forms that logs, policies and limits need.
+package final class ClientAddress: Sendable {
+    /// A client that a trusted proxy has not named by an IP address.
+    package static let unknown = ClientAddress(nil)
+
+    /// The port is 0 if a proxy has named none.
+    package let socket: SocketAddress?
+    /// Address and port, for logs.
+    package let text: String
+    /// The client as ``ConnectionLimiter`` and other limits count it.
+    package let limitKey: String
+
+    init(_ socket: SocketAddress?) {
+        self.socket = socket
+        self.limitKey = ConnectionLimiter.client(socket)
+        guard let host = socket?.ipAddress, let port = socket?.port else {
+            self.text = "unknown"
+            return
+        }
+        self.text = port == 0 ? host : host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
+    }
+}
+
+extension SocketAddress {
+    /// Parses an IP address without brackets and zone; never resolves a name.
+    init?(numericHost host: Substring, port: UInt16) {
+        guard !host.utf8.contains(UInt8(ascii: "/")), let range = AddressRange(String(host)),
+            let address = try? SocketAddress(
+                packedIPAddress: ByteBuffer(bytes: range.bytes),
+                port: Int(port)
+            )
+        else { return nil }
+        self = address
+    }
+}
