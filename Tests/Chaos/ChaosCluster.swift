@@ -290,12 +290,15 @@ final class ChaosCluster: Sendable {
         }
     }
 
-    /// Runs a command of the program.
+    /// Runs a command of the program that takes the admin token.
     func run(_ arguments: [String]) async throws -> String {
+        let tokenFile = "\(self.directory)/admin.token"
+        try Self.adminToken.write(toFile: tokenFile, atomically: false, encoding: .utf8)
+        try FileManager.default.setAttributes([.posixPermissions: 0o600], ofItemAtPath: tokenFile)
         let process = Process()
         let pipe = Pipe()
         process.executableURL = URL(fileURLWithPath: self.binary)
-        process.arguments = arguments
+        process.arguments = arguments + ["--token-file", tokenFile]
         process.standardOutput = pipe
         process.standardError = pipe
         try process.run()
