@@ -205,23 +205,6 @@ class Cluster:
     def node_total(self, node, name, **labels):
         return self.total(name, [node], **labels)
 
-    def settled_bytes(self):
-        """Stored bytes once garbage collection and replication have finished."""
-        known, since = None, time.monotonic()
-
-        def is_stable():
-            nonlocal known, since
-            totals = {"triolet_chunks_stored_bytes": 0, "triolet_garbage_waiting_rows": 0}
-            for name, _, value in self.metrics():
-                if name in totals:
-                    totals[name] += value
-            if totals != known or totals["triolet_garbage_waiting_rows"] > 0:
-                known, since = totals, time.monotonic()
-            return time.monotonic() - since > 1.3
-
-        wait_until(is_stable, "garbage collection and replication do not finish")
-        return known["triolet_chunks_stored_bytes"]
-
     # Clients
 
     def keys(self):

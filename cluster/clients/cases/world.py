@@ -1,6 +1,7 @@
 """Test fixture of the acceptance cases: a cluster, three users, two buckets and an object."""
 
 import itertools
+import time
 
 from cluster import QUICK, started, wait_until
 from raw import Raw
@@ -106,7 +107,20 @@ class World:
 
     def stored_bytes(self):
         """Stored bytes once garbage collection and replication have finished."""
-        return self.cluster.settled_bytes()
+        known, since = None, time.monotonic()
+
+        def is_stable():
+            nonlocal known, since
+            totals = {"triolet_chunks_stored_bytes": 0, "triolet_garbage_waiting_rows": 0}
+            for name, _, value in self.cluster.metrics():
+                if name in totals:
+                    totals[name] += value
+            if totals != known or totals["triolet_garbage_waiting_rows"] > 0:
+                known, since = totals, time.monotonic()
+            return time.monotonic() - since > 1.3
+
+        wait_until(is_stable, "garbage collection and replication do not finish")
+        return known["triolet_chunks_stored_bytes"]
 
     def wait_until_freed(self, stored):
         """Waits until at most `stored` bytes are stored: a result of `stored_bytes()`."""
