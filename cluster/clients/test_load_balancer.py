@@ -3,8 +3,6 @@
 import contextlib
 import http.client
 import json
-import os
-import signal
 import socket
 import ssl
 import struct
@@ -14,6 +12,7 @@ from pathlib import Path
 import pytest
 
 from cluster import content, started, wait_until
+from faults import paused
 from test_tls import make_certificate
 
 PROXY, CLIENT, STRANGER = "127.0.0.9", "127.0.0.5", "127.0.0.6"
@@ -110,13 +109,10 @@ def test_a_connection_that_was_reset_before_its_accept_is_not_served(tmp_path):
     """Health checks of HAProxy end that way; the socket has no address then."""
     with contextlib.contextmanager(started)(tmp_path / "cluster", nodes=1) as cluster:
         s3, threads = cluster.s3(1), Path(f"/proc/{cluster.pid(1)}/task")
-        os.kill(cluster.pid(1), signal.SIGSTOP)
-        try:
+        with paused(cluster, 1):
             wait_until(lambda: all(state(thread) == "T" for thread in threads.iterdir()), "the node is paused")
             with socket.create_connection(("127.0.0.1", cluster.base_port)) as connection:
                 connection.sendall(b"GET /office/plan HTTP/1.1\r\nHost: localhost\r\n\r\n")
                 connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
-        finally:
-            os.kill(cluster.pid(1), signal.SIGCONT)
         s3.list_buckets()
     assert [line["op"] for line in cluster.log(1) if line["msg"] == "request"] == ["ListBuckets"]
