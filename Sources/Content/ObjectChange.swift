@@ -139,6 +139,15 @@ extension ObjectRecord {
     /// The fence must lie above the ceiling of the reference, or the release would not remove it.
     /// Other versions do not matter.
     mutating func drop(_ version: Version, at ballot: Ballot) -> Dropping {
+        let dropping = self.addGarbage(of: version, at: ballot)
+        guard case .dropped = dropping else { return dropping }
+        self.versions.removeAll { $0.id == version.id }
+        self.archive?.totals.remove(version)
+        return .dropped
+    }
+
+    /// Lists the reference of a version or a page as garbage, if it has one.
+    mutating func addGarbage(of version: Version, at ballot: Ballot) -> Dropping {
         if case .manifest(let manifest, _, _, let ceiling) = version.content {
             guard self.garbage.count < Limit.garbage else { return .refused(.garbageFull) }
             guard ballot > ceiling else { return .above(ceiling) }
@@ -146,7 +155,6 @@ extension ObjectRecord {
                 Garbage(entry: .version(version.id), manifest: manifest, fence: ballot)
             )
         }
-        self.versions.removeAll { $0.id == version.id }
         return .dropped
     }
 

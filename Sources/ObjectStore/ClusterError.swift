@@ -77,6 +77,8 @@ package struct ClusterError: Error, Sendable, CustomStringConvertible {
         case dataUnavailable
         /// Too few nodes have free disk space.
         case storageFull
+        /// The write would exceed a quota of the bucket or of its owner.
+        case quotaExceeded
         /// The node has no layout yet: the cluster is starting.
         case notReady
         case internalError
@@ -168,6 +170,7 @@ extension ClusterError.Code {
         case .outcomeUnknown: "the change may or may not have been made"
         case .dataUnavailable: "no intact copy of the content could be read"
         case .storageFull: "too few nodes have free disk space"
+        case .quotaExceeded: "a quota would be exceeded"
         case .notReady: "the node has no layout yet"
         case .internalError: "internal error"
         }

@@ -22,6 +22,11 @@ package protocol ObjectStore: Sendable {
 
     func bucket(_ name: BucketName) async throws(ClusterError) -> BucketSummary
 
+    /// The sizes of a bucket, with the writes that have reached all replicas.
+    ///
+    /// - Throws: `notReady` while all replicas of a partition count their rows after a crash.
+    func usage(of name: BucketName) async throws(ClusterError) -> Usage
+
     /// Deletes an empty bucket.
     ///
     /// A concurrent put either keeps the bucket, or fails.
@@ -52,7 +57,7 @@ package protocol ObjectStore: Sendable {
     @discardableResult
     func delete(_ request: DeleteRequest) async throws(ClusterError) -> DeleteResult
 
-    /// Executes delete requests in order; consecutive ones for versions of one key in one change.
+    /// Executes delete requests: those of one key in order, those of different keys in batches.
     ///
     /// - Returns: the results, in the order of the requests.
     func delete(_ requests: [DeleteRequest]) async -> [Result<DeleteResult, ClusterError>]

@@ -7,6 +7,8 @@ package struct PutPartRequest: Sendable {
     ///
     /// Others follow the body: ``BodySource/checksumsAtEnd()``.
     package var checksums: [Checksum]
+    /// The client's Content-Length; nil if it has sent none.
+    package var announcedBytes: UInt64?
 
     package init(upload: UploadName, number: PartNumber, checksums: [Checksum] = []) {
         self.upload = upload

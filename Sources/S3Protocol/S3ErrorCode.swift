@@ -64,6 +64,7 @@ extension S3Error {
         case objectLockConfigurationNotFound = "ObjectLockConfigurationNotFoundError"
         case ownershipControlsNotFound = "OwnershipControlsNotFoundError"
         case preconditionFailed = "PreconditionFailed"
+        case quotaExceeded = "QuotaExceeded"
         case replicationConfigurationNotFound = "ReplicationConfigurationNotFoundError"
         case requestHeaderSectionTooLarge = "RequestHeaderSectionTooLarge"
         case requestTimeTooSkewed = "RequestTimeTooSkewed"
@@ -80,7 +81,7 @@ extension S3Error {
             switch self {
             case .notModified: 304
             case .accessDenied, .accessForbidden, .invalidAccessKeyId, .requestTimeTooSkewed,
-                .signatureDoesNotMatch:
+                .signatureDoesNotMatch, .quotaExceeded:
                 403
             case .noSuchBucket, .noSuchBucketPolicy, .noSuchCORSConfiguration, .noSuchKey,
                 .noSuchLifecycleConfiguration, .noSuchPart, .noSuchPublicAccessBlock, .noSuchTagSet,
@@ -107,6 +108,7 @@ extension S3Error {
             switch self {
             case .accessDenied: "Access Denied"
             case .accessForbidden: "Access Forbidden"
+            case .quotaExceeded: "The quota of the bucket or of its owner is exceeded."
             case .accessControlListNotSupported: "The bucket does not allow ACLs"
             case .authorizationHeaderMalformed:
                 "The authorization header that you provided is not valid."

@@ -1,6 +1,7 @@
 /// The root of a key's copy-on-write tree of old versions: a part of its record.
 ///
 ///     last sequence number u64 | created u64 | delay u64 | pages: u32 count, each | masks
+///     | totals
 ///
 /// Source: docs/protocol/archive.md.
 package struct ArchiveRoot: Hashable, Sendable, BinaryRecord {
@@ -14,6 +15,8 @@ package struct ArchiveRoot: Hashable, Sendable, BinaryRecord {
     package var pages: [PageReference] = []
     /// Archived versions with these numbers are deleted.
     package var masks = SequenceSet()
+    /// Of all versions of the key, archived or not: sizes are known without a page.
+    package var totals = VersionTotals()
 
     package init(last: UInt64, created: HybridTime) {
         self.last = last
@@ -26,6 +29,7 @@ package struct ArchiveRoot: Hashable, Sendable, BinaryRecord {
         self.delay = try reader.readBounded()
         self.pages = try reader.readPages(limit: Limit.recordPages)
         self.masks = try SequenceSet(from: &reader)
+        self.totals = try VersionTotals(from: &reader)
         guard self.highestArchived <= self.last else {
             throw .invalid("last sequence number")
         }
@@ -38,6 +42,7 @@ package struct ArchiveRoot: Hashable, Sendable, BinaryRecord {
         writer.write(self.delay)
         writer.writeList(self.pages) { $1.encode(into: &$0) }
         self.masks.encode(into: &writer)
+        self.totals.encode(into: &writer)
     }
 
     /// Each version up to this number, except the null version, has a copy in a page.

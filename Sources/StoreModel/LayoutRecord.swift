@@ -22,6 +22,9 @@ package struct LayoutNode: Hashable, Sendable, BinaryRecord {
         self.address = address
     }
 
+    /// Whether only the id is left of a former member, to keep its number in ballots taken.
+    package var isForgotten: Bool { self.name.isEmpty }
+
     package init(from reader: inout ByteReader) throws(RecordError) {
         self.id = try NodeID(from: &reader)
         self.name = try reader.readString(limit: Self.nameBytes)

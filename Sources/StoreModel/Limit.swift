@@ -143,6 +143,10 @@ package enum Limit {
     package static let objectRecordBytes = registerValueBytes - (256 << 10)
     /// Access keys created while the cluster runs: one value of at most 500 KB.
     package static let accessKeys = 1_000
+
+    /// Buckets and users with a quota: one value of at most 90 KB, which each node reads every
+    /// second.
+    package static let quotas = 1_000
     /// Longest id and longest secret of an access key, in bytes.
     ///
     /// Source: AWS Identity and Access Management, AccessKey.

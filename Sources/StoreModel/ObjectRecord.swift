@@ -71,7 +71,7 @@ package struct Garbage: Hashable, Sendable, BinaryRecord {
 ///     | garbage: u32 count, each | last modified u64
 ///
 /// or, if a rename concerns it, `version u8 = 2`, the same, and `fence u64 | pending?`. With
-/// archive pages: `version u8 = 4 | fence u64 | pending? | archive root`, and then the fields of
+/// archive pages: `version u8 = 5 | fence u64 | pending? | archive root`, and then the fields of
 /// version 1, each version after its sequence number.
 ///
 /// Versions are newest first and include delete markers; at most one is the null version, and a
@@ -138,7 +138,7 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
     /// The format version of a record with a rename.
     private static let renamingVersion: UInt8 = 2
     /// The format version of a record with archive pages.
-    static let archiveVersion: UInt8 = 4
+    static let archiveVersion: UInt8 = 5
 
     static func rename(from reader: inout ByteReader) throws(RecordError) -> (
         fence: UInt64, pending: PendingRename?
@@ -191,6 +191,7 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
     package mutating func insertNewest(_ version: Version) {
         var version = version
         version.sequence = self.archive?.number(version) ?? 0
+        self.archive?.totals.add(version)
         self.versions.insert(version, at: 0)
     }
 

@@ -18,6 +18,26 @@ package struct RecordOutline: Sendable {
         self.reader = reader
     }
 
+    /// The sizes of the key's versions; for most records it needs no memory.
+    func usage() throws(RecordError) -> Usage {
+        var (reader, usage) = (self.reader, Usage())
+        var all: (count: Int64, bytes: Int64) = (0, 0)
+        for index in 0..<self.versions {
+            if self.archive != nil { try reader.skip(8) }
+            let (size, isInline) = try Version.size(at: reader)
+            if index + 1 < self.versions { try Version.skip(&reader) }
+            guard let size else { continue }
+            if index == 0 { (usage.objects, usage.bytes) = (1, size) }
+            if isInline { usage.ownedBytes &+= size }
+            all = (all.count + 1, all.bytes &+ size)
+        }
+        if let totals = self.archive?.totals {
+            all = (Int64(bitPattern: totals.count), Int64(bitPattern: totals.bytes))
+        }
+        (usage.oldVersions, usage.oldBytes) = (all.count &- usage.objects, all.bytes &- usage.bytes)
+        return usage
+    }
+
     /// Whether the record itself has an open upload, or the garbage of one.
     ///
     /// A change that closes an upload adds it to the garbage until the change is known to be
@@ -39,6 +59,22 @@ package struct RecordOutline: Sendable {
 }
 
 extension Version {
+    /// The size of an encoded version; nil for a delete marker.
+    fileprivate static func size(at start: ByteReader) throws(RecordError) -> (
+        bytes: Int64?, isInline: Bool
+    ) {
+        var (reader, content) = (start, start)
+        guard (try? Self.skipDescription(&content)) == true else {
+            let version = try Version(from: &reader)
+            let isInline = if case .inline = version.content { true } else { false }
+            return (version.isMarker ? nil : Int64(version.size), isInline)
+        }
+        _ = try VersionID(from: &reader)
+        try reader.skip(1)
+        try reader.skipBytes(limit: Self.etagBytes)
+        return (Int64(try reader.read(UInt64.self)), try content.read(UInt8.self) == 1)
+    }
+
     /// Skips an encoded version; most need no memory.
     fileprivate static func skip(_ reader: inout ByteReader) throws(RecordError) {
         var start = reader

@@ -10,6 +10,7 @@
 ///     bucket   0x40 | name bytes
 ///     layout   0x50
 ///     access keys 0x60
+///     quotas   0x61
 package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomStringConvertible {
     case object(BucketID, ObjectKey)
     /// A multipart upload: in the partition of its object, on the same replicas.
@@ -21,6 +22,8 @@ package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
     case layout
     /// All access keys created while the cluster runs, in one value.
     case accessKeys
+    /// The quotas of all buckets and users, in one value.
+    case quotas
 
     /// First byte of an object's binary form.
     private static let objectTag: UInt8 = 0x10
@@ -55,6 +58,8 @@ package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
             writer.write(UInt8(0x50))
         case .accessKeys:
             writer.write(UInt8(0x60))
+        case .quotas:
+            writer.write(UInt8(0x61))
         }
         assert(writer.bytes.count <= Self.longestRow, "The key of a row is bounded.")
         return writer.bytes
@@ -93,6 +98,8 @@ package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
             self = .layout
         case 0x60:
             self = .accessKeys
+        case 0x61:
+            self = .quotas
         case let tag:
             throw .unknownTag(tag)
         }
@@ -150,7 +157,7 @@ package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
         case .upload(let bucket, let key, _), .part(let bucket, let key, _, _):
             return RegisterKey.object(bucket, key).partition
         case .manifest(let manifest): return manifest.partition
-        case .bucket, .layout, .accessKeys: return .system
+        case .bucket, .layout, .accessKeys, .quotas: return .system
         }
     }
 
@@ -167,7 +174,7 @@ package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
     package var bucket: BucketID? {
         switch self {
         case .object(let bucket, _), .upload(let bucket, _, _), .part(let bucket, _, _, _): bucket
-        case .manifest, .bucket, .layout, .accessKeys: nil
+        case .manifest, .bucket, .layout, .accessKeys, .quotas: nil
         }
     }
 
@@ -187,6 +194,7 @@ package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
         case .bucket(let name): "bucket \(name)"
         case .layout: "layout"
         case .accessKeys: "access keys"
+        case .quotas: "quotas"
         }
     }
 }

@@ -55,6 +55,7 @@ package struct CompactChange: RegisterChange {
         let moved = Set(self.plan.moved.map(\.id))
         guard record.versions.contains(where: { moved.contains($0.id) }) else { return nil }
         var root = ArchiveRoot(last: UInt64(self.plan.order.count), created: record.modified)
+        root.totals = VersionTotals(of: record.versions)
         var planned = self.plan.order[...]
         for index in record.versions.indices.reversed() {
             let version = record.versions[index]

@@ -49,7 +49,7 @@ extension ObjectRecord {
             !pages.contains { $0.id == old.id }
         }
         for page in dropped.sorted(by: { $0.ceiling > $1.ceiling }) {
-            let dropping = self.drop(page.holder, at: ballot)
+            let dropping = self.addGarbage(of: page.holder, at: ballot)
             guard case .dropped = dropping else { return dropping }
         }
         self.archive?.pages = pages

@@ -1,0 +1,87 @@
+/// What a quota limits.
+///
+///     1 | bucket name, or 2 | canonical id text
+package enum QuotaSubject: Hashable, Comparable, Sendable, BinaryRecord {
+    /// By name, so that the quota still applies after its bucket was deleted and created again.
+    case bucket(BucketName)
+    /// All buckets of the user with this canonical id; empty for the root user.
+    case user(String)
+
+    package init(from reader: inout ByteReader) throws(RecordError) {
+        switch try reader.read(UInt8.self) {
+        case 1: self = .bucket(try BucketName(from: &reader))
+        case 2: self = .user(try reader.readString(limit: AccessList.ownerBytes))
+        case let tag: throw .unknownTag(tag)
+        }
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        switch self {
+        case .bucket(let name):
+            writer.write(UInt8(1))
+            name.encode(into: &writer)
+        case .user(let id):
+            writer.write(UInt8(2))
+            writer.writeString(id)
+        }
+    }
+}
+
+/// Limits of a bucket or a user; nil is no limit.
+///
+///     subject | bytes u64? | objects u64?
+package struct Quota: Hashable, Sendable, BinaryRecord {
+    package let subject: QuotaSubject
+    /// Of all versions and open uploads.
+    package let bytes: UInt64?
+    /// Versions, current or not.
+    package let objects: UInt64?
+
+    package init(of subject: QuotaSubject, bytes: UInt64? = nil, objects: UInt64? = nil) {
+        self.subject = subject
+        self.bytes = bytes
+        self.objects = objects
+    }
+
+    package init(from reader: inout ByteReader) throws(RecordError) {
+        self.subject = try QuotaSubject(from: &reader)
+        self.bytes = try reader.readBool() ? try reader.read(UInt64.self) : nil
+        self.objects = try reader.readBool() ? try reader.read(UInt64.self) : nil
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        self.subject.encode(into: &writer)
+        writer.writeOptional(self.bytes) { $0.write($1) }
+        writer.writeOptional(self.objects) { $0.write($1) }
+    }
+
+    package var isUnlimited: Bool { self.bytes == nil && self.objects == nil }
+}
+
+/// All quotas of the cluster: the record of the register `quotas`.
+///
+///     version u8 = 1 | quotas: u32 count, each
+package struct QuotasRecord: Hashable, Sendable, BinaryRecord {
+    /// Sorted by subject, one for each; at most ``Limit/quotas``.
+    package let quotas: [Quota]
+
+    package init(_ quotas: [Quota]) {
+        precondition(quotas.count <= Limit.quotas, "Quotas are bounded.")
+        self.quotas = quotas.sorted { $0.subject < $1.subject }
+    }
+
+    package init(from reader: inout ByteReader) throws(RecordError) {
+        let version: UInt8 = try reader.read()
+        guard version == 1 else { throw .unsupportedVersion(version) }
+        self.quotas = try reader.readList(limit: Limit.quotas, Quota.init(from:))
+        guard zip(self.quotas, self.quotas.dropFirst()).allSatisfy({ $0.subject < $1.subject })
+        else {
+            throw .invalid("order of quotas")
+        }
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(UInt8(1))
+        writer.writeList(self.quotas) { $1.encode(into: &$0) }
+    }
+}
