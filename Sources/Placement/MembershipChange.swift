@@ -1,11 +1,36 @@
 package import StoreModel
 
-/// A change of the cluster's members: one node joins, leaves, or both.
+/// A change of the cluster's members: one node joins, leaves, both, or changes in place.
 package enum MembershipChange: Hashable, Sendable, CustomStringConvertible {
     case add(LayoutNode)
     case remove(NodeID)
     /// One node leaves and another joins in one change: replicas migrate from one to the other.
     case replace(NodeID, by: LayoutNode)
+    /// A member gets another zone, capacity or address.
+    case update(LayoutNode)
+    /// Name, zone and address of a former member are erased.
+    case forget(NodeID)
+
+    /// The joint layout that begins the change.
+    ///
+    /// - Precondition: `layout` is stable.
+    package func joint(after layout: LayoutRecord) throws(LayoutPlanError) -> LayoutRecord {
+        var nodes = layout.nodes
+        if case .forget(let id) = self,
+            let index = nodes.firstIndex(where: { $0.id == id && $0.capacityBytes == 0 })
+        {
+            nodes[index] = LayoutNode(id: id, name: "", zone: "", capacityBytes: 0, address: "")
+        }
+        assert(nodes.map(\.id) == layout.nodes.map(\.id), "A node keeps its number.")
+        let previous = LayoutRecord(
+            epoch: layout.epoch,
+            nodes: nodes,
+            replicaSets: layout.replicaSets,
+            systemSet: layout.systemSet,
+            entries: layout.entries
+        )
+        return try LayoutPlan.joint(after: previous, nodes: self.members(after: layout))
+    }
 
     /// The members after the change; for a joint layout based on its new members.
     package func members(after layout: LayoutRecord) -> [LayoutNode] {
@@ -15,6 +40,8 @@ package enum MembershipChange: Hashable, Sendable, CustomStringConvertible {
             switch self {
             case .add(let node): present.filter { $0.id != node.id } + [node]
             case .remove(let id): present.filter { $0.id != id }
+            case .update(let node): present.map { $0.id == node.id ? node : $0 }
+            case .forget: present
             case .replace(let id, let node):
                 present.filter { $0.id != id && $0.id != node.id } + [node]
             }
@@ -28,6 +55,9 @@ package enum MembershipChange: Hashable, Sendable, CustomStringConvertible {
         switch self {
         case .add(let node): return present.contains(node.id)
         case .remove(let id): return !present.contains(id)
+        case .update(let node): return layout.nodes.contains(node) || !present.contains(node.id)
+        case .forget(let id):
+            return present.contains(id) || !layout.nodes.contains { $0.id == id && !$0.isForgotten }
         case .replace(let id, let node): return !present.contains(id) && present.contains(node.id)
         }
     }
@@ -36,6 +66,8 @@ package enum MembershipChange: Hashable, Sendable, CustomStringConvertible {
         switch self {
         case .add(let node): "add node \(node.name)"
         case .remove(let id): "remove node \(id.short)"
+        case .update(let node): "update node \(node.name)"
+        case .forget(let id): "forget node \(id.short)"
         case .replace(let id, let node): "replace node \(id.short) by \(node.name)"
         }
     }
