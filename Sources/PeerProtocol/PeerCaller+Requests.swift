@@ -62,6 +62,29 @@ extension PeerCaller {
         try await self.execute(.clock, node, nil, timeout)
     }
 
+    /// The sizes of the node's rows: see ``PeerReply/usage(_:)``.
+    package func usage(
+        of buckets: [BucketID],
+        on node: NodeID,
+        under epoch: UInt64,
+        within timeout: Duration
+    ) async throws(PeerCallError) -> [Usage] {
+        try await self.request(.usage(buckets), node, epoch, timeout) {
+            if case .usage(let sizes) = $0 { sizes } else { nil }
+        }
+    }
+
+    /// Relays a request of an operator, and returns its reply.
+    package func relay(
+        _ request: [UInt8],
+        to node: NodeID,
+        within timeout: Duration
+    ) async throws(PeerCallError) -> [UInt8] {
+        try await self.request(.admin(request), node, nil, timeout) {
+            if case .admin(let reply) = $0 { reply } else { nil }
+        }
+    }
+
     /// Returns once the node has made the layout, or a newer one, durable.
     package func pushLayout(
         _ layout: LayoutRecord,

@@ -21,7 +21,11 @@ package struct PeerCaller: Sendable {
     private let network: LoopbackNetwork
     private let layouts: LayoutHolder
 
-    package init(network: LoopbackNetwork, layouts: LayoutHolder) {
+    private let batcher: RequestBatcher?
+
+    /// Without a `batcher` each request is a message of its own.
+    package init(network: LoopbackNetwork, layouts: LayoutHolder, batcher: RequestBatcher? = nil) {
+        self.batcher = batcher
         self.network = network
         self.layouts = layouts
     }
@@ -37,6 +41,9 @@ package struct PeerCaller: Sendable {
         within timeout: Duration,
         completion: @escaping @Sendable (CallResult) -> Void
     ) {
+        if let batcher = self.batcher, batcher.accepts(message) {
+            return batcher.send(message, to: node, within: timeout, completion: completion)
+        }
         self.network.send(message, to: node, within: timeout, completion: completion)
     }
 
@@ -76,6 +83,8 @@ package struct PeerCaller: Sendable {
             do throws(NetworkError) {
                 if let result = first.take() {
                     answer = try result.get()
+                } else if node != self.own, let batcher = self.batcher, batcher.accepts(message) {
+                    answer = try await batcher.call(node, message, within: timeout)
                 } else {
                     answer = try await self.network.call(node, message, within: timeout)
                 }

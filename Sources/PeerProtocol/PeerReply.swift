@@ -39,6 +39,12 @@ package enum PeerReply: Sendable {
     case change(ChangeReply)
     /// The newest start that was seen of the sender, which is not the one before its current one.
     case seenStart(NodeIncarnation)
+    /// For each of the node's ``Layout/partitionGroups`` the sizes of the requested buckets, and
+    /// then of all manifests; empty while the node counts its rows.
+    case usage([Usage])
+    /// In the order of the requests; nil for a reply that did not fit into the message.
+    case batch([PeerMessage?])
+    case admin([UInt8])
 }
 
 extension PeerReply {
@@ -55,8 +61,9 @@ extension PeerReply {
             kind = .registerReply
             reply.encode(into: &writer)
         case .rows(let page):
-            kind = .rows
+            kind = page.switchBallot == .zero ? .rows : .jointRows
             page.encode(into: &writer)
+            if kind == .jointRows { page.switchBallot.encode(into: &writer) }
         case .blocks(let slice):
             kind = .blocks
             slice.header.encode(into: &writer)
@@ -107,6 +114,15 @@ extension PeerReply {
         case .seenStart(let start):
             kind = .seenStart
             start.encode(into: &writer)
+        case .usage(let sizes):
+            kind = .usageList
+            writer.writeList(sizes) { $1.encode(into: &$0) }
+        case .batch(let replies):
+            kind = .batchReply
+            writer.writeList(replies) { $0.writeOptional($1) { $1.encodeInBatch(into: &$0) } }
+        case .admin(let bytes):
+            kind = .adminReply
+            writer.writeBytes(bytes)
         }
         return PeerMessage(
             kind: kind.rawValue,
@@ -169,10 +185,27 @@ extension PeerReply {
         case .fenceList: self = .fences(try FencePage(from: &reader))
         case .floorPair: self = .floors(try PartitionFloors(from: &reader))
         case .seenStart: self = .seenStart(try NodeIncarnation(from: &reader))
+        case .jointRows:
+            var page = try ScanPage(from: &reader)
+            page.switchBallot = try Ballot(from: &reader)
+            guard page.switchBallot != .zero else { throw .invalid("ballot of the switch") }
+            self = .rows(page)
+        case .usageList:
+            let limit = Limit.partitions * (PeerRequest.usageBucketsMax + 1)
+            self = .usage(try reader.readList(limit: limit, Usage.init(from:)))
+        case .batchReply:
+            self = .batch(
+                try reader.readList(limit: RequestBatcher.requestsMax) {
+                    reader throws(RecordError) in
+                    try reader.readOptional(PeerMessage.init(inBatch:))
+                }
+            )
+        case .adminReply: self = .admin(try reader.readBytes(limit: PeerRequest.adminBytesMax))
         case .register, .scan, .fence, .writeChunk, .readChunk, .pullChunk, .dropManifest,
             .pushLayout, .describe, .digests, .ballots, .announce, .inFlight, .haveChunks,
             .listChunks, .dropCopies, .scrubChunks, .heldRows, .install, .fences, .raiseFences,
-            .floors, .raiseFloors, .change, .composeChunk, .format, .clock, .compareRows:
+            .floors, .raiseFloors, .change, .composeChunk, .format, .clock, .compareRows, .usage,
+            .batch, .admin, .pullShortChunk:
             throw .unknownTag(message.kind)
         }
         try reader.finish()

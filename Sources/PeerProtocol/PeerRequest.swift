@@ -53,6 +53,17 @@ package enum PeerRequest: Sendable {
     case raiseFloors(PartitionID, PartitionFloors)
     /// A forwarded change; answered in any epoch.
     case change(ChangeRequest)
+    /// The sizes of the node's rows of at most ``usageBucketsMax`` buckets.
+    case usage([BucketID])
+    /// Requests that are executed at the same time: see ``RequestBatcher``.
+    case batch([PeerMessage])
+    /// A request of an operator that another node relays; answered in any epoch and state.
+    case admin([UInt8])
+
+    /// Most buckets of a request for sizes: the reply has up to 1.8 MB.
+    package static let usageBucketsMax = 128
+    /// Longest request of an operator, and longest reply to it, in bytes.
+    package static let adminBytesMax = 4 << 20
 }
 
 extension PeerRequest {
@@ -108,6 +119,9 @@ extension PeerRequest {
             partition.encode(into: &writer)
             floors.encode(into: &writer)
         case .change(let request): request.encode(into: &writer)
+        case .usage(let buckets): writer.writeList(buckets) { $1.encode(into: &$0) }
+        case .batch(let requests): writer.writeList(requests) { $1.encodeInBatch(into: &$0) }
+        case .admin(let bytes): writer.writeBytes(bytes)
         }
         return PeerMessage(
             kind: self.kind.rawValue,
@@ -124,7 +138,7 @@ extension PeerRequest {
         case .fence: .fence
         case .writeChunk: .writeChunk
         case .readChunk: .readChunk
-        case .pullChunk: .pullChunk
+        case .pullChunk(let request): request.isShort ? .pullShortChunk : .pullChunk
         case .composeChunk: .composeChunk
         case .dropManifest: .dropManifest
         case .pushLayout: .pushLayout
@@ -147,6 +161,9 @@ extension PeerRequest {
         case .floors: .floors
         case .raiseFloors: .raiseFloors
         case .change: .change
+        case .usage: .usage
+        case .batch: .batch
+        case .admin: .admin
         }
     }
 
@@ -181,7 +198,10 @@ extension PeerRequest {
         case .readChunk:
             let name = try ChunkName(from: &reader)
             self = .readChunk(name, blocks: try reader.readOptional(Self.blocks))
-        case .pullChunk: self = .pullChunk(try PullRequest(from: &reader))
+        case .pullChunk, .pullShortChunk:
+            var request = try PullRequest(from: &reader)
+            request.isShort = kind == .pullShortChunk
+            self = .pullChunk(request)
         case .composeChunk: self = .composeChunk(try ComposeRequest(from: &reader))
         case .dropManifest:
             self = .dropManifest(
@@ -215,6 +235,16 @@ extension PeerRequest {
             )
         case .inFlight: self = .inFlight(try InFlightOperation(from: &reader))
         case .change: self = .change(try ChangeRequest(from: &reader))
+        case .usage:
+            self = .usage(try reader.readList(limit: Self.usageBucketsMax, BucketID.init(from:)))
+        case .batch:
+            let requests = try reader.readList(
+                limit: RequestBatcher.requestsMax,
+                PeerMessage.init(inBatch:)
+            )
+            guard requests.allSatisfy(\.fitsBatch) else { throw .invalid("request in a batch") }
+            self = .batch(requests)
+        case .admin: self = .admin(try reader.readBytes(limit: Self.adminBytesMax))
         case .haveChunks: self = .haveChunks(try Self.names(&reader))
         case .listChunks:
             let after = try reader.readOptional {
@@ -247,7 +277,8 @@ extension PeerRequest {
             )
         case .done, .registerReply, .rows, .blocks, .description, .staleLayout, .needLayout,
             .failure, .digestList, .ballotPage, .chunkNames, .scrubPage, .heldRowList, .installed,
-            .fenceList, .floorPair, .changeReply, .composedChunk, .seenStart, .equalRows:
+            .fenceList, .floorPair, .changeReply, .composedChunk, .seenStart, .equalRows,
+            .usageList, .batchReply, .adminReply, .jointRows:
             throw .unknownTag(message.kind)
         }
         try reader.finish()

@@ -8,6 +8,13 @@ package struct PullRequest: Hashable, Sendable, BinaryRecord {
     package let target: ChunkName
     /// Nodes to read from, in this order, but the receiver first if it is among them.
     package let sources: [NodeID]
+    /// Whether the chunk has at most ``shortBytes``, so that the node pulls more of them at once.
+    ///
+    /// The kind of the message has it. Release 0.1.0 refuses that kind.
+    package var isShort = false
+
+    /// Most bytes of content in a short chunk.
+    package static let shortBytes = 256 << 10
 
     package init(source: ChunkName, target: ChunkName, sources: [NodeID]) {
         self.source = source

@@ -302,8 +302,13 @@ package struct ScanPage: Hashable, Sendable, BinaryRecord {
     ///
     /// The node has reported everything up to here and nothing beyond.
     package let next: [UInt8]?
+    /// Rows below this ballot are chosen, or were accepted before the node's layout became joint.
+    ///
+    /// Zero if that is not known. Not part of the binary form: a reply has it after the page.
+    package var switchBallot = Ballot.zero
 
-    package init(rows: [ScannedRow], next: [UInt8]?) {
+    package init(rows: [ScannedRow], next: [UInt8]?, switchBallot: Ballot = .zero) {
+        self.switchBallot = switchBallot
         self.rows = rows
         self.next = next
     }

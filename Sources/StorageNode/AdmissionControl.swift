@@ -52,13 +52,14 @@ final class AdmissionControl: Sendable {
         case .writeChunk(_, let chunk): return (self.chunks, chunk.blocks.readableBytes)
         case .readChunk(_, let blocks):
             return (self.chunks, (blocks?.count ?? Limit.chunkBlocks) * Limit.blockBytes)
-        case .pullChunk: return (self.pulls, Limit.chunkBytes)
+        case .pullChunk(let request):
+            return (self.pulls, request.isShort ? PullRequest.shortBytes : Limit.chunkBytes)
         // The content, and the encoded chunk.
         case .composeChunk: return (self.pulls, 2 * Limit.chunkBytes)
         case .scrubChunks: return (self.chunks, Limit.chunkBytes)
         case .register, .fence, .dropManifest, .pushLayout, .describe, .digests, .ballots,
             .announce, .inFlight, .haveChunks, .listChunks, .dropCopies, .fences, .raiseFences,
-            .floors, .raiseFloors, .change, .format, .clock, .compareRows:
+            .floors, .raiseFloors, .change, .format, .clock, .compareRows, .usage, .batch, .admin:
             return nil
         }
     }

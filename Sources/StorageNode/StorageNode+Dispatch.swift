@@ -66,7 +66,9 @@ extension StorageNode {
             return try await self.observe(start, after: previous, of: node)
         case .inFlight(let inFlightOperation):
             return .done(self.inFlightOperations.contains(inFlightOperation) ? 1 : 0)
-        case .change: throw PeerFailure(.badRequest, "not a request for the storage node")
+        case .usage(let buckets): return try await self.usageReply(buckets)
+        case .change, .batch, .admin:
+            throw PeerFailure(.badRequest, "not a request for the storage node")
         case .format:
             return .done(
                 UInt64(self.clusterFormat.number) << 8 | UInt64(ClusterFormat.newest.number)
@@ -108,7 +110,7 @@ extension StorageNode {
 
     private func scanReply(_ request: ScanRequest) async throws(PeerFailure) -> PeerReply {
         guard let layout = self.layouts.layout else { return .needLayout }
-        let page = try await self.onRows { () async throws(MetadataError) in
+        var page = try await self.onRows { () async throws(MetadataError) in
             var scan = RowScan(
                 self.rows,
                 local: LocalPartitions(layout, of: self.id),
@@ -119,8 +121,12 @@ extension StorageNode {
             return page
         }
         if request.subject == .damaged(all: true), page.next == nil {
+            // After a crash both passes run anyway.
+            if self.rows.scrubbed != nil { self.rows.sizes.requestRecount() }
             self.rows.scrubbed = HybridTime(microseconds: self.environment.time.wallMicroseconds)
         }
+        // Read after the rows: it is lowered before they are written.
+        if self.clusterFormat >= .archives { page.switchBallot = self.rows.switchBallot }
         return .rows(page)
     }
 

@@ -17,6 +17,8 @@ struct RestartAnnouncement: Sendable {
     var announcedTo: Set<NodeID> = []
     /// The operator has been warned that it takes long.
     var isDelayReported = false
+    /// Another node has shown that the directory was restored to an earlier state.
+    var isRetired = false
     /// Connection to the other nodes; nil while there is none.
     var caller: PeerCaller?
 }
@@ -71,6 +73,9 @@ extension StorageNode {
     var otherMembers: [NodeID] {
         (self.layouts.layout?.members ?? []).filter { $0 != self.id }
     }
+
+    /// Whether the directory was found to be an old copy, which can never serve again.
+    package var isRetired: Bool { self.announcement.withLock { $0.isRetired } }
 
     /// Whether all other nodes have acknowledged the present incarnation.
     package var isRestartAcknowledged: Bool {
@@ -130,6 +135,7 @@ extension StorageNode {
     /// Takes the node out of service for good: another node has seen an incarnation that is not in
     /// this directory's history.
     private func retire(_ seen: NodeIncarnation, by node: NodeID) async {
+        defer { self.announcement.withLock { $0.isRetired = true } }
         self.instruments.refusedStart()
         self.logger.error(
             "the data directory was restored to an earlier state: start with an empty one instead",
@@ -137,6 +143,7 @@ extension StorageNode {
                 "peer.id": "\(node)",
                 "incarnation": "\(self.incarnation)",
                 "incarnation.seen": "\(seen.incarnation)",
+                "hint": "to restore all nodes from copies, run: triolet recover",
             ]
         )
         self.leaveService(

@@ -37,6 +37,9 @@ package final class StorageNode: PeerHandler {
     let layoutLock = AsyncMutex()
     private let outage = Mutex<PeerFailure?>(nil)
     private let fullRowsLog: LogLimiter
+    private let adminHandler = Mutex<(@Sendable ([UInt8]) async -> [UInt8])?>(nil)
+    /// Whether a task counts the sizes of the rows.
+    let isCounting = Atomic(false)
     let announcement = Mutex(RestartAnnouncement())
     /// Operations of the node's own coordinator, which other nodes can look up.
     package let inFlightOperations = InFlightOperations()
@@ -145,11 +148,17 @@ package final class StorageNode: PeerHandler {
         self.reader.use(handler)
     }
 
-    /// Disconnects the network and the handler, which keep the node in memory until then.
+    /// Sets the handler of relayed requests of operators; without one they are refused.
+    package func serve(admin handler: @escaping @Sendable ([UInt8]) async -> [UInt8]) {
+        self.adminHandler.withLock { $0 = handler }
+    }
+
+    /// Disconnects the network and the handlers, which keep the node in memory until then.
     package func detach() {
         self.puller.use(nil)
         self.announcement.withLock { $0.caller = nil }
         self.reader.use(nil)
+        self.adminHandler.withLock { $0 = nil }
     }
 
     /// Refuses further writes of rows, and stores a checkpoint, so that the next start reads none.
@@ -230,7 +239,16 @@ extension StorageNode {
         under epoch: UInt64,
         from node: NodeID
     ) async -> PeerReply {
+        if case .admin(let bytes) = request {
+            guard let handler = self.adminHandler.withLock({ $0 }) else {
+                return .failure(PeerFailure(.unconfirmed, "the node is starting"))
+            }
+            return .admin(await handler(bytes))
+        }
         if let outage = self.outage.withLock({ $0 }) { return .failure(outage) }
+        if case .batch(let requests) = request {
+            return await self.batchReply(requests, from: node)
+        }
         if case .change(let change) = request { return await self.forward(change, from: node) }
         let reply = await self.admission.run(request) {
             if let refusal = self.refusal(of: request, epoch: epoch) { return refusal }

@@ -54,7 +54,16 @@ package enum MessageKind: UInt8, Hashable, Sendable, CaseIterable {
     case compareRows = 30
     /// Nothing → the cluster formats that the node reads and writes.
     case format = 31
+    /// Nothing → the node's wall clock.
     case clock = 32
+    /// Buckets → the sizes of their rows on the node.
+    case usage = 33
+    /// Requests of the kinds `register` and `dropManifest` → their replies.
+    case batch = 34
+    /// A request of an operator, in JSON → its reply.
+    case admin = 35
+    /// Like `pullChunk`, for a chunk that needs little memory.
+    case pullShortChunk = 36
     /// A forwarded change of a register → changeReply.
     case change = 18
 
@@ -82,5 +91,10 @@ package enum MessageKind: UInt8, Hashable, Sendable, CaseIterable {
     case floorPair = 83
     case seenStart = 84
     case equalRows = 87
+    case usageList = 88
+    case batchReply = 89
+    case adminReply = 90
+    /// Like `rows`, under a joint layout.
+    case jointRows = 91
     case changeReply = 76
 }
