@@ -87,7 +87,9 @@ struct Handshake {
     }
 
     private let role: HandshakeRole
-    private let key: AuthenticationKey
+    private var key: AuthenticationKey
+    /// A listener accepts a proof with this key, too, and then proves itself with it.
+    var secondKey: AuthenticationKey?
     private let ownHello: HandshakeHello
     private var state = State.hello
 
@@ -143,9 +145,11 @@ struct Handshake {
                 preconditionFailure("A proof is read once all of it is there.")
             }
             // Compares in constant time.
-            guard self.key.isCode(proof, for: self.transcript(otherRole, hello)) else {
-                throw .wrongProof
+            let transcript = self.transcript(otherRole, hello)
+            if let second = self.secondKey, second.isCode(proof, for: transcript) {
+                self.key = second
             }
+            guard self.key.isCode(proof, for: transcript) else { throw .wrongProof }
             let last = self.role == .listener ? self.proof(of: .listener, hello) : []
             return .finished(AuthenticatedPeer(node: hello.node, version: version), last: last)
         }

@@ -11,6 +11,8 @@ enum HandshakeError: Error, Hashable, Sendable {
     case badReserved(UInt16)
     /// Another secret, another cluster name, or a man in the middle.
     case wrongProof
+    /// The listener has closed the connection in place of its proof.
+    case secretRefused
     /// Bytes ahead of their turn.
     case extraBytes(Int)
     case timedOut
@@ -36,6 +38,8 @@ extension HandshakeError: CustomStringConvertible {
         case .badRole(let role): "invalid role \(role) in the hello"
         case .badReserved(let value): "invalid reserved field \(value) in the hello"
         case .wrongProof: "wrong cluster secret: set the same peer.secret on all nodes"
+        case .secretRefused:
+            "the peer refuses this node's cluster secret: compare peer.secret on both nodes"
         case .extraBytes(let count): "\(count) unexpected bytes before the end of the handshake"
         case .timedOut: "the handshake was not finished in time"
         case .closed(let count):

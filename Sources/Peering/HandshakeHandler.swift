@@ -87,7 +87,11 @@ final class HandshakeHandler: ChannelInboundHandler, RemovableChannelHandler {
     }
 
     func channelInactive(context: ChannelHandlerContext) {
-        self.finish(.failure(.closed(receivedBytes: self.receivedBytes)), context)
+        let isRefused = !self.isListener && self.receivedBytes == HandshakeHello.byteCount
+        self.finish(
+            .failure(isRefused ? .secretRefused : .closed(receivedBytes: self.receivedBytes)),
+            context
+        )
         context.fireChannelInactive()
     }
 

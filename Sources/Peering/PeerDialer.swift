@@ -14,17 +14,17 @@ final class PeerDialer: Sendable {
     let budget: MemoryLimiter
     let instruments = PeerInstruments()
     let logger: Logger
-    private let key: AuthenticationKey
     /// ``PeeringSettings/slowRequest``.
     private let slowRequest: TimeAmount
     private let availability = Mutex(PeerAvailability())
     private let failures = Mutex(DialFailures())
+    /// Whether the last handshake has ended with the refusal of all own secrets.
+    private let wasRefused = Atomic(false)
 
     init(settings: PeeringSettings, logger: Logger) {
         settings.checkInvariants()
         self.settings = settings
         self.budget = MemoryLimiter(bytes: settings.replyBytes)
-        self.key = settings.secret.handshakeKey(cluster: settings.cluster)
         self.slowRequest = TimeAmount(settings.slowRequest)
         self.logger = logger
     }
@@ -42,6 +42,23 @@ final class PeerDialer: Sendable {
         expected: NodeID?,
         accept: @escaping @Sendable (AuthenticatedPeer, any Channel) throws -> Void
     ) -> EventLoopFuture<NodeID> {
+        let keys = self.settings.secrets.handshakeKeys(cluster: self.settings.cluster)
+        return self.dial(address, on: loop, keys: keys[...], expected: expected, accept: accept)
+    }
+
+    /// Whether other nodes refuse this node's secret, and none accepts it.
+    var isSecretRefused: Bool {
+        self.wasRefused.load(ordering: .relaxed) && self.availability.withLock { $0.count == 0 }
+    }
+
+    /// Dials with the first key, and with the others if that is refused.
+    private func dial(
+        _ address: PeerAddress,
+        on loop: any EventLoop,
+        keys: ArraySlice<AuthenticationKey>,
+        expected: NodeID?,
+        accept: @escaping @Sendable (AuthenticatedPeer, any Channel) throws -> Void
+    ) -> EventLoopFuture<NodeID> {
         let dialed = loop.makePromise(of: NodeID.self)
         ClientBootstrap(group: loop)
             .connectTimeout(TimeAmount(self.settings.connectTimeout))
@@ -50,7 +67,7 @@ final class PeerDialer: Sendable {
             .channelOption(.recvAllocator, value: FixedSizeRecvByteBufferAllocator(capacity: 256))
             .channelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
-                    let handler = self.handshakeHandler { result, channel in
+                    let handler = self.handshakeHandler(keys[keys.startIndex]) { result, channel in
                         do {
                             let peer = try result.get()
                             if let expected, peer.node != expected {
@@ -58,7 +75,16 @@ final class PeerDialer: Sendable {
                             }
                             try accept(peer, channel)
                             self.failures.withLock { $0.reset(address, expected) }
+                            self.wasRefused.store(false, ordering: .relaxed)
                             dialed.succeed(peer.node)
+                        } catch HandshakeError.secretRefused where keys.count > 1 {
+                            self.dial(
+                                address,
+                                on: loop,
+                                keys: keys.dropFirst(),
+                                expected: expected,
+                                accept: accept
+                            ).cascade(to: dialed)
                         } catch {
                             self.failed(address, expected, error)
                             dialed.fail(error)
@@ -74,12 +100,13 @@ final class PeerDialer: Sendable {
     }
 
     private func handshakeHandler(
+        _ key: AuthenticationKey,
         _ completion: @escaping (Result<AuthenticatedPeer, HandshakeError>, any Channel) -> Void
     ) -> HandshakeHandler {
         let handshake = Handshake(
             role: .dialer,
             own: self.settings.own,
-            key: self.key,
+            key: key,
             nonce: Handshake.freshNonce(announcing: self.settings.versions)
         )
         return HandshakeHandler(
@@ -91,6 +118,9 @@ final class PeerDialer: Sendable {
 
     private func failed(_ address: PeerAddress, _ expected: NodeID?, _ error: any Error) {
         self.instruments.failed()
+        if error as? HandshakeError == .secretRefused {
+            self.wasRefused.store(true, ordering: .relaxed)
+        }
         let reason = "\(error)"
         let times = self.failures.withLock { $0.count(address, expected, reason) }
         // Such a peer is dialed again and again; `peer_errors_total` counts each time.

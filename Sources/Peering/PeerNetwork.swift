@@ -106,6 +106,9 @@ package final class PeerNetwork: Network, SeedConnector {
         do { return try await dialed.get() } catch { throw .unreachable }
     }
 
+    /// Whether other nodes refuse this node's cluster secret, and none accepts it.
+    package var isSecretRefused: Bool { self.dialer.isSecretRefused }
+
     /// Ends the back-off of a node that has connected to this one: it is alive.
     ///
     /// The next call connects at once: a node that is back may be needed when another one goes.

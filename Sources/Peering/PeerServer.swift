@@ -26,7 +26,6 @@ package final class PeerServer: Sendable {
     private let settings: PeeringSettings
     private let handler: any PeerHandler
     private let met: @Sendable (NodeID) -> Void
-    private let key: AuthenticationKey
     private let logger: Logger
     private let instruments = PeerInstruments()
     private let connections = Mutex(Connections())
@@ -52,7 +51,6 @@ package final class PeerServer: Sendable {
         self.settings = settings
         self.handler = handler
         self.met = met
-        self.key = settings.secret.handshakeKey(cluster: settings.cluster)
         self.logger = logger
         self.budget = MemoryLimiter(bytes: settings.requestBytes)
         self.handshakes = ConnectionLimiter(port: "peer", connectionsMax: settings.handshakesMax)
@@ -132,6 +130,18 @@ package final class PeerServer: Sendable {
         timer.cancel()
     }
 
+    /// Closes all connections once their requests have replies, so that none outlives its secret.
+    ///
+    /// Nodes connect again at their next request.
+    package func reauthenticate() {
+        for entry in self.connections.withLock({ Array($0.open.values) }) {
+            entry.drain()
+            entry.channel.eventLoop.scheduleTask(in: TimeAmount(self.settings.receiveTimeout)) {
+                entry.channel.close(promise: nil)
+            }
+        }
+    }
+
     /// Channels of the authenticated connections.
     ///
     /// For tests.
@@ -147,17 +157,23 @@ package final class PeerServer: Sendable {
             self.refused(.tooManyConnections, channel)
             return channel.close(promise: nil)
         }
-        let handshake = Handshake(
+        let generation = self.settings.secrets.generation
+        let keys = self.settings.secrets.handshakeKeys(cluster: self.settings.cluster)
+        var handshake = Handshake(
             role: .listener,
             own: self.settings.own,
-            key: self.key,
+            key: keys[0],
             nonce: Handshake.freshNonce(announcing: self.settings.versions)
         )
+        handshake.secondKey = keys.dropFirst().first
         let handler = HandshakeHandler(handshake, timeout: self.settings.handshakeTimeout) {
             result,
             channel in
             self.handshakes.release(entry)
             switch result {
+            // Its secret may have been revoked during the handshake.
+            case .success where generation != self.settings.secrets.generation:
+                channel.close(promise: nil)
             case .success(let peer): self.serve(peer, on: channel)
             case .failure(let error): self.refused(error, channel)
             }

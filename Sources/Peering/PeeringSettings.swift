@@ -7,7 +7,8 @@ import Wire
 /// The bounds are per process unless they say otherwise. Messages that are being received take at
 /// most `requestBytes` plus `replyBytes`, plus ``FrameLimit/windowBytes`` for each open stream.
 package struct PeeringSettings: Sendable {
-    package var secret: ClusterSecret
+    /// Shared by all copies of the settings.
+    package let secrets: SecretRing
     /// The id of the own node.
     package var own: NodeID
     /// Where the peer port listens; port 0 takes any free one.
@@ -62,7 +63,7 @@ package struct PeeringSettings: Sendable {
     package var replyBytes = 64 << 20
 
     package init(secret: ClusterSecret, own: NodeID, listen: PeerAddress) {
-        self.secret = secret
+        self.secrets = SecretRing(secret)
         self.own = own
         self.listen = listen
     }
