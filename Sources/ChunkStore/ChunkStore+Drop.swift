@@ -12,6 +12,8 @@ extension ChunkStore {
     /// Waits for writes of the manifest's chunks in flight. Their space is free on return, but for
     /// the rest of a 4 KiB page.
     ///
+    /// Concurrent calls share their syncs (group commit).
+    ///
     /// - Returns: the number of chunks dropped; 0 if there were none.
     package func drop(
         _ manifest: ManifestID,
@@ -19,26 +21,60 @@ extension ChunkStore {
     ) async throws(ChunkStoreError) -> Int {
         try self.checkService()
         await self.waitForWriters(of: manifest)
-        let kept = SegmentRunIndex(kept)
-        return try await self.dropping.run { () async throws(ChunkStoreError) in
-            var dropped = 0
-            var start = manifest.encoded
+        let drop = ManifestDrop(manifest: manifest, kept: SegmentRunIndex(kept))
+        self.drops.withLock { $0.append(drop) }
+        await self.dropping.run {
+            // Empty if an earlier holder of the lock has executed this one, too.
+            let group = self.drops.withLock { drops in
+                defer { drops = [] }
+                return drops
+            }
+            do throws(ChunkStoreError) {
+                let counts = try await self.execute(group)
+                for (drop, count) in zip(group, counts) { drop.result.fulfil(.success(count)) }
+            } catch {
+                for drop in group { drop.result.fulfil(.failure(error)) }
+            }
+        }
+        return try await drop.result.value.get()
+    }
+
+    /// - Returns: the number of chunks that each drop has removed.
+    private func execute(_ drops: [ManifestDrop]) async throws(ChunkStoreError) -> [Int] {
+        var counts = [Int](repeating: 0, count: drops.count)
+        var rows: [(name: ChunkName, row: IndexRow)] = []
+        // Several nodes may request the same drop.
+        var names: Set<ChunkName> = []
+        for (place, drop) in drops.enumerated() {
+            var start = drop.manifest.encoded
             let end = ChunkKey.end(ofPrefix: start)
             while true {
                 let page = try await self.index.page(from: start, to: end, limit: Self.pageRows)
                 guard !page.isDamaged else {
-                    throw self.fail("index row of a chunk of manifest \(manifest) is damaged")
+                    throw self.fail("index row of a chunk of manifest \(drop.manifest) is damaged")
                 }
-                guard let last = page.last else { return dropped }
+                let found = page.rows.filter {
+                    !drop.kept.contains($0.name) && names.insert($0.name).inserted
+                }
+                counts[place] += found.count
+                rows += found
+                if rows.count >= Self.pageRows {
+                    try await self.remove(rows)
+                    (rows, names) = ([], [])
+                }
+                guard let last = page.last, page.rows.count == Self.pageRows else { break }
                 start = last + [0]
-                let rows = page.rows.filter { !kept.contains($0.name) }
-                guard !rows.isEmpty else { continue }
-                try await self.index.drop(rows)
-                dropped += rows.count
-                self.state.withLock { $0.statistics.chunksDropped += rows.count }
-                try await self.erase(rows.map(\.row))
             }
         }
+        try await self.remove(rows)
+        return counts
+    }
+
+    private func remove(_ rows: [(name: ChunkName, row: IndexRow)]) async throws(ChunkStoreError) {
+        guard !rows.isEmpty else { return }
+        try await self.index.drop(rows)
+        self.state.withLock { $0.statistics.chunksDropped += rows.count }
+        try await self.erase(rows.map(\.row))
     }
 
     /// Drops some chunks; durable on return.
@@ -57,10 +93,7 @@ extension ChunkStore {
                 guard let row = try await self.row(name) else { continue }
                 rows.append((name: name, row: row))
             }
-            guard !rows.isEmpty else { return 0 }
-            try await self.index.drop(rows)
-            self.state.withLock { $0.statistics.chunksDropped += rows.count }
-            try await self.erase(rows.map(\.row))
+            try await self.remove(rows)
             return rows.count
         }
     }
@@ -148,4 +181,11 @@ extension ChunkStore {
             }
         }
     }
+}
+
+/// A drop that waits for its group.
+struct ManifestDrop: Sendable {
+    let manifest: ManifestID
+    let kept: SegmentRunIndex
+    let result = AsyncPromise<Result<Int, ChunkStoreError>>()
 }

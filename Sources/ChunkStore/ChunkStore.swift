@@ -41,6 +41,8 @@ package final class ChunkStore: Sendable {
     let allocation = AsyncMutex()
     /// Serializes drops: each record is counted and punched once.
     let dropping = AsyncMutex()
+    /// Drops that wait for ``dropping``; at most one for each request in flight.
+    let drops = Mutex<[ManifestDrop]>([])
     /// Serializes compaction.
     let compacting = AsyncMutex()
     /// Serializes scrubs: there is one mark.

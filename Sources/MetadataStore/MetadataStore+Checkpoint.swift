@@ -7,13 +7,15 @@ import Wire
 /// Checkpoint of a clean shutdown: what a start would otherwise read all rows for.
 ///
 ///     incarnation u32 | scrubbed: time? | list of (partition | list of (range u16 | digest))
+///     | sizes?
 ///
-/// Only the next incarnation uses it, so none survives a crash. At most 4.7 MB.
+/// Only the next incarnation uses it, so none survives a crash. At most 21 MB.
 /// Source: docs/protocol/registers.md, "Anti-entropy".
 private struct Checkpoint: BinaryRecord {
     let incarnation: UInt32
     var scrubbed: HybridTime?
     var digests: [(partition: PartitionID, ranges: [RowDigest])] = []
+    var usage: UsageTable?
 
     init(incarnation: UInt32) { self.incarnation = incarnation }
 
@@ -31,6 +33,7 @@ private struct Checkpoint: BinaryRecord {
             }
             return (partition, ranges)
         }
+        self.usage = try reader.readOptional(UsageTable.init(from:))
     }
 
     func encode(into writer: inout ByteWriter) {
@@ -43,6 +46,7 @@ private struct Checkpoint: BinaryRecord {
                 digest.ranges[$1].encode(into: &$0)
             }
         }
+        writer.writeOptional(self.usage) { $1.encode(into: &$0) }
     }
 }
 
@@ -63,6 +67,11 @@ extension MetadataStore {
         guard self.damagedRows.isEmpty else { return }
         var checkpoint = Checkpoint(incarnation: self.incarnation)
         checkpoint.scrubbed = self.scrubbed
+        if !self.sizes.needsCount, let table = self.usage.withLock({ $0.table }),
+            table.entries <= UsageTable.storedEntriesMax
+        {
+            checkpoint.usage = table
+        }
         for partition in partitions {
             guard let digest = self.digests[partition], digest.isComplete else { continue }
             checkpoint.digests.append((partition, digest.ranges))
@@ -87,6 +96,7 @@ extension MetadataStore {
             checkpoint.incarnation == self.incarnation - 1
         else { return }
         self.scrubbed = checkpoint.scrubbed
+        self.usage.withLock { $0 = UsageCounter(checkpoint.usage) }
         for (partition, ranges) in checkpoint.digests {
             self.digests.reset(partition, to: PartitionDigest(complete: ranges))
         }

@@ -150,7 +150,7 @@ extension MetadataStore {
     }
 
     /// The row with its segment list attached; nil if the list is missing or damaged.
-    private func joined(
+    func joined(
         _ row: AcceptorRow,
         _ key: [UInt8]
     ) async throws(MetadataError) -> AcceptorRow? {

@@ -70,6 +70,13 @@ extension MetadataStore {
             }
             self.stored.withLock { state in
                 state.layout = layout
+                let highest = Ballot(
+                    round: Ballot.highestRound,
+                    node: 0,
+                    incarnation: 0,
+                    sequence: 0
+                )
+                state.switchBallot = layout.isJoint ? highest : .zero
                 state.joining.formUnion(partitions)
             }
         }
@@ -89,6 +96,7 @@ extension MetadataStore {
             to: PartitionRow.end(of: prefix),
             limit: Self.dropPageRows
         )
+        defer { self.usage.withLock { $0.remove(partition) } }
         guard !page.isEmpty else { return 0 }
         var batch = RowBatch()
         for (index, accepted) in page {

@@ -5,6 +5,9 @@ import StoreModel
 import Wire
 
 extension MetadataStore {
+    /// The damage of a directory that was marked by ``retire()``.
+    package static let retiredText = "restored to an earlier state: start with an empty directory"
+
     /// Opens the rows of a directory, or creates them, and starts a new incarnation, durably.
     ///
     /// Without a `logger` nothing is logged.
@@ -23,7 +26,7 @@ extension MetadataStore {
             try await engine.get(.node, NodeRow.retired)
         }
         guard retired == nil else {
-            throw .damaged("restored to an earlier state: start with an empty directory")
+            throw .damaged(Self.retiredText)
         }
         guard identity.incarnation < .max else {
             throw .damaged("incarnation \(UInt32.max) was the last")

@@ -27,10 +27,19 @@ extension MetadataStore {
         }
         let index = PartitionRow.key(of: key.row, in: key.partition)
         batch.put(.partitions, index, after.accepted.sealed(under: index))
+        let sizes = try await self.sizes.change(of: key, from: before, to: after, detachedList)
+        var isWritten = false
+        if let sizes { self.usage.withLock { $0.begin(key, from: sizes.before) } }
+        defer {
+            if let (old, new) = sizes {
+                self.usage.withLock { $0.end(key, from: old, to: isWritten ? new : old) }
+            }
+        }
         try await self.change(index, in: key.partition, before.accepted, after.accepted) {
             () async throws(MetadataError) in
             try await self.commit(batch, promising: after.promised)
         }
+        isWritten = true
         self.promises.forget(key)
     }
 
@@ -136,6 +145,7 @@ extension MetadataStore {
         self.promises.forget(key)
         // The digest may include the ballot of the damaged row, which is unknown.
         self.digests.invalidate(key.partition)
+        self.sizes.requestRecount()
         self.reportRepair(of: key.row)
         return .accepted
     }

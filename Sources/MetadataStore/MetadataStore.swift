@@ -30,6 +30,8 @@ package final class MetadataStore: Sendable {
     let ceilingLock = AsyncMutex()
     private let startsLock = AsyncMutex()
     let digests = RowDigests()
+    let usage = Mutex(UsageCounter())
+    let countLock = AsyncMutex()
     let stored: Mutex<NodeState>
     let promises: PromiseMemory
     let settings: RowSettings
@@ -158,6 +160,9 @@ package final class MetadataStore: Sendable {
             {
                 return shown
             }
+            if case .accept(let ballot, _, _, _) = request, !request.passesFences {
+                self.stored.withLock { $0.recordAccept(at: ballot, of: key) }
+            }
             try await self.replace(key, before, row, detachedList: detachedList)
         } else if case .repair = request {
             // The row is intact; its index entry may be damaged.
@@ -211,6 +216,11 @@ package final class MetadataStore: Sendable {
         #endif
         return self.stored.withLock { $0.history.contains(seen) }
     }
+
+    /// Listed rows below this ballot are chosen, or were accepted before the present layout.
+    ///
+    /// Zero if the layout is stable, or is that of the node's start.
+    package var switchBallot: Ballot { self.stored.withLock { $0.switchBallot } }
 
     /// The format that all members are known to read.
     package var clusterFormat: ClusterFormat { self.stored.withLock { $0.format } }

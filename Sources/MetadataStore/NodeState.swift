@@ -6,6 +6,8 @@ struct NodeState: Sendable {
     /// The epoch under which requests are executed: that of ``layout``, or the next one while that
     /// is being made durable.
     var epoch: UInt64 = 0
+    /// See ``MetadataStore/switchBallot``.
+    var switchBallot = Ballot.zero
     var format = ClusterFormat.first
     /// When all rows were last read for damage.
     var scrubbed: HybridTime?
@@ -30,6 +32,13 @@ struct NodeState: Sendable {
 
     /// Bound of ``damaged``; further rows are found again when they are read.
     static let damagedMax = 1_000
+
+    /// Records an accept of a value that may not be chosen, before its row is written.
+    mutating func recordAccept(at ballot: Ballot, of key: RegisterKey) {
+        // Manifests are not listed, and their ballots do not follow the clock.
+        if case .manifest = key { return }
+        self.switchBallot = min(self.switchBallot, ballot)
+    }
 
     /// Raises a floor; a lower ballot changes nothing.
     mutating func raiseFloor(of domain: FloorDomain, to ballot: Ballot) {

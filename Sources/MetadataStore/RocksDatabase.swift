@@ -15,13 +15,15 @@ import Runtime
     private let writing: OpaquePointer
     private let durableWriting: OpaquePointer
 
-    /// Opens the database in the directory `path`; creates it if it is missing.
-    init(path: String, settings: RocksSettings) throws(EngineError) {
+    /// Opens the database in the directory `path`; creates it if it is missing, unless
+    /// `isReadOnly`.
+    init(path: String, settings: RocksSettings, isReadOnly: Bool = false) throws(EngineError) {
         let cache: OpaquePointer = unsafe rocksdb_cache_create_lru(settings.blockCacheBytes)
         let options = unsafe RocksOptions(settings, cache: cache)
         defer { options.destroy() }
         do throws(EngineError) {
-            (unsafe self.database, unsafe self.families) = try unsafe options.open(path)
+            (unsafe self.database, unsafe self.families) =
+                try unsafe isReadOnly ? options.openForSalvage(path) : options.open(path)
         } catch {
             unsafe rocksdb_cache_destroy(cache)
             throw error
@@ -36,7 +38,7 @@ import Runtime
 
     /// - Precondition: no call is in flight, and none follows.
     func close() {
-        unsafe self.families.forEach { unsafe rocksdb_column_family_handle_destroy($0) }
+        unsafe Set(self.families).forEach { unsafe rocksdb_column_family_handle_destroy($0) }
         unsafe rocksdb_close(self.database)
         unsafe rocksdb_cache_destroy(self.cache)
         unsafe rocksdb_readoptions_destroy(self.reading)

@@ -94,6 +94,50 @@ import Runtime
         return unsafe (database, Array(opened.dropFirst()))
     }
 
+    /// The same without writes, and with as much as can be read of a damaged database.
+    ///
+    /// Families that release 0.1.0 lacks get the handle of the default one, which is empty.
+    func openForSalvage(_ path: String) throws(EngineError) -> (OpaquePointer, [OpaquePointer]) {
+        unsafe rocksdb_options_set_paranoid_checks(self.options, 0)
+        unsafe rocksdb_options_set_wal_recovery_mode(
+            self.options,
+            Int32(rocksdb_skip_any_corrupted_records_recovery)
+        )
+        var message: UnsafeMutablePointer<CChar>?
+        var count = 0
+        let list = unsafe rocksdb_list_column_families(self.options, path, &count, &message)
+        defer { unsafe rocksdb_list_column_families_destroy(list, count) }
+        if let text = unsafe RocksStatus.take(&message) { throw RocksStatus.error(text) }
+        let texts: [UnsafePointer<CChar>?] = unsafe (0..<count).map {
+            unsafe UnsafePointer(list?[$0])
+        }
+        var handles = unsafe [OpaquePointer?](repeating: nil, count: count)
+        let database = unsafe rocksdb_open_for_read_only_column_families(
+            self.options,
+            path,
+            Int32(count),
+            texts,
+            [OpaquePointer?](repeating: self.options, count: count),
+            &handles,
+            0,
+            &message
+        )
+        if let text = unsafe RocksStatus.take(&message) { throw RocksStatus.error(text) }
+        let names = unsafe texts.map { unsafe $0.map { unsafe String(cString: $0) } }
+        let places = ColumnFamily.allCases.compactMap {
+            names.firstIndex(of: "\($0.name)") ?? names.firstIndex(of: "default")
+        }
+        for place in 0..<count where !places.contains(place) {
+            unsafe rocksdb_column_family_handle_destroy(handles[place])
+        }
+        let families = unsafe places.compactMap { unsafe handles[$0] }
+        guard let database = unsafe database, unsafe families.count == ColumnFamily.allCases.count
+        else {
+            throw .failed("no database at \(path)")
+        }
+        return unsafe (database, families)
+    }
+
     func destroy() { unsafe rocksdb_options_destroy(self.options) }
 }
 

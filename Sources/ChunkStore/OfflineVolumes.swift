@@ -1,0 +1,107 @@
+package import NIOCore
+package import Runtime
+package import StoreModel
+import Wire
+
+/// Reads the chunks in the volumes of a node that is not running; writes nothing.
+///
+/// Needs no index: it finds records by their headers, and keeps about 100 bytes for each in memory.
+/// Whatever cannot be read is skipped.
+package struct OfflineVolumes: Sendable {
+    private struct Place {
+        let volume: UInt32
+        let offset: UInt64
+    }
+
+    /// Bytes read at once in the search for headers.
+    private static let windowBytes = 256 << 10
+
+    private let disk: any Disk
+    private var nonces: [UInt32: UInt64] = [:]
+    private var places: [ChunkName: Place] = [:]
+
+    package init(_ disk: any Disk) async {
+        self.disk = disk
+        for name in (try? await disk.list()) ?? [] {
+            guard let number = VolumeHeader.number(ofFile: name),
+                let file = try? await disk.open(name)
+            else { continue }
+            await self.scan(file, number)
+            await file.close()
+        }
+    }
+
+    /// Chunks with an intact header.
+    package var count: Int { self.places.count }
+
+    package func contains(_ name: ChunkName) -> Bool { self.places[name] != nil }
+
+    /// The verified content of a chunk; nil if it is missing or damaged.
+    package func content(of name: ChunkName) async -> ByteBuffer? {
+        guard let place = self.places[name], let nonce = self.nonces[place.volume],
+            let file = try? await self.disk.open(VolumeHeader.fileName(place.volume))
+        else { return nil }
+        let content = try? await Self.content(at: place.offset, of: file, nonce: nonce)
+        await file.close()
+        return content
+    }
+
+    private static func content(at offset: UInt64, of file: any DiskFile, nonce: UInt64)
+        async throws -> ByteBuffer
+    {
+        let page = try await file.read(RecordHeader.alignment, at: offset)
+        let header = try RecordHeader(Array(page.readableBytesView), nonce: nonce, offset: offset)
+            .chunk
+        let start = offset + UInt64(RecordHeader.byteCount(header))
+        let blocks = try await file.read(header.storedBytes, at: start, .passing)
+        return try StoredChunk(header: header, blocks: blocks).content()
+    }
+
+    private mutating func scan(_ file: any DiskFile, _ volume: UInt32) async {
+        guard let size = try? await file.size(), let nonce = await Self.nonce(of: file) else {
+            return
+        }
+        self.nonces[volume] = nonce
+        let pageBytes = UInt64(RecordHeader.alignment)
+        var position = UInt64(VolumeHeader.byteCount)
+        while position + pageBytes <= size {
+            let start = position
+            let count = min(Self.windowBytes, Int(size - start))
+            var window = try? await file.read(count, at: start, .passing)
+            // Beside a bad sector, page by page.
+            if window == nil { window = try? await file.read(Int(pageBytes), at: start) }
+            if window == nil { position += pageBytes }
+            while let window,
+                let page = window.getSlice(
+                    at: window.readerIndex + Int(position - start),
+                    length: Int(pageBytes)
+                )
+            {
+                guard page.getInteger(at: page.readerIndex, as: UInt32.self) == RecordHeader.magic,
+                    let header = try? RecordHeader(
+                        Array(page.readableBytesView),
+                        nonce: nonce,
+                        offset: position
+                    )
+                else {
+                    position += pageBytes
+                    continue
+                }
+                self.places[header.name] = Place(volume: volume, offset: position)
+                position += UInt64(RecordHeader.recordBytes(header.chunk))
+            }
+        }
+    }
+
+    /// The nonce in a volume's header; if that is damaged, in its first record.
+    private static func nonce(of file: any DiskFile) async -> UInt64? {
+        if let bytes = try? await file.read(VolumeHeader.encodedBytes, at: 0),
+            let header = try? VolumeHeader(Array(bytes.readableBytesView))
+        {
+            return header.nonce
+        }
+        // After magic and version. A wrong one matches no record.
+        var bytes = try? await file.read(8, at: UInt64(VolumeHeader.byteCount) + 5)
+        return bytes?.readInteger()
+    }
+}
