@@ -111,24 +111,28 @@ package final class RepairQueue: Sendable {
 
     /// Records the result of an attempt; `retry` puts the entry back, for a limited number of
     /// times.
-    package func finish(_ entry: Entry, isRepaired: Bool, retry: Bool) {
+    ///
+    /// - Returns: whether a failed attempt was the last.
+    @discardableResult
+    package func finish(_ entry: Entry, isRepaired: Bool, retry: Bool) -> Bool {
         let now = self.time.now
-        self.state.withLock { state in
+        return self.state.withLock { state in
             if isRepaired { state.repaired += 1 }
             // Removed in the meantime.
-            guard state.known.contains(entry.copy) else { return }
+            guard state.known.contains(entry.copy) else { return false }
             guard retry, entry.attempts + 1 < Self.attemptsMax else {
                 if retry {
                     state.givenUp += 1
                     if entry.reason == .write { state.isIncomplete = true }
                 }
                 state.known.remove(entry.copy)
-                return
+                return retry
             }
             var again = entry
             again.attempts += 1
             again.due = now.advanced(by: .seconds(1 << again.attempts))
             state.entries.append(again)
+            return false
         }
     }
 }

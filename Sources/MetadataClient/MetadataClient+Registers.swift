@@ -22,6 +22,18 @@ extension MetadataClient {
         )
         return zip(keys, outcomes).compactMap { key, outcome in outcome.map { (key, $0) } }
     }
+    /// Runs `body` for many items at the same time, whose requests share messages and syncs.
+    ///
+    /// - Returns: the outcomes in the order of `items`; fewer in a cancelled task.
+    package func inBatches<Item: Sendable, Outcome: Sendable>(
+        _ items: [Item],
+        _ body: @escaping @Sendable (Item) async -> Outcome
+    ) async -> [(key: Item, outcome: Outcome)] {
+        let outcomes = await RequestBatcher.batching {
+            await self.environment.background.map(items, width: RequestBatcher.requestsMax, body)
+        }
+        return zip(items, outcomes).compactMap { item, outcome in outcome.map { (item, $0) } }
+    }
 
     /// The members that are up, this one included.
     package func nodesUp() async -> Set<NodeID> {

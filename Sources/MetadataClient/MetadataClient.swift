@@ -20,6 +20,7 @@ package final class MetadataClient: Sendable {
     package let writer: RegisterWriter
     package let forwarder: ChangeForwarder
     package let buckets = BucketCache()
+    package let quotaLedger = QuotaLedger()
     package let instruments: MetadataInstruments
 
     /// Without a `logger` nothing is logged.

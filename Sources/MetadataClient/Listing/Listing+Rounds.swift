@@ -56,7 +56,11 @@ extension Listing {
             let settled = zip(rows, equal).filter(\.1).map(\.0)
             return (
                 node: answer.node,
-                page: ScanPage(rows: answer.page.rows + settled, next: answer.page.next)
+                page: ScanPage(
+                    rows: answer.page.rows + settled,
+                    next: answer.page.next,
+                    switchBallot: answer.page.switchBallot
+                )
             )
         }
         return ListingRound(

@@ -13,6 +13,7 @@ struct ListingRound {
     private struct Answer {
         let node: NodeID
         let rows: [ScannedRow]
+        let switchBallot: Ballot
     }
 
     /// The layout of all answers.
@@ -41,7 +42,9 @@ struct ListingRound {
         name: (RegisterKey) -> [UInt8]
     ) {
         let horizon = pages.compactMap(\.page.next).min { $0.lexicographicallyPrecedes($1) }
-        let answers = pages.map { Answer(node: $0.node, rows: $0.page.rows) }
+        let answers = pages.map {
+            Answer(node: $0.node, rows: $0.page.rows, switchBallot: $0.page.switchBallot)
+        }
         self.layout = layout
         self.horizon = horizon
         self.answers = answers
@@ -135,7 +138,9 @@ struct ListingRound {
 
     /// The answers, each up to the horizon at least.
     var pages: [(node: NodeID, page: ScanPage)] {
-        self.answers.map { ($0.node, ScanPage(rows: $0.rows, next: self.horizon)) }
+        self.answers.map {
+            ($0.node, ScanPage(rows: $0.rows, next: self.horizon, switchBallot: $0.switchBallot))
+        }
     }
 
     /// The newest rows of keys without agreement, where these are deleted.
@@ -163,8 +168,13 @@ struct ListingRound {
         let sound = places.filter { self.isSound($0) }
         return sound.first { candidate in
             let agreeing = sound.filter { self.agree($0, candidate) }
-                .map { self.answers[$0.answer].node }
-            return sets.allSatisfy { Self.isMajority(agreeing, of: $0) }
+            let nodes = agreeing.map { self.answers[$0.answer].node }
+            if sets.allSatisfy({ Self.isMajority(nodes, of: $0) }) { return true }
+            // What the old replicas had chosen before the change needs no new one (rule L6).
+            let early = agreeing.filter {
+                self.row($0).accepted < self.answers[$0.answer].switchBallot
+            }
+            return Self.isMajority(early.map { self.answers[$0.answer].node }, of: sets[0])
         }
     }
 

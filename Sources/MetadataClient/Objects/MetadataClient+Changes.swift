@@ -35,10 +35,13 @@ extension MetadataClient {
 
     /// Reads the bucket that an operation writes to, and prepares a ballot at the same time.
     ///
+    /// An operation on many keys passes the `bucket` that it has read for all of them.
+    ///
     /// - Returns: the ballot, too; nil if the change has to prepare one.
-    package func prepare(_ name: ObjectName) async throws(ClusterError) -> (
-        ObjectLocation, SharedBallot?
-    ) {
+    package func prepare(_ name: ObjectName, in bucket: BucketRecord? = nil)
+        async throws(ClusterError) -> (ObjectLocation, SharedBallot?)
+    {
+        if let bucket { return (ObjectLocation(name: name, bucket: bucket), nil) }
         let found = try await self.withCachedBucket(
             in: name.bucket,
             revalidate: self.writableBucket

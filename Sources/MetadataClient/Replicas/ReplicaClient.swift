@@ -57,6 +57,8 @@ final class ReplicaClient: Sendable {
         self.detachedLists = DetachedListCache(leastBytes: settings.detachedListBytes)
     }
 
+    var clusterFormat: ClusterFormat { self.local.clusterFormat }
+
     func request(
         _ request: RegisterRequest,
         about key: RegisterKey,

@@ -1,0 +1,49 @@
+import Content
+package import ObjectStore
+import Register
+import Runtime
+package import StoreModel
+
+extension MetadataClient {
+    /// Pause between two measurements for quotas.
+    package static let quotaInterval = Duration.seconds(1)
+
+    /// All quotas, sorted by subject.
+    package func quotas() async throws(ClusterError) -> [Quota] {
+        // Release 0.1.0 refuses the register, which is absent while such a node is a member.
+        guard self.proposer.replicas.client.clusterFormat >= .archives else { return [] }
+        guard let body = try await self.read(.quotas).body else { return [] }
+        return try decoding { try QuotasRecord(decoding: body).quotas }
+    }
+
+    /// Replaces the quota of a subject; each node applies it from its next measurement on.
+    ///
+    /// - Precondition: all members read ``ClusterFormat/archives``.
+    /// - Returns: false if there are ``Limit/quotas`` others.
+    package func set(_ quota: Quota) async throws(ClusterError) -> Bool {
+        try await self.writer.change(.quotas, QuotasChange(quota)).outcome
+    }
+
+    /// Reads the quotas and measures the sizes of their subjects; one call at a time.
+    ///
+    /// - Throws: if either is not available. The last ones stay in force then.
+    package func measureQuotas() async throws(ClusterError) {
+        self.quotaLedger.beginMeasurement()
+        let quotas = try await self.quotas()
+        var sizes: [QuotaSubject: Usage]?
+        defer { self.quotaLedger.endMeasurement(quotas, sizes: sizes) }
+        guard !quotas.isEmpty else { return }
+        let limited = Set(quotas.map(\.subject))
+        let buckets = try await self.listing().buckets().map { name, record in
+            (
+                id: record.id,
+                subjects: [QuotaSubject.bucket(name), .user(record.settings.access.owner)]
+            )
+        }.filter { !limited.isDisjoint(with: $0.subjects) }
+        var sums: [QuotaSubject: Usage] = [:]
+        for (bucket, usage) in zip(buckets, try await self.usage(of: buckets.map(\.id)).buckets) {
+            for subject in bucket.subjects { sums[subject, default: .zero] += usage }
+        }
+        sizes = sums
+    }
+}
