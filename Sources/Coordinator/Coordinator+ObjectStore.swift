@@ -1,3 +1,4 @@
+import MetadataClient
 package import ObjectStore
 package import StoreModel
 
@@ -22,6 +23,14 @@ extension Coordinator: ObjectStore {
 
     package func bucket(_ name: BucketName) async throws(ClusterError) -> BucketSummary {
         try await self.operations.buckets.bucket(name)
+    }
+
+    package func usage(of name: BucketName) async throws(ClusterError) -> Usage {
+        let bucket =
+            if let cached = self.metadata.freshCachedBucket(of: name) { cached } else {
+                try await self.metadata.bucketRecord(name)
+            }
+        return try await self.metadata.usage(of: [bucket.id]).buckets[0]
     }
 
     package func deleteBucket(_ name: BucketName) async throws(ClusterError) {

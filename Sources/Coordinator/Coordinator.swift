@@ -44,7 +44,10 @@ package final class Coordinator: Sendable {
         inFlightOperations: InFlightOperations = InFlightOperations(),
         makeLogger: (String) -> Logger = { .disabled($0) }
     ) {
-        let caller = PeerCaller(network: network, layouts: layouts)
+        let batcher = RequestBatcher(network: network, background: environment.background) {
+            local.clusterFormat >= .archives
+        }
+        let caller = PeerCaller(network: network, layouts: layouts, batcher: batcher)
         let health = NodeHealth(
             time: environment.time,
             suspicion: settings.suspicion,

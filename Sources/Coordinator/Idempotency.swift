@@ -150,7 +150,7 @@ extension ClusterError.Code {
         case .objectNotFound, .versionNotFound, .versionIsMarker, .sourceBucketNotFound,
             .sourceNotFound, .sourceIsMarker, .preconditionFailed, .sourcePreconditionFailed,
             .entityTooLarge, .tooManyVersions, .bucketKeepsVersions, .uploadNotFound,
-            .uploadConflict:
+            .uploadConflict, .quotaExceeded:
             true
         case .bucketNotFound, .bucketAlreadyOwned, .bucketNotEmpty, .versionGone, .tokenReused,
             .tooManyUploads, .tooFragmented, .bodyInvalid, .busy, .quorumUnavailable, .cancelled,

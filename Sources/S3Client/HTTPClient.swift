@@ -1,3 +1,4 @@
+import Glibc
 package import NIOCore
 package import NIOHTTP1
 import NIOPosix
@@ -49,6 +50,20 @@ package struct HTTPClient: Sendable {
 
     private typealias Connection = NIOAsyncChannel<HTTPClientResponsePart, HTTPClientRequestPart>
 
+    /// Why a connection has failed, without the library's names of types.
+    private static func reason(_ error: any Error) -> String {
+        switch error {
+        case let error as NIOConnectionError:
+            error.connectionErrors.first.map { Self.reason($0.error) } ?? "the host name is unknown"
+        case let error as IOError:
+            error.errnoCode == ECONNREFUSED
+                ? "connection refused (is the server running?)"
+                : unsafe String(cString: strerror(error.errnoCode))
+        case ChannelError.connectTimeout: "timed out connecting"
+        default: "\(error)"
+        }
+    }
+
     private func connect() async throws -> Connection {
         let idleTimeout = self.idleTimeout
         do {
@@ -65,7 +80,7 @@ package struct HTTPClient: Sendable {
                     }
                 }
         } catch {
-            throw HTTPClientError.notConnected(self.origin, "\(error)")
+            throw HTTPClientError.notConnected(self.origin, Self.reason(error))
         }
     }
 }

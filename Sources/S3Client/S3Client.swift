@@ -87,6 +87,7 @@ package struct S3Client: Sendable {
     package func put(
         _ key: String,
         in bucket: String,
+        query: [(String, String)] = [],
         count: UInt64,
         hash: [UInt8]? = nil,
         headers: [HeaderField] = [],
@@ -94,7 +95,10 @@ package struct S3Client: Sendable {
     ) async throws -> S3Response {
         try await self.send(
             "PUT",
-            self.target(bucket, key),
+            RequestTarget(
+                path: self.target(bucket, key).path,
+                query: query.map { .init(name: $0.0, value: $0.1) }
+            ),
             headers + [HeaderField("content-length", String(count))],
             payload: hash.map { .sha256($0) } ?? .unsigned,
             body: body

@@ -133,6 +133,10 @@ actor MemoryStore: ObjectStore {
         self.settings[name, default: BucketSettings()].set(setting)
     }
 
+    func usage(of name: BucketName) async throws(ClusterError) -> Usage {
+        throw ClusterError(.notReady)
+    }
+
     func bucket(_ name: BucketName) async throws(ClusterError) -> BucketSummary {
         _ = try self.objects(name)
         return self.summary(name)

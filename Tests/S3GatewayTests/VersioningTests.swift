@@ -315,7 +315,7 @@ struct VersioningTests {
         }
     }
 
-    @Test("Versions of one key are deleted together, and reported in the order of the list")
+    @Test("All keys and versions are deleted together, and reported in the order of the list")
     func deleteTogether() async throws {
         try await Self.run { server in
             var (objects, versions) = ("", [String]())
@@ -330,7 +330,7 @@ struct VersioningTests {
             #expect(
                 response.elements("Key") == ["o", "other 1", "o", "other 2", "o", "other 3"]
             )
-            #expect(await server.store.deletions.sorted() == [1, 1, 1, 3])
+            #expect(await server.store.deletions == [6])
         }
     }
 
@@ -344,7 +344,7 @@ struct VersioningTests {
             let objects = keys.map { "<Object><Key>\($0)</Key></Object>" }.joined()
             let response = try await Self.delete(server, objects)
             #expect(response.elements("Key").map { Array($0.utf8) } == keys.map { Array($0.utf8) })
-            #expect(await server.store.deletions == [1, 1])
+            #expect(await server.store.deletions == [2])
         }
     }
 

@@ -139,6 +139,11 @@ final class ObjectCopier: Sendable {
                     facts: ["bytes": "\(version.size)", "max": "\(request.sizeMax)"]
                 )
             }
+            let room = try self.metadata.quotaLedger.reserve(
+                .init(bytes: version.size, objects: 1),
+                at: target
+            )
+            defer { room?.end(isStored: false) }
             var plan = Plan(
                 request: request,
                 source: source,
@@ -152,7 +157,10 @@ final class ObjectCopier: Sendable {
             )
             if let checksums = try await self.checksums(plan) {
                 plan.checksums = checksums
-                if let result = try await self.copy(plan) { return result }
+                if let result = try await self.copy(plan) {
+                    room?.end(isStored: true)
+                    return result
+                }
             }
             if attempt == Self.sourceAttempts { break }
             versionID = self.metadata.newVersion()

@@ -92,8 +92,12 @@ final class PartCopier: Sendable {
                 progress: progress,
                 epoch: self.metadata.layouts.epoch
             )
+            let room = try self.metadata.quotaLedger.reserve(.init(bytes: plan.size), at: target)
+            defer { room?.end(isStored: false) }
             if let part = try await self.copy(plan) {
-                return try await self.store(part, plan, at: place, await promise)
+                let result = try await self.store(part, plan, at: place, await promise)
+                room?.end(isStored: true)
+                return result
             }
             if attempt == ObjectCopier.sourceAttempts { break }
             version = try await self.manifests.archive.sourceVersion(

@@ -24,8 +24,10 @@ final class ObjectDeleter: Sendable {
         self.idempotency = idempotency
     }
 
-    func delete(_ request: DeleteRequest) async throws(ClusterError) -> DeleteResult {
-        let (target, promised) = try await self.metadata.prepare(request.name)
+    func delete(_ request: DeleteRequest, in bucket: BucketRecord? = nil) async throws(ClusterError)
+        -> DeleteResult
+    {
+        let (target, promised) = try await self.metadata.prepare(request.name, in: bucket)
         let marker = Version(
             marker: self.metadata.newVersion(),
             isNull: false,
@@ -58,19 +60,51 @@ final class ObjectDeleter: Sendable {
     }
 
     func delete(_ requests: [DeleteRequest]) async -> [Result<DeleteResult, ClusterError>] {
+        var keys: [[Int]] = []
+        var places: [ObjectName: Int] = [:]
+        var buckets: [BucketName: BucketRecord?] = [:]
+        for (index, name) in requests.map(\.name).enumerated() {
+            if places[name] == nil {
+                places[name] = keys.count
+                keys.append([])
+            }
+            keys[places[name, default: 0]].append(index)
+            // Without the bucket each key reads it again, and reports the error.
+            if requests.count > 1, buckets[name.bucket] == nil {
+                buckets[name.bucket] = .some(try? await self.metadata.writableBucket(name.bucket))
+            }
+        }
+        let outcomes = await self.metadata.inBatches(keys) { [buckets] indices in
+            let ofKey = indices.map { requests[$0] }
+            return await self.delete(ofKey: ofKey, in: buckets[ofKey[0].name.bucket] ?? nil)
+        }
+        // A cancelled task does not wait for deletions that have begun.
+        var results = requests.map { _ in
+            Result<DeleteResult, ClusterError>.failure(ClusterError(.outcomeUnknown))
+        }
+        for (indices, outcome) in outcomes {
+            for (index, result) in zip(indices, outcome) { results[index] = result }
+        }
+        return results
+    }
+
+    /// Executes requests for one key in order; consecutive ones for versions in one change.
+    private func delete(ofKey requests: [DeleteRequest], in bucket: BucketRecord?) async -> [Result<
+        DeleteResult, ClusterError
+    >] {
         var results: [Result<DeleteResult, ClusterError>] = []
         var retries = Self.garbageRetries
         while results.count < requests.count {
             let left = requests[results.count...]
             let first = requests[results.count]
-            let versions = left.prefix(DeleteVersionsChange.countMax).prefix { request in
-                request.version != nil && request.name == first.name
-            }
+            let versions = left.prefix(DeleteVersionsChange.countMax).prefix { $0.version != nil }
             if versions.count > 1 {
                 results += await self.deleteVersions(Array(versions), &retries)
             } else {
                 results.append(
-                    await outcome { () async throws(ClusterError) in try await self.delete(first) }
+                    await outcome { () async throws(ClusterError) in
+                        try await self.delete(first, in: bucket)
+                    }
                 )
             }
         }

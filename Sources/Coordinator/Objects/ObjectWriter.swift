@@ -38,6 +38,12 @@ final class ObjectWriter: Sendable {
         }
         let repeatable = key.map { PutChange.Request(.put, $0, began: self.metadata.ballots.now()) }
         try await self.checkEarly(request.condition, key, target, promised)
+        let room = try self.metadata.quotaLedger.reserve(
+            .init(bytes: request.announcedBytes ?? 0, objects: 1),
+            at: target
+        )
+        defer { room?.end(isStored: false) }
+        let body = room.metering(body, announced: request.announcedBytes)
         // The promise travels while the body arrives.
         async let promise = self.metadata.promise(target.key, unless: promised)
         let writer = self.manifests.manifestWriter(
@@ -70,6 +76,7 @@ final class ObjectWriter: Sendable {
                 reference: reference,
                 from: await promise
             )
+            room?.end(isStored: true)
             return self.summary(of: committed, at: target)
         } catch {
             guard cached != nil, error.code == .bucketNotFound else { throw error }

@@ -29,6 +29,12 @@ final class PartWriter: Sendable {
     ) async throws(ClusterError) -> PartSummary {
         let (target, upload) = try await self.metadata.openUpload(request.upload)
         let place = target.part(request.number, of: upload.id)
+        let room = try self.metadata.quotaLedger.reserve(
+            .init(bytes: request.announcedBytes ?? 0),
+            at: target
+        )
+        defer { room?.end(isStored: false) }
+        let body = room.metering(body, announced: request.announcedBytes)
         // The promise travels while the body arrives.
         async let promise = self.metadata.promise(place.key)
         let (part, writes, epoch) = try await self.receive(request, body, of: upload)
@@ -47,6 +53,7 @@ final class PartWriter: Sendable {
             if !writes.areProposed { self.drop(writes) }
             throw error
         }
+        room?.end(isStored: true)
         do throws(ClusterError) {
             if stored.segments != part.segments {
                 // The part was stored before, with the same bytes.

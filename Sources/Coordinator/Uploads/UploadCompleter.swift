@@ -113,6 +113,9 @@ final class UploadCompleter: Sendable {
             throw ClusterError(refusal)
         }
         let checksums = try request.checksums(UploadSummary(upload), assembly.parts)
+        // The parts have taken the room of the bytes.
+        let room = try self.metadata.quotaLedger.reserve(.init(objects: 1), at: plan.target)
+        defer { room?.end(isStored: false) }
         guard assembly.plan.isEmpty else {
             try await self.materializer.materialize(assembly, of: upload, plan.target)
             return nil
@@ -140,6 +143,7 @@ final class UploadCompleter: Sendable {
         change.registered = upload.id.hasRegister ? upload.manifest : nil
         do throws(ClusterError) {
             let stored = try await self.commit(change, upload, assembly, plan)
+            room?.end(isStored: true)
             return .completed(ObjectSummary(current: stored, at: plan.target, self.lifecycleDay))
         } catch {
             guard error.code == .uploadNotFound || error.cause is UploadRegisters.Preempted else {

@@ -12,11 +12,12 @@ extension MultipartOperations {
         try upload.checksum?.check(part: checks.promised)
         checks.computed = upload.checksum?.algorithm ?? .crc64nvme
         let body = try request.body(bytesMax: Limit.partBytesMax, checks: checks)
-        let put = PutPartRequest(
+        var put = PutPartRequest(
             upload: name,
             number: number,
             checksums: checks.checksum.map { [$0] } ?? []
         )
+        put.announcedBytes = body.announcedBytes
         let part = try await self.withS3Errors(request.uploadSubject) { () throws(ClusterError) in
             try await self.store.putPart(put, body: body)
         }

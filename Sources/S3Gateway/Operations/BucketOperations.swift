@@ -120,13 +120,17 @@ final class BucketOperations: StoreClient {
 
     func headBucket(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
         try await self.checkBucket(request)
-        return .empty(
-            .ok,
-            headers: [
-                "x-amz-bucket-region": self.settings.region,
-                "x-amz-bucket-arn": request.bucket.arn, "x-amz-access-point-alias": "false",
-            ]
-        )
+        var headers: HTTPHeaders = [
+            "x-amz-bucket-region": self.settings.region,
+            "x-amz-bucket-arn": request.bucket.arn,
+            "x-amz-access-point-alias": "false",
+        ]
+        // As Ceph's RADOS Gateway. The bucket exists also if its sizes are not available.
+        if let usage = try? await self.store.usage(of: request.bucket) {
+            headers.add(name: "X-RGW-Object-Count", value: "\(usage.objects &+ usage.oldVersions)")
+            headers.add(name: "X-RGW-Bytes-Used", value: "\(usage.bytes &+ usage.oldBytes)")
+        }
+        return .empty(.ok, headers: headers)
     }
 
     /// Deletes a bucket that has no versions, together with its open uploads.

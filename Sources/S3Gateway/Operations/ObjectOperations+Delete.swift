@@ -25,7 +25,7 @@ extension ObjectOperations {
         return .empty(.noContent, headers: headers)
     }
 
-    /// Deletes up to 1,000 keys, ``deletesAtOnce`` in parallel, with one result for each.
+    /// Deletes up to 1,000 keys, with one result for each.
     func deleteObjects(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
         try self.checkIntegrity(request)
         let list = try DeleteList(
@@ -62,60 +62,24 @@ extension ObjectOperations {
         return .xml(document)
     }
 
-    /// Most keys that are deleted in parallel.
-    private static var deletesAtOnce: Int { 16 }
-
-    /// The result of an entry, and its index in the list.
-    private typealias Deleted = (place: Int, result: Result<DeleteResult, S3Error>)
-
-    /// Deletes the entries; returns their results in order.
-    ///
-    /// Entries of one key are passed to the store together, in order.
-    private func delete(
-        _ entries: [DeleteList.Entry],
-        _ request: GatewayRequest
-    ) async -> [Result<DeleteResult, S3Error>] {
-        // Grouped by bytes: Swift strings in different normalization forms compare as equal.
-        var keys: [[UInt8]] = []
-        var places: [[UInt8]: [Int]] = [:]
-        for (place, entry) in entries.enumerated() {
-            let key = Array(entry.key.utf8)
-            if places[key] == nil { keys.append(key) }
-            places[key, default: []].append(place)
-        }
-        let results = await withTaskGroup(of: [Deleted].self) { group in
-            var results: [Int: Result<DeleteResult, S3Error>] = [:]
-            for (index, key) in keys.enumerated() {
-                if index >= Self.deletesAtOnce, let done = await group.next() {
-                    for deleted in done { results[deleted.place] = deleted.result }
-                }
-                let ofKey = places[key, default: []].map { (place: $0, entry: entries[$0]) }
-                group.addTask { await self.delete(ofKey, request) }
-            }
-            for await done in group {
-                for deleted in done { results[deleted.place] = deleted.result }
-            }
-            return results
-        }
-        return entries.indices.map { results[$0] ?? .failure(S3Error(.internalError)) }
-    }
-
-    /// Deletes the entries of one key.
-    private func delete(
-        _ entries: [(place: Int, entry: DeleteList.Entry)],
-        _ request: GatewayRequest
-    ) async -> [Deleted] {
-        var results: [Deleted] = []
+    /// Deletes the authorized entries together; returns the results of all entries in order.
+    private func delete(_ entries: [DeleteList.Entry], _ request: GatewayRequest) async -> [Result<
+        DeleteResult, S3Error
+    >] {
+        var results: [Result<DeleteResult, S3Error>] = []
         var deletions: [(place: Int, deletion: DeleteRequest)] = []
-        for (place, entry) in entries {
+        for (place, entry) in entries.enumerated() {
             do throws(S3Error) {
                 deletions.append((place, try await self.deletion(entry, request)))
-            } catch { results.append((place, .failure(error))) }
+                results.append(.failure(S3Error(.internalError)))
+            } catch {
+                results.append(.failure(error))
+            }
         }
-        let subject = ErrorSubject(bucket: request.bucket.text, key: entries.first?.entry.key)
         let deleted = await self.store.delete(deletions.map(\.deletion))
         for ((place, _), result) in zip(deletions, deleted) {
-            results.append((place, result.mapError { S3Error($0, about: subject) }))
+            let subject = ErrorSubject(bucket: request.bucket.text, key: entries[place].key)
+            results[place] = result.mapError { S3Error($0, about: subject) }
         }
         return results
     }

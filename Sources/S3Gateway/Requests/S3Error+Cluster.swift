@@ -30,6 +30,9 @@ extension S3Error {
         }
         let (code, message): (Code, String?) = Self.row(error.code)
         self = S3Error(code, message, Self.elements(error.code, subject))
+        if error.code == .quotaExceeded, !error.detail.isEmpty {
+            self = S3Error(code, "Nothing was written: \(error.detail).")
+        }
         if self.status >= 500 { self.cause = "\(error)" }
         if let marker = error.marker { self.headers = Self.headers(error.code, marker) }
     }
@@ -102,6 +105,7 @@ extension S3Error {
         case .cancelled:
             (.serviceUnavailable, "The copy was cancelled; nothing was changed. Please try again.")
         case .notReady: (.serviceUnavailable, "The cluster is starting. Please try again.")
+        case .quotaExceeded: (.quotaExceeded, nil)
         case .storageFull:
             (
                 .slowDown,

@@ -28,6 +28,8 @@ package struct S3User: Hashable, Sendable {
 package struct Credential: Hashable, Sendable {
     package let secret: SecretKey
     package let owner: S3User
+    /// Valid too, while ``secret`` is being rotated.
+    package var previousSecret: SecretKey?
 
     package init(secret: SecretKey, owner: S3User) {
         self.secret = secret
@@ -46,6 +48,13 @@ package protocol Credentials: Sendable {
     func users() async -> UserDirectory
     /// All users, read again unless that happened just before.
     func latestUsers() async throws(ClusterError) -> UserDirectory
+
+    /// Records that a request was signed with a ``Credential/previousSecret``.
+    func recordUseOfPreviousSecret()
+}
+
+extension Credentials {
+    package func recordUseOfPreviousSecret() {}
 }
 
 /// Access keys and users that do not change while the server runs.

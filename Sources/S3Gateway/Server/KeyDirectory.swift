@@ -1,6 +1,6 @@
 package import ObjectStore
 package import Runtime
-import S3Protocol
+package import S3Protocol
 package import StoreModel
 import Synchronization
 
@@ -44,6 +44,9 @@ package final class KeyDirectory: Credentials {
     private let readKeys: @Sendable () async throws(ClusterError) -> [AccessKey]
     private let environment: Environment
     private let state = Mutex(State())
+    /// The root user's secrets if they differ from those of ``fixed``, and the previous one's last
+    /// use.
+    private let rotation = Mutex<(secrets: [SecretKey], used: MonotonicInstant?)>(([], nil))
 
     /// The settings' keys and users, `fixed`, take precedence over the cluster's.
     ///
@@ -63,7 +66,7 @@ package final class KeyDirectory: Credentials {
     package func credential(
         for accessKey: String
     ) async throws(ClusterError) -> Credential? {
-        if let fixed = self.fixed.known(accessKey) { return fixed }
+        if let fixed = self.fixed.known(accessKey) { return self.rotated(fixed) }
         let now = self.now
         let snapshot = try await self.current(now)
         if let known = snapshot.credentials[accessKey] { return known }
@@ -85,6 +88,34 @@ package final class KeyDirectory: Credentials {
         guard self.maySearch(now) else { return try await self.current(now).users }
         return try await self.snapshot(begunFrom: now).users
     }
+
+    // MARK: Rotation of the root user's secret
+
+    /// Replaces the root user's secret; a second one is its previous secret.
+    package func setRootSecrets(_ secrets: [SecretKey]) {
+        precondition((1...2).contains(secrets.count), "At most two secrets are valid.")
+        self.rotation.withLock { $0 = (secrets, $0.secrets == secrets ? $0.used : nil) }
+    }
+
+    package func recordUseOfPreviousSecret() {
+        self.rotation.withLock { $0.used = self.now }
+    }
+
+    /// The time since a request was signed with the previous secret; nil if none was.
+    package var previousSecretIdleTime: Duration? {
+        self.rotation.withLock { $0.used }.map { self.now.elapsed(since: $0) }
+    }
+
+    private func rotated(_ credential: Credential) -> Credential {
+        guard credential.owner.isRoot else { return credential }
+        let secrets = self.rotation.withLock { $0.secrets }
+        guard let secret = secrets.first else { return credential }
+        var rotated = Credential(secret: secret, owner: credential.owner)
+        rotated.previousSecret = secrets.count > 1 ? secrets[1] : nil
+        return rotated
+    }
+
+    // MARK: Cache
 
     private var now: MonotonicInstant { self.environment.time.now }
 

@@ -52,6 +52,13 @@ final class S3Authenticator: Sendable {
             let verified = try verify(key)
             if let credential { return .user(verified, credential.owner) }
         } catch {
+            // The error is that of the present secret.
+            if let credential, let previous = credential.previousSecret,
+                let verified = try? verify(self.cache.key(for: previous, scope))
+            {
+                self.credentials.recordUseOfPreviousSecret()
+                return .user(verified, credential.owner)
+            }
             if credential != nil { throw error }
         }
         throw S3Error(.invalidAccessKeyId, nil, [.init("AWSAccessKeyId", accessKey)])

@@ -91,6 +91,9 @@ final class S3Instruments: Sendable {
         series.duration.record(duration: duration)
         series.received.increment(by: Int64(clamping: fields.bytesIn))
         series.sent.increment(by: Int64(clamping: fields.bytesOut))
+        if fields.status == 403 || fields.status == 503, let code = fields.error {
+            Counter(label: "s3_refused_total", dimensions: [("error", code)]).increment()
+        }
         switch fields.operation {
         case S3Operation.copyObject.rawValue:
             self.countCopy("object", fields, duration: duration)

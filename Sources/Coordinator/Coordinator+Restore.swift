@@ -1,0 +1,122 @@
+import ChunkClient
+import Content
+import Manifests
+import MetadataClient
+package import ObjectStore
+import PeerProtocol
+import Register
+import Runtime
+package import StoreModel
+
+/// The content of a version that is restored.
+package enum RestoredContent: Sendable {
+    case body(any BodySource)
+    /// That of a version which was restored before, by reference.
+    case shared(Version)
+}
+
+/// Writes buckets and versions of another cluster with their ids and times, by the rules of puts
+/// and copies.
+///
+/// Quotas do not apply.
+extension Coordinator {
+    /// Creates a bucket with the id, time, owner and versioning of `record`, but without documents.
+    ///
+    /// - Throws: `bucketAlreadyOwned` if a bucket with another id has the name.
+    package func restoreBucket(_ name: BucketName, _ record: BucketRecord)
+        async throws(ClusterError)
+    {
+        let settings = BucketSettings(
+            versioning: record.settings.versioning,
+            access: record.settings.access
+        )
+        let new = BucketRecord(
+            state: .active,
+            id: record.id,
+            generation: 1,
+            created: record.created,
+            settings: settings
+        )
+        _ = try await self.metadata.writer.change(.bucket(name), BucketChange.create(new))
+        guard try await self.metadata.bucketRecord(name).id == record.id else {
+            throw ClusterError(.bucketAlreadyOwned)
+        }
+    }
+
+    /// The newest version or delete marker of a key; nil if it has none.
+    package func newestVersion(of name: ObjectName) async throws(ClusterError) -> Version? {
+        try await self.metadata.record(try await self.location(of: name)).newest
+    }
+
+    /// Adds a version to a key whose newest one is `previous`.
+    ///
+    /// - Returns: the version as stored; nil if the key has another newest one, or shared content
+    ///   is deleted.
+    /// - Throws: as ``put(_:body:)``.
+    package func restore(
+        _ old: Version,
+        of name: ObjectName,
+        after previous: VersionID?,
+        _ content: RestoredContent
+    ) async throws(ClusterError) -> Version? {
+        let target = try await self.location(of: name)
+        let writer = self.manifests.manifestWriter(
+            of: old.id,
+            as: old.storageClass,
+            at: target,
+            ceiling: self.metadata.ceiling(for: target.key)
+        )
+        self.manifests.begin(writer.inFlightOperations)
+        defer { self.manifests.end(writer.inFlightOperations) }
+        guard let (content, reference) = try await self.store(content, of: old, writer) else {
+            return nil
+        }
+        var version = old
+        (version.content, version.upload, version.sequence) = (content, nil, 0)
+        let change = RestoreChange(version, after: previous)
+        let outcome = try await self.metadata.makingRoom(at: target) { () throws(ClusterError) in
+            try await self.manifests.commit(at: target, reference: reference, from: nil) { _ in
+                change
+            }
+        } refusal: {
+            if case .refused(let refusal) = $0 { refusal } else { nil }
+        }
+        if case .restored(let stored) = outcome { return stored }
+        if let reference { self.manifests.discard(reference, of: target) }
+        if case .refused(let refusal) = outcome { throw ClusterError(refusal) }
+        return nil
+    }
+
+    private func store(_ content: RestoredContent, of version: Version, _ writer: ManifestWriter)
+        async throws(ClusterError) -> (VersionContent, ManifestReference?)?
+    {
+        switch content {
+        case .body(let body):
+            return try await self.operations.writer.store(body, announced: version.size, writer)
+                .versionContent
+        case .shared(let other):
+            guard case .manifest = other.content,
+                let shared = try await self.manifests.content(of: other)
+            else { return nil }
+            let wanted = ReferenceRequest(
+                key: writer.target.key,
+                versionID: version.id,
+                ceiling: self.metadata.ceiling(for: writer.target.key),
+                generation: writer.target.bucket.generation
+            )
+            return try await self.manifests.addReference(to: shared, for: wanted).map {
+                ($0.content(shared.segments), $0)
+            }
+        }
+    }
+
+    private func location(of name: ObjectName) async throws(ClusterError) -> ObjectLocation {
+        if let cached = self.metadata.freshCachedBucket(of: name.bucket) {
+            return ObjectLocation(name: name, bucket: cached)
+        }
+        return ObjectLocation(
+            name: name,
+            bucket: try await self.metadata.writableBucket(name.bucket)
+        )
+    }
+}
