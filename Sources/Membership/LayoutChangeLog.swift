@@ -21,13 +21,10 @@ package final class LayoutChangeLog: Sendable {
     /// A change in progress.
     private struct Change {
         let start: MonotonicInstant
-        /// Changed partitions whose rows have been migrated.
-        var partitions = 0
-        /// Partitions whose manifests have been read in order to migrate their chunks.
-        var contentPartitions = 0
+        /// Nil unless this node executes the change.
+        var progress: MigrationProgress?
         var copiesChecked = 0
         var copiesMigrated = 0
-        var bytes: UInt64 = 0
         var nextLine: MonotonicInstant
         var pause = LayoutChangeLog.progressPauses.first
         var blockedSince: MonotonicInstant?
@@ -74,7 +71,7 @@ package final class LayoutChangeLog: Sendable {
                 metadata["seconds"] = "\(now.elapsed(since: change.start).components.seconds)"
                 if change.copiesMigrated > 0 {
                     metadata["copies.migrated"] = "\(change.copiesMigrated)"
-                    metadata["bytes"] = "\(change.bytes)"
+                    metadata["bytes"] = "\(change.progress?.bytes ?? 0)"
                 }
             }
             self.logger.info("layout change completed", metadata: metadata)
@@ -87,47 +84,53 @@ package final class LayoutChangeLog: Sendable {
 
     // MARK: - Progress
 
+    var progress: MigrationProgress? { self.state.withLock { $0.change?.progress } }
+
     /// Records how many of the changed partitions have their rows on the new replicas.
     func recordRows(_ partitions: Int, of joint: Layout) {
-        self.update(joint) { change in
+        self.update(joint) { change, progress in
             change.blockedSince = nil
+            progress.obstacle = nil
             // Two migrations may run on this node: that of its operator and that of recovery.
-            change.partitions = max(change.partitions, partitions)
+            progress.rowPartitions = max(progress.rowPartitions, partitions)
         }
     }
 
     /// Records that the chunks of manifests up to a partition have been checked and migrated.
     func recordContent(_ summary: RepairSummary, upTo partition: PartitionID?, of joint: Layout) {
-        self.update(joint) { change in
-            change.contentPartitions = max(change.contentPartitions, partition?.index ?? 0)
+        self.update(joint) { change, progress in
+            progress.contentPartitions = max(progress.contentPartitions, partition?.index ?? 0)
+            if summary.repaired > 0 { progress.obstacle = nil }
             change.copiesChecked += summary.copies
             change.copiesMigrated += summary.repaired
-            change.bytes += summary.bytes
+            progress.bytes += summary.bytes
         }
     }
 
-    private func update(_ joint: Layout, _ body: (inout Change) -> Void) {
+    private func update(_ joint: Layout, _ body: (inout Change, inout MigrationProgress) -> Void) {
         let now = self.time.now
         let due: Change? = self.state.withLock { state in
             guard state.epoch == joint.epoch, var change = state.change else { return nil }
-            body(&change)
+            var progress = change.progress ?? MigrationProgress()
+            body(&change, &progress)
+            change.progress = progress
             defer { state.change = change }
             guard now >= change.nextLine else { return nil }
             change.pause = min(change.pause * 2, Self.progressPauses.longest)
             change.nextLine = now.advanced(by: change.pause)
             return change
         }
-        guard let due else { return }
+        guard let due, let progress = due.progress else { return }
         let changed = joint.changedPartitions.count
         self.logger.info(
             "layout change in progress",
             metadata: [
                 "epoch": "\(joint.epoch)",
-                "partitions.migrated": "\(due.partitions)/\(changed)",
-                "content.percent": "\(100 * due.contentPartitions / Limit.partitions)",
+                "partitions.migrated": "\(progress.rowPartitions)/\(changed)",
+                "content.percent": "\(100 * progress.contentPartitions / Limit.partitions)",
                 "copies.checked": "\(due.copiesChecked)",
                 "copies.migrated": "\(due.copiesMigrated)",
-                "bytes": "\(due.bytes)",
+                "bytes": "\(progress.bytes)",
             ]
         )
     }
@@ -139,9 +142,12 @@ package final class LayoutChangeLog: Sendable {
     /// `up` are the members that respond, `missing` the chunks without enough copies.
     func recordObstacle(_ joint: Layout, up: Set<NodeID>, missing: Int = 0) {
         let now = self.time.now
+        let down = joint.members.filter { !up.contains($0) }
         let isDue = self.state.withLock { state in
             guard state.epoch == joint.epoch, var change = state.change else { return false }
             defer { state.change = change }
+            change.progress = change.progress ?? MigrationProgress()
+            change.progress?.obstacle = .init(down: down, missingChunks: missing)
             let since = change.blockedSince ?? now
             change.blockedSince = since
             guard now.elapsed(since: since) >= Self.obstacleDelay,
@@ -152,7 +158,6 @@ package final class LayoutChangeLog: Sendable {
         }
         guard isDue else { return }
         var metadata: Logger.Metadata = ["epoch": "\(joint.epoch)"]
-        let down = joint.members.filter { !up.contains($0) }
         if !down.isEmpty { metadata["nodes.down"] = "\(joint.names(of: down))" }
         if missing > 0 { metadata["chunks.missing"] = "\(missing)" }
         self.logger.warning(

@@ -54,10 +54,7 @@ extension Membership {
             }
             let joint: LayoutRecord
             do throws(LayoutPlanError) {
-                joint = try LayoutPlan.joint(
-                    after: layout.record,
-                    nodes: change.members(after: layout.record)
-                )
+                joint = try change.joint(after: layout.record)
             } catch { throw ClusterError(.internalError, "\(change)", cause: error) }
             let next = try await self.choose(joint, after: layout)
             #if INJECTED_BUGS
@@ -224,7 +221,7 @@ extension Layout {
     }
 
     /// Partitions whose replicas change.
-    var changedPartitions: [PartitionID] {
+    package var changedPartitions: [PartitionID] {
         PartitionID.all.filter { partition in
             self.oldReplicaSet(of: partition).map(Set.init)
                 != Set(self.newReplicaSet(of: partition))

@@ -61,6 +61,9 @@ package final class Membership: Sendable {
         self.metadata.layouts.layout?.index(of: self.local.id) != nil
     }
 
+    /// The progress of the present layout change, if this node executes it.
+    package var progress: MigrationProgress? { self.log.progress }
+
     /// Returns once a layout includes this node.
     ///
     /// - Throws: `notReady` if the task is cancelled first.
@@ -76,6 +79,7 @@ package final class Membership: Sendable {
 
     /// Switches the own node to a newer layout, durably, and sends it to the other members.
     func adopt(_ layout: LayoutRecord) async {
+        let previous = self.metadata.layouts.layout?.members ?? []
         do throws(PeerCallError) { try await self.local.adopt(layout) } catch {
             // `staleLayout`: the node has a newer one.
             if error != .staleLayout {
@@ -83,7 +87,9 @@ package final class Membership: Sendable {
             }
         }
         self.recordLayout()
-        for node in layout.nodes where node.id != self.local.id {
+        // Nodes that have left earlier may not exist any more.
+        let informed = Set(previous + Layout(layout).members)
+        for node in layout.nodes where node.id != self.local.id && informed.contains(node.id) {
             self.environment.background.run {
                 // A node that misses it gets it with the next request.
                 _ = await self.logger.attempt("push layout to \(node.name)") {

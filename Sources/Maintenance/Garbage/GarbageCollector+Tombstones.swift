@@ -8,7 +8,7 @@ import StoreModel
 
 extension GarbageCollector {
     /// Rows in one page.
-    private static let tombstonePage = 100
+    private static let tombstonePage = RequestBatcher.requestsMax
 
     /// Erases the rows of registers that were deleted longer than `tombstoneAge` ago.
     ///
@@ -34,7 +34,7 @@ extension GarbageCollector {
                 !postponed.contains($0.key.partition)
                     && self.isDue($0.accepted.round, $0.key, after: age)
             }
-            let outcomes = await self.metadata.inParallel(due.map(\.key)) {
+            let outcomes = await self.metadata.inBatches(due.map(\.key)) {
                 await self.erase($0, unusedSince: old)
             }
             for (key, outcome) in outcomes {

@@ -85,7 +85,11 @@ package final class GarbageCollector: MaintenancePart {
         var after = self.garbagePosition.value
         self.garbagePosition.move(to: nil)
         while summary.rows < rowsMax {
-            let scan = ScanRequest(.garbage, after: after, limit: min(100, rowsMax - summary.rows))
+            let scan = ScanRequest(
+                .garbage,
+                after: after,
+                limit: min(RequestBatcher.requestsMax, rowsMax - summary.rows)
+            )
             guard let page = await self.ownRows(scan) else { break }
             summary.rows += page.rows.count
             await self.collect(page.rows.map(\.key), isBacklog: page.next != nil, into: &summary)
@@ -118,7 +122,7 @@ package final class GarbageCollector: MaintenancePart {
         let own = keys.filter { $0.bucket != nil || self.metadata.turn(of: $0) == 0 }
         let due = isBacklog && (!own.isEmpty || summary.manifestsDeleted > 0) ? own : keys
         summary.postponed += keys.count - due.count
-        for (_, var one) in await self.metadata.inParallel(due, { await self.collect($0) }) {
+        for (_, var one) in await self.metadata.inBatches(due, { await self.collect($0) }) {
             one.postponed += summary.postponed
             one.oldestDropped = [one.oldestDropped, summary.oldestDropped].compactMap { $0 }.min()
             summary.add(one)
@@ -152,7 +156,7 @@ package final class GarbageCollector: MaintenancePart {
             case .upload: try await self.collectUpload(key, into: &summary)
             case .manifest(let manifest):
                 try await self.collectManifest(manifest, key, into: &summary)
-            case .part, .bucket, .layout, .accessKeys: return
+            case .part, .bucket, .layout, .accessKeys, .quotas: return
             }
         } catch {
             self.logger.debug(

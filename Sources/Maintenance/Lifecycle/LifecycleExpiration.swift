@@ -148,7 +148,7 @@ extension LifecycleExpiration {
                 return
             }
             let due = await self.dueKeys(in: page, by: rules, &pass)
-            await self.expire(due, in: name, &pass)
+            await self.expire(due, in: name, bucket, &pass)
             after = page.next
             if after != nil { await self.environment.time.sleep(for: self.settings.lifecyclePause) }
         } while after != nil && !Task.isCancelled
@@ -206,12 +206,14 @@ extension LifecycleExpiration {
     private func expire(
         _ due: [RegisterKey],
         in bucket: BucketName,
+        _ record: BucketRecord,
         _ pass: inout Pass
     ) async {
-        let outcomes = await self.metadata.inParallel(due) { key -> ExpireChange.Outcome? in
+        let outcomes = await self.metadata.inBatches(due) { key -> ExpireChange.Outcome? in
             await self.logger.attempt("expire \(key)") {
                 switch key {
-                case .object(_, let object): try await self.expire(ObjectName(bucket, object))
+                case .object(_, let object):
+                    try await self.expire(ObjectName(bucket, object), in: record)
                 case .upload(_, let object, let id):
                     try await self.abort(id, of: ObjectName(bucket, object))
                 default: ExpireChange.Outcome()
@@ -230,7 +232,7 @@ extension LifecycleExpiration {
         }
         pass.summary.parallelMax = max(
             pass.summary.parallelMax,
-            min(due.count, self.metadata.settings.parallelRepairs)
+            min(due.count, RequestBatcher.requestsMax)
         )
     }
 
@@ -238,11 +240,16 @@ extension LifecycleExpiration {
     ///
     /// The change has the generation of the bucket that has these rules: replicas refuse it once
     /// others are in force.
-    package func expire(_ name: ObjectName) async throws(ClusterError) -> ExpireChange.Outcome {
+    ///
+    /// `bucket` spares the first read of the bucket.
+    package func expire(_ name: ObjectName, in bucket: BucketRecord? = nil)
+        async throws(ClusterError) -> ExpireChange.Outcome
+    {
         var total = ExpireChange.Outcome()
         var refusals = 0
+        var bucket = bucket
         for _ in 0..<Self.changesMax {
-            let (target, promised) = try await self.metadata.prepare(name)
+            let (target, promised) = try await self.metadata.prepare(name, in: bucket.take())
             let outcome = try await self.expireOnce(target, promised, from: total.next ?? 0)
             total.next = outcome.next ?? total.next
             total.objects += outcome.objects

@@ -16,8 +16,10 @@ extension ChunkRepair {
     enum CopyOutcome: Hashable, Sendable {
         /// `bytes` stored bytes were sent to the node; 0 if its copy was intact before.
         case intact(bytes: UInt64)
-        /// The manifest is deleted.
+        /// The manifest is deleted, or the node has left the cluster.
         case notNeeded
+        /// No responding node has an intact copy.
+        case withoutSource
         case postponed
     }
 
@@ -47,8 +49,12 @@ extension ChunkRepair {
                 let (entry, outcome) = (batch[index], reply ?? .postponed)
                 var isRepaired = false
                 if case .intact = outcome { isRepaired = true }
-                self.queue.finish(entry, isRepaired: isRepaired, retry: outcome == .postponed)
-                if outcome == .postponed { failed.insert(entry.copy.node) }
+                let hasFailed = outcome == .postponed || outcome == .withoutSource
+                let isLast = self.queue.finish(entry, isRepaired: isRepaired, retry: hasFailed)
+                if hasFailed { failed.insert(entry.copy.node) }
+                if isLast, outcome == .withoutSource {
+                    self.state.update { $0.repair.givenUp += 1 }
+                }
                 guard isRepaired else { continue }
                 self.instruments.recordRepaired(1, foundBy: entry.reason)
                 repaired += 1
@@ -77,6 +83,9 @@ extension ChunkRepair {
 
     /// Makes the node's copy of a chunk intact.
     private func repair(_ chunk: ChunkName, on node: NodeID) async -> CopyOutcome {
+        guard self.metadata.layouts.layout?.members.contains(node) == true else {
+            return .notNeeded
+        }
         switch await self.manifestState(chunk.manifest) {
         // Not created yet: the write is still in flight.
         case .unknown: return .postponed
@@ -93,16 +102,28 @@ extension ChunkRepair {
     /// The manifest may be deleted meanwhile: call ``isLive(_:afterCopiesTo:)`` *afterwards*.
     func pull(
         _ chunk: ChunkName,
+        isShort: Bool = false,
         to node: NodeID,
         from known: [NodeID] = []
     ) async -> CopyOutcome {
         guard let layout = self.metadata.layouts.layout else { return .postponed }
         let others = layout.searchList(of: chunk.partition).filter { !known.contains($0) }
-        let request = PullRequest(source: chunk, target: chunk, sources: known + others)
-        let bytes = await self.logger.attempt("repair \(chunk) on \(node.short)") {
-            try await self.metadata.caller.pullChunk(request, on: node, within: self.chunkTimeout)
+        var request = PullRequest(source: chunk, target: chunk, sources: known + others)
+        request.isShort = isShort
+        let outcome: CopyOutcome? = await self.logger.attempt("repair \(chunk) on \(node.short)") {
+            do {
+                return .intact(
+                    bytes: try await self.metadata.caller.pullChunk(
+                        request,
+                        on: node,
+                        within: self.chunkTimeout
+                    )
+                )
+            } catch PeerCallError.failure(let failure) where failure.code == .sourceUnavailable {
+                return .withoutSource
+            }
         }
-        return bytes.map { .intact(bytes: $0) } ?? .postponed
+        return outcome ?? .postponed
     }
 
     // MARK: - Manifests

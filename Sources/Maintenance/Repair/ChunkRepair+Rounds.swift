@@ -27,17 +27,26 @@ extension ChunkRepair {
                     let (manifest, record) = self.manifest(in: row), record.state == .sealed
                 else { continue }
                 summary.manifests += 1
+                let isShort = RepairBatch.isShort(record)
                 for chunk in record.chunks(of: manifest) {
                     let primaryReplicas = layout.primaryReplicas(of: chunk, as: record.storageClass)
-                    batch.add(chunk, as: record.storageClass, primaryReplicas)
+                    batch.add(chunk, as: record.storageClass, isShort: isShort, primaryReplicas)
                     guard batch.isFull else { continue }
                     await self.repair(batch, into: &summary)
                     batch = RepairBatch()
+                    self.recordProgress(upTo: row.key, summary)
                 }
             }
+            if let last = page.rows.last { self.recordProgress(upTo: last.key, summary) }
             after = page.next
         } while after != nil && !Task.isCancelled
         await self.repair(batch, into: &summary)
+    }
+
+    private func recordProgress(upTo key: RegisterKey, _ summary: RepairSummary) {
+        self.state.update {
+            ($0.repair.partitions, $0.repair.bytes) = (key.partition.index ?? 0, summary.bytes)
+        }
     }
 
     /// Whether this node is the first replica of a register that is up.
@@ -70,7 +79,9 @@ extension ChunkRepair {
                 !targets.contains($0) && !unreachable.contains($0)
             }
             replicas[entry.chunk] = sources.count
-            pulls += targets.map { Pull(chunk: entry.chunk, node: $0, sources: sources) }
+            pulls += targets.map {
+                Pull(chunk: entry.chunk, isShort: entry.isShort, node: $0, sources: sources)
+            }
         }
         let deleted = await self.execute(pulls, &replicas, into: &summary)
         return batch.entries.compactMap { entry in
@@ -130,9 +141,13 @@ extension ChunkRepair {
         }
     }
 
+    /// Short chunks that are pulled at the same time: they share syncs.
+    private static let shortPullsMax = 64
+
     /// A missing copy.
     private struct Pull: Sendable {
         let chunk: ChunkName
+        let isShort: Bool
         let node: NodeID
         /// Nodes that have the chunk by their index.
         let sources: [NodeID]
@@ -147,34 +162,41 @@ extension ChunkRepair {
         into summary: inout RepairSummary
     ) async -> Set<ManifestID> {
         var deleted: Set<ManifestID> = []
-        var rest = pulls[...]
-        while !rest.isEmpty, !Task.isCancelled {
-            let batch = Array(rest.prefix(self.manifests.chunks.settings.parallelPulls))
-            rest = rest.dropFirst(batch.count)
-            let outcomes = await gather(
-                from: Array(batch.indices),
-                background: self.environment.background,
-                request: { index -> CopyOutcome? in
-                    let pull = batch[index]
-                    return await self.pull(pull.chunk, to: pull.node, from: pull.sources)
-                },
-                enough: { _ in false }
+        for start in stride(from: 0, to: pulls.count, by: RequestBatcher.requestsMax) {
+            let pulled = await self.execute(
+                Array(pulls[start...].prefix(RequestBatcher.requestsMax))
             )
-            let byManifest = Dictionary(grouping: outcomes) { batch[$0.node].chunk.manifest }
-            for manifest in byManifest.keys.sorted() {
-                let pulled = byManifest[manifest] ?? []
-                let nodes = Set(pulled.map { batch[$0.node].node }).sorted()
-                guard await self.isLive(manifest, afterCopiesTo: nodes) else {
+            let byManifest = Dictionary(grouping: pulled, by: \.pull.chunk.manifest)
+            let checks = await self.metadata.inBatches(byManifest.keys.sorted()) { manifest in
+                let nodes = Set(byManifest[manifest, default: []].map(\.pull.node))
+                return await self.isLive(manifest, afterCopiesTo: nodes.sorted())
+            }
+            for (manifest, isLive) in checks {
+                guard isLive else {
                     deleted.insert(manifest)
                     continue
                 }
-                for (index, outcome) in pulled {
-                    summary.count(outcome ?? .postponed)
-                    if case .intact? = outcome { replicas[batch[index].chunk, default: 0] += 1 }
+                for (pull, outcome) in byManifest[manifest, default: []] {
+                    summary.count(outcome)
+                    if case .intact = outcome { replicas[pull.chunk, default: 0] += 1 }
                 }
             }
         }
         return deleted
+    }
+
+    private func execute(_ pulls: [Pull]) async -> [(pull: Pull, outcome: CopyOutcome)] {
+        var pulled: [(pull: Pull, outcome: CopyOutcome)] = []
+        let knowsShort = self.local.clusterFormat >= .archives
+        for isShort in [true, false] {
+            let some = pulls.filter { ($0.isShort && knowsShort) == isShort }
+            let width = isShort ? Self.shortPullsMax : self.manifests.chunks.settings.parallelPulls
+            let outcomes = await self.environment.background.map(some, width: width) {
+                await self.pull($0.chunk, isShort: isShort, to: $0.node, from: $0.sources)
+            }
+            pulled += zip(some, outcomes).map { ($0, $1 ?? .postponed) }
+        }
+        return pulled
     }
 }
 
@@ -185,7 +207,7 @@ extension RepairSummary {
             self.repaired += 1
             self.bytes += bytes
         case .notNeeded: break
-        case .postponed:
+        case .postponed, .withoutSource:
             self.underReplicated += 1
             self.postponed += 1
         }

@@ -116,7 +116,9 @@ package final class ChunkRepair: MaintenancePart {
     }
 
     private func runRound(up: Set<NodeID>) async -> RepairSummary {
-        self.state.update { $0.repair.isRunning = true }
+        self.state.update {
+            ($0.repair.isRunning, $0.repair.partitions, $0.repair.bytes) = (true, 0, 0)
+        }
         var summary = RepairSummary()
         await self.repairMissing(up: up, into: &summary)
         await self.returnHandoffs(into: &summary)
@@ -141,7 +143,7 @@ extension ChunkRepair {
         status.waiting = queue.waiting
         status.oldestSeconds = queue.oldest / .seconds(1)
         status.repaired = queue.repaired
-        status.givenUp = queue.givenUp
+
         return status
     }
 

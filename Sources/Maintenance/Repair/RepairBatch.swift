@@ -1,3 +1,4 @@
+import PeerProtocol
 package import StoreModel
 
 /// Copies of chunks to check together: one message to each node.
@@ -6,6 +7,7 @@ package struct RepairBatch: Sendable {
     struct Entry: Sendable {
         let chunk: ChunkName
         let storageClass: StorageClass
+        let isShort: Bool
         let primaryReplicas: [NodeID]
     }
 
@@ -16,15 +18,26 @@ package struct RepairBatch: Sendable {
 
     package init() {}
 
+    /// Whether all chunks of a manifest are short: see ``PullRequest/isShort``.
+    package static func isShort(_ record: ManifestRecord) -> Bool {
+        record.segments.allSatisfy { $0.bytes(ofChunk: 0) <= PullRequest.shortBytes }
+    }
+
     package var isFull: Bool { self.chunks.values.contains { $0.count >= Limit.chunkNames } }
 
     package mutating func add(
         _ chunk: ChunkName,
         as storageClass: StorageClass,
+        isShort: Bool = false,
         _ primaryReplicas: [NodeID]
     ) {
         self.entries.append(
-            Entry(chunk: chunk, storageClass: storageClass, primaryReplicas: primaryReplicas)
+            Entry(
+                chunk: chunk,
+                storageClass: storageClass,
+                isShort: isShort,
+                primaryReplicas: primaryReplicas
+            )
         )
         for node in primaryReplicas { self.chunks[node, default: []].append(chunk) }
     }

@@ -22,6 +22,9 @@ package struct RepairSummary: Hashable, Sendable {
 package struct RepairStatus: Hashable, Sendable {
     /// Whether a round is in progress.
     package var isRunning = false
+    /// Partitions that the round in progress has checked, and the stored bytes that it has sent.
+    package var partitions = 0
+    package var bytes: UInt64 = 0
     /// Rounds completed.
     package var rounds = 0
     /// The last completed round.
@@ -34,7 +37,7 @@ package struct RepairStatus: Hashable, Sendable {
     package var oldestSeconds: Double = 0
     /// Copies of the queue that were repaired.
     package var repaired = 0
-    /// Copies of the queue whose last attempt has failed: the next round or scrub finds them again.
+    /// Copies of the queue that no responding node could supply: rounds and scrubs find them again.
     package var givenUp = 0
     /// Chunks that no responding node had when a layout change completed without them.
     package var lost = 0

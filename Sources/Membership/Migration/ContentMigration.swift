@@ -27,6 +27,8 @@ extension Membership {
         #if INJECTED_BUGS
         if self.settings.injects(.noContentMigration) { return true }
         #endif
+        // A new address, for example, moves nothing.
+        guard joint.record.old != joint.record.sets else { return true }
         let waited = progress.start(at: self.environment.time.now)
         var pass = ContentPass(
             joint,
@@ -116,8 +118,9 @@ extension Membership {
             let records = bodies.compactMap { try? ManifestRecord(decoding: $0) }
             // A deletion may not be chosen: one replica with a sealed manifest is enough.
             guard let record = records.first(where: { $0.state == .sealed }) else { return true }
+            let isShort = RepairBatch.isShort(record)
             for chunk in record.chunks(of: manifest) {
-                await self.migrate(chunk, as: record.storageClass, &pass)
+                await self.migrate(chunk, as: record.storageClass, isShort: isShort, &pass)
             }
         case .part:
             // Chunks that only an attempt before the chosen one lists may have been deleted.
@@ -131,7 +134,7 @@ extension Membership {
             for part in bodies.compactMap({ try? PartRecord(decoding: $0) }) {
                 guard await self.migrateChunks(of: part, &pass) else { return false }
             }
-        case .object, .upload, .bucket, .layout, .accessKeys: break
+        case .object, .upload, .bucket, .layout, .accessKeys, .quotas: break
         }
         return true
     }
@@ -165,11 +168,13 @@ extension Membership {
     private func migrate(
         _ chunk: ChunkName,
         as storageClass: StorageClass,
+        isShort: Bool = false,
         _ pass: inout ContentPass
     ) async {
         pass.batch.add(
             chunk,
             as: storageClass,
+            isShort: isShort,
             pass.joint.primaryReplicas(of: chunk, as: storageClass)
         )
         if pass.batch.isFull { await self.migrateBatch(&pass) }
