@@ -248,6 +248,15 @@ let package = Package(
             using: [nioCore, logging, metrics]
         ),
 
+        module(
+            "Salvage",
+            on: [
+                "ChunkStore", "Content", "Coordinator", "MetadataClient", "MetadataStore",
+                "ObjectStore", "Placement", "Runtime", "StoreModel",
+            ],
+            using: [nioCore]
+        ),
+
         // What users meet.
         module(
             "HTTPServer",
@@ -279,7 +288,8 @@ let package = Package(
                 "AdminAPI", "ChunkClient", "ChunkStore", "Content", "Coordinator", "Cryptography",
                 "HTTPServer", "LoadGenerator", "Maintenance", "Membership", "MetadataClient",
                 "MetadataStore", "ObjectStore", "PeerProtocol", "Peering", "Placement", "Platform",
-                "Runtime", "S3Client", "S3Gateway", "S3Protocol", "StorageNode", "StoreModel",
+                "Runtime", "S3Client", "S3Gateway", "S3Protocol", "Salvage", "StorageNode",
+                "StoreModel",
                 "CYAML",
             ],
             using: [
@@ -418,7 +428,7 @@ let package = Package(
                 "ChunkClient", "ChunkStore", "Content", "Coordinator", "Cryptography",
                 "Maintenance", "Manifests", "Membership", "MetadataClient", "MetadataStore",
                 "ObjectStore", "PeerProtocol", "Placement", "Register", "Runtime",
-                "SimulatedRuntime", "StorageNode", "StoreModel", "TestSupport", "Wire",
+                "Salvage", "SimulatedRuntime", "StorageNode", "StoreModel", "TestSupport", "Wire",
             ],
             using: [nioCore, logging]
         ),

@@ -1,0 +1,142 @@
+import Content
+import NIOCore
+package import ObjectStore
+package import StoreModel
+
+/// A version or delete marker whose chunks are all there.
+package struct SalvagedVersion: Sendable {
+    package let version: Version
+    /// All of them; empty for inline content.
+    let segments: [SegmentRun]
+    /// Whether other versions may have the same chunks.
+    let isShared: Bool
+}
+
+/// A key as the directories have it.
+package struct SalvagedKey: Sendable {
+    package let name: ObjectName
+    package let bucket: BucketID
+    /// Oldest first.
+    package var versions: [SalvagedVersion] = []
+    package var losses: [SalvageLoss] = []
+}
+
+/// Something of a key that is known to be missing.
+package struct SalvageLoss: Hashable, Sendable {
+    package enum Reason: Hashable, Sendable {
+        /// No directory has an intact copy of a chunk of this version.
+        case content(VersionName)
+        /// The same for the null version, but an earlier one takes its place.
+        case replacedByOlder(HybridTime)
+        /// The record of the key is damaged in all directories.
+        case record
+        /// No directory has an archive page with up to so many old versions.
+        case archivedVersions(Int)
+        /// The target has a version that is in no directory; it is left as it is.
+        case overwritten
+        /// The target refuses the key with its prefix.
+        case nameTooLong
+    }
+
+    package let name: ObjectName
+    package let reason: Reason
+
+    package init(_ name: ObjectName, _ reason: Reason) {
+        self.name = name
+        self.reason = reason
+    }
+}
+
+extension Salvage {
+    /// Resolves a key from its values in all directories, newest first.
+    ///
+    /// - Complexity: all versions of the key are in memory.
+    func key(_ key: ObjectKey, of bucket: BucketID, _ values: [RegisterValue]) async -> SalvagedKey
+    {
+        let name = ObjectName(self.name(of: bucket), key)
+        var found = SalvagedKey(name: name, bucket: bucket)
+        guard let newest = values.first, let stored = try? ObjectRecord(newest) else {
+            found.losses = [SalvageLoss(name, .record)]
+            return found
+        }
+        let record = await self.endingRename(of: stored, in: bucket)
+        let (versions, lost) = await self.versions(of: record)
+        if lost > 0 { found.losses.append(SalvageLoss(name, .archivedVersions(lost))) }
+        for version in versions {
+            if let whole = await self.whole(version) {
+                found.versions.append(whole)
+            } else if version.isNull, versions.count == 1,
+                let older = await self.olderNull(in: values)
+            {
+                found.versions.append(older)
+                found.losses.append(SalvageLoss(name, .replacedByOlder(older.version.modified)))
+            } else {
+                found.losses.append(SalvageLoss(name, .content(version.name)))
+            }
+        }
+        return found
+    }
+
+    /// The record after a pending rename to its key, if the source no longer has the version.
+    private func endingRename(of record: ObjectRecord, in bucket: BucketID) async -> ObjectRecord {
+        guard let incoming = record.incoming else { return record }
+        let source = await self.values(of: .object(bucket, incoming.source)).first?.record(
+            ObjectRecord.self
+        )
+        let isUndone = source.map { source in
+            source.fence > incoming.fence
+                || source.versions.contains { $0.id == incoming.sourceVersion }
+        }
+        return isUndone == true ? record : record.arrived
+    }
+
+    /// All versions of a record, oldest first, and the number of those in missing pages.
+    private func versions(of record: ObjectRecord) async -> (versions: [Version], lost: Int) {
+        guard let root = record.archive else { return (record.versions.reversed(), 0) }
+        var (versions, lost) = (record.versions, 0)
+        let hidden = Set(versions.map(\.sequence))
+        var pages = root.pages
+        while let reference = pages.popLast() {
+            guard !root.masks.covers(reference.sequences) else { continue }
+            let content = await self.content(ofChunk: 0, in: reference.segment)
+            // Heights decrease, so that the search ends.
+            guard let content,
+                let page = try? ArchivePage(decoding: Array(content.readableBytesView)),
+                page.height == reference.height
+            else {
+                lost += Int(reference.versions)
+                continue
+            }
+            pages += page.children
+            guard case .versions(let archived) = page.entries else { continue }
+            versions += archived.filter {
+                !hidden.contains($0.sequence) && !root.masks.contains($0.sequence)
+            }
+        }
+        return (versions.sorted { $0.sequence < $1.sequence }, lost)
+    }
+
+    /// Nil if its list of segments or one of its chunks is in no directory.
+    private func whole(_ version: Version) async -> SalvagedVersion? {
+        guard case .manifest(let manifest, var segments, let digest, _) = version.content else {
+            return SalvagedVersion(version: version, segments: [], isShared: false)
+        }
+        let records = await self.records(of: manifest)
+        if segments.isEmpty {
+            segments = records.first { $0.list.digest == digest }?.segments ?? []
+        }
+        guard segments.bytes == version.size, self.hasChunks(of: segments) else { return nil }
+        let isShared = records.contains { $0.references.count > 1 || !$0.borrows.isEmpty }
+        return SalvagedVersion(version: version, segments: segments, isShared: isShared)
+    }
+
+    private func olderNull(in values: [RegisterValue]) async -> SalvagedVersion? {
+        for value in values.dropFirst() {
+            guard let version = value.record(ObjectRecord.self)?.current, version.isNull else {
+                continue
+            }
+            if let whole = await self.whole(version) { return whole }
+        }
+        return nil
+    }
+}

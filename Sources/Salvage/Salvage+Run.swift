@@ -1,0 +1,71 @@
+import ObjectStore
+package import Runtime
+import StoreModel
+
+/// Where salvaged keys are written.
+package protocol SalvageTarget: Sendable {
+    /// Writes the versions of one key, oldest first; called for several keys at the same time.
+    ///
+    /// - Returns: the versions that were not written.
+    /// - Throws: if the target fails, which ends the salvage.
+    func store(_ key: SalvagedKey, from salvage: Salvage) async throws -> [SalvageLoss]
+}
+
+/// What a salvage has read so far.
+package struct SalvageSummary: Hashable, Sendable {
+    package var keys = 0
+    /// Versions and delete markers whose chunks were found, and their bytes.
+    package var versions = 0
+    package var bytes: UInt64 = 0
+    package var losses = 0
+    /// Directories with damaged files, sorted: keys that only those files had are unknown.
+    package var damaged: [String] = []
+}
+
+extension Salvage {
+    /// Keys that are written at the same time.
+    private static let parallelKeys = 32
+
+    /// Writes all keys to a target; `report` gets the totals and the new losses after each few
+    /// keys.
+    @discardableResult
+    package func run(
+        into target: any SalvageTarget,
+        background: any Background,
+        report: (SalvageSummary, [SalvageLoss]) -> Void = { _, _ in }
+    ) async throws -> SalvageSummary {
+        var rows = MergedRegisters(self.sources, from: [0x10], to: [0x11])
+        var summary = SalvageSummary()
+        var isAtEnd = false
+        while !isAtEnd {
+            var keys: [SalvagedKey] = []
+            while keys.count < Self.parallelKeys, !isAtEnd {
+                let next = await rows.next()
+                isAtEnd = next == nil
+                guard case (.object(let bucket, let name), let values)? = next else { continue }
+                let key = await self.key(name, of: bucket, values)
+                if !key.versions.isEmpty || !key.losses.isEmpty { keys.append(key) }
+            }
+            let results = await background.map(keys, width: Self.parallelKeys) {
+                key -> Result<[SalvageLoss], any Error> in
+                do {
+                    return .success(
+                        key.versions.isEmpty ? [] : try await target.store(key, from: self)
+                    )
+                } catch { return .failure(error) }
+            }
+            var losses: [SalvageLoss] = []
+            for (key, result) in zip(keys, results) {
+                guard let result else { throw CancellationError() }
+                losses += key.losses + (try result.get())
+                summary.keys += key.versions.isEmpty ? 0 : 1
+                summary.versions += key.versions.count
+                summary.bytes += key.versions.reduce(0) { $0 + $1.version.size }
+            }
+            summary.losses += losses.count
+            summary.damaged = rows.damaged.sorted()
+            report(summary, losses)
+        }
+        return summary
+    }
+}

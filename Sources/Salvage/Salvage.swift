@@ -1,0 +1,150 @@
+package import ChunkStore
+import Content
+package import MetadataStore
+import NIOCore
+package import ObjectStore
+import Placement
+package import Runtime
+package import StoreModel
+
+/// The data directory of a node that is not running, or a copy of it.
+package struct SalvageSource: Sendable {
+    /// For reports: its path.
+    package let name: String
+    /// Nil if its database cannot be opened; its chunks still count.
+    package let rows: OfflineRows?
+    package let volumes: OfflineVolumes
+
+    package init(name: String, engine: (any KeyValueEngine)?, disk: any Disk) async {
+        self.name = name
+        self.rows = if let engine { await OfflineRows(engine) } else { nil }
+        self.volumes = await OfflineVolumes(disk)
+    }
+}
+
+/// Reads what is left of a cluster from any of its data directories, without a quorum.
+///
+/// A register has the value with the highest ballot in any directory, as a Paxos proposer would
+/// choose it. Directories may be of different times, incomplete or damaged. None is changed.
+///
+/// Source: docs/operate/backup.md.
+package struct Salvage: Sendable {
+    package let sources: [SalvageSource]
+    /// The newest layout in any directory.
+    package let layout: LayoutRecord?
+    /// Sorted by name.
+    package private(set) var buckets: [(name: BucketName, record: BucketRecord)] = []
+    package private(set) var accessKeys: [AccessKey] = []
+    package private(set) var quotas: [Quota] = []
+    private var names: [BucketID: BucketName] = [:]
+
+    package init(_ sources: [SalvageSource]) async {
+        self.sources = sources
+        self.layout = sources.compactMap { $0.rows?.layout }.max { $0.epoch < $1.epoch }
+        var rows = MergedRegisters(sources, from: [0x40], to: [0x41])
+        while let (key, values) = await rows.next() {
+            guard case .bucket(let name) = key, let record = values.first?.record(BucketRecord.self)
+            else { continue }
+            self.buckets.append((name, record))
+            self.names[record.id] = name
+        }
+        self.accessKeys =
+            await self.values(of: .accessKeys).first?.record(AccessKeysRecord.self)?.keys ?? []
+        self.quotas = await self.values(of: .quotas).first?.record(QuotasRecord.self)?.quotas ?? []
+    }
+
+    /// Directories of nodes that the newest layout does not know: those of another cluster.
+    package var strangers: [String] {
+        let known = Set(self.layout?.nodes.map(\.id) ?? [])
+        return self.sources.filter { source in
+            source.rows?.layout != nil && source.rows?.node.map(known.contains) == false
+        }.map(\.name)
+    }
+
+    package var coverage: SalvageCoverage { SalvageCoverage(of: self.sources, by: self.layout) }
+
+    /// The name of a bucket; `lost-` and its id if no directory has its record.
+    func name(of bucket: BucketID) -> BucketName {
+        guard let name = self.names[bucket] ?? BucketName("lost-\(bucket)") else {
+            preconditionFailure("Hexadecimal digits are valid in the name of a bucket.")
+        }
+        return name
+    }
+
+    /// The values of a register in all directories, newest first.
+    func values(of key: RegisterKey) async -> [RegisterValue] {
+        var rows: [OfflineRows.Row] = []
+        for source in self.sources {
+            if let row = await source.rows?.row(of: key) { rows.append(row) }
+        }
+        return rows.sorted { $0.ballot > $1.ballot }.map(\.value)
+    }
+
+    // MARK: Content
+
+    /// The content of a version; it throws ``MissingContent`` at a chunk without an intact copy.
+    package func body(of version: SalvagedVersion) -> any BodySource {
+        SalvagedBody(version, in: self)
+    }
+
+    /// The records of a manifest in all directories, newest first.
+    func records(of manifest: ManifestID) async -> [ManifestRecord] {
+        await self.values(of: .manifest(manifest)).compactMap { $0.record(ManifestRecord.self) }
+    }
+
+    func hasChunks(of runs: [SegmentRun]) -> Bool {
+        runs.allSatisfy { run in
+            (0..<run.count).allSatisfy { index in
+                self.sources.contains { $0.volumes.contains(run.chunk(index)) }
+            }
+        }
+    }
+
+    /// One chunk of a run, from the first directory that has it intact.
+    func content(ofChunk index: Int, in run: SegmentRun) async -> ByteBuffer? {
+        for source in self.sources {
+            let content = await source.volumes.content(of: run.chunk(index))
+            if content?.readableBytes == run.bytes(ofChunk: index) { return content }
+        }
+        return nil
+    }
+}
+
+extension RegisterValue {
+    /// Nil for a tombstone, and for a record that cannot be decoded.
+    func record<Record: BinaryRecord>(_: Record.Type) -> Record? {
+        self.body.flatMap { try? Record(decoding: $0) }
+    }
+}
+
+/// No directory has an intact copy of a chunk.
+package struct MissingContent: Error {
+    package init() {}
+}
+
+private actor SalvagedBody: BodySource {
+    private let salvage: Salvage
+    private var inline: [UInt8] = []
+    private var runs: ArraySlice<SegmentRun>
+    /// The next chunk of the first run.
+    private var index = 0
+
+    init(_ version: SalvagedVersion, in salvage: Salvage) {
+        self.salvage = salvage
+        self.runs = version.segments[...]
+        if case .inline(let bytes) = version.version.content { self.inline = bytes }
+    }
+
+    func next() async throws -> ByteBuffer? {
+        guard let run = self.runs.first else {
+            defer { self.inline = [] }
+            return self.inline.isEmpty ? nil : ByteBuffer(bytes: self.inline)
+        }
+        guard let content = await self.salvage.content(ofChunk: self.index, in: run) else {
+            throw MissingContent()
+        }
+        self.index += 1
+        if self.index == run.count { (self.runs, self.index) = (self.runs.dropFirst(), 0) }
+        return content
+    }
+}
