@@ -149,6 +149,11 @@ final class Member: Sendable {
                 try await coordinator.membership.waitForMembership()
                 self.state.withLock { $0.isReady = true }
                 log.record("\(self.name) is ready, incarnation \(node.incarnation)")
+                // Starts the count of sizes beside the clients' writes; they are checked at the
+                // end.
+                coordinator.metadata.environment.background.run {
+                    _ = try? await coordinator.metadata.usage(of: [])
+                }
                 await coordinator.runMaintenance()
             } catch {
                 self.state.withLock { $0.failure = "\(error)" }

@@ -25,6 +25,8 @@ package struct Violation: Hashable, Sendable, CustomStringConvertible {
         case notRepaired
         /// Unused chunks, references or rows are never removed.
         case leak
+        /// The sizes that a node or a record has counted are not those of the versions.
+        case wrongSizes
         /// An operation does not end, or fails although the cluster is healthy.
         case noProgress
         /// A node does not start.
@@ -58,6 +60,7 @@ extension Violation.Kind {
         case .contentAtRisk: "an object loses its content, at once or with the next disk"
         case .notRepaired: "an object stays on too few nodes"
         case .leak: "disk space is never freed"
+        case .wrongSizes: "sizes are wrong, and quotas with them"
         case .noProgress: "requests fail or never end"
         case .cannotOpen: "a node does not start"
         }

@@ -214,6 +214,7 @@ package struct World: Sendable {
         await inspection.checkRepaired(keys: self.scenario.workload.allKeys)
         inspection.checkLayouts()
         await self.checkLeaks(inspection)
+        await inspection.checkSizes()
     }
 
     /// Waits for the last layout change and reads everything again.

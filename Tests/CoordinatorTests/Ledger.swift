@@ -98,6 +98,7 @@ final class Ledger: Sendable {
                 case .bucket: "bucket"
                 case .layout: "layout"
                 case .accessKeys: "access keys"
+                case .quotas: "quotas"
                 }
             switch request {
             case .prepare: return "prepare \(kind)"
@@ -117,6 +118,9 @@ final class Ledger: Sendable {
         case .describe: return "describe"
         case .format: return "format"
         case .clock: return "clock"
+        case .usage: return "usage"
+        case .batch: return "batch"
+        case .admin: return "admin"
         case .digests: return "digests"
         case .ballots: return "ballots"
         case .compareRows: return "compare rows"

@@ -86,6 +86,21 @@ struct TestCluster: Sendable {
         }
     }
 
+    /// Forms a further cluster, without a bucket, on a network of its own.
+    func another(_ count: Int) async throws -> TestCluster {
+        let cluster = try await Self.open(
+            count,
+            on: SimulatedNetwork(self.simulator),
+            in: self.simulator,
+            self.settings,
+            RowSettings(),
+            nil
+        )
+        try await cluster.form()
+        for node in cluster.nodes { try await node.storage.raiseClusterFormat(to: .newest) }
+        return cluster
+    }
+
     private static func open(
         _ count: Int,
         on network: SimulatedNetwork,
@@ -302,13 +317,13 @@ struct TestCluster: Sendable {
         )
     }
 
-    /// Collects garbage on every node, in its turn, until none is left.
+    /// Collects garbage on every node, or on some, in its turn, until none is left.
     @discardableResult
-    func collectAll() async -> (released: Int, deleted: Int) {
+    func collectAll(on indices: [Int]? = nil) async -> (released: Int, deleted: Int) {
         var total = (released: 0, deleted: 0)
         for _ in 0..<3 {
             await self.wait(.seconds(120))
-            for node in self.nodes {
+            for node in indices?.map({ self.nodes[$0] }) ?? self.nodes {
                 let summary = await node.coordinator.maintenance.garbage.collect()
                 total.released += summary.released
                 total.deleted += summary.manifestsDeleted

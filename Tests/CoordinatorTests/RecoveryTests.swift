@@ -1,0 +1,134 @@
+import Coordinator
+import Maintenance
+import MetadataClient
+import NIOCore
+import ObjectStore
+import Runtime
+import Salvage
+import SimulatedRuntime
+import StoreModel
+import Testing
+
+/// Recovery of a new cluster from directories of different times.
+struct RecoveryTests {
+    /// A state of a key that a client was told, or that it may have had; nil is no object.
+    private struct Write {
+        let bytes: Int?
+        /// When it was acknowledged, in microseconds; the highest number if it was not.
+        let time: UInt64
+    }
+
+    /// Puts, copies and deletes, while the nodes stop for good one after another.
+    ///
+    /// The directory of a stopped node is a copy of that time. Objects differ in their sizes.
+    private static func write(_ cluster: TestCluster, seed: UInt64) async -> [ObjectName: [Write]] {
+        var random = SplitMix64(seed: seed)
+        var history: [ObjectName: [Write]] = [:]
+        let time = cluster.nodes[4].machine.environment.time
+        for step in 1...120 {
+            if step % 40 == 0 { cluster.nodes[step / 40 - 1].machine.crash() }
+            if step % 15 == 0 {
+                await cluster.collectAll(on: cluster.nodes.indices.filter { $0 >= step / 40 })
+            }
+            let (name, source) = (object("\(random.next() % 8)"), object("\(random.next() % 8)"))
+            var bytes: Int?
+            let failure = await code {
+                switch random.next() % 4 {
+                case 0: try await cluster[4].delete(name)
+                case 1 where name != source:
+                    bytes = try await cluster[4].get(source).readableBytes
+                    _ = try await cluster[4].copy(CopyRequest(source: source, target: name))
+                default:
+                    bytes = step % 3 == 0 ? step : 20_000 + step
+                    try await cluster[4].put(name, content(bytes ?? 0))
+                }
+            }
+            history[name, default: []].append(
+                Write(bytes: bytes, time: failure == nil ? time.wallMicroseconds : .max)
+            )
+            await cluster.wait(.seconds(2))
+        }
+        return history
+    }
+
+    private static func salvage(_ nodes: [TestCluster.Node]) async -> Salvage {
+        var sources: [SalvageSource] = []
+        for node in nodes {
+            node.machine.restart(skewMicroseconds: 0)
+            sources.append(
+                await SalvageSource(
+                    name: node.machine.name,
+                    engine: node.machine.engine,
+                    disk: node.machine.disk
+                )
+            )
+        }
+        return await Salvage(sources)
+    }
+
+    @Test(
+        "A recovered key is no older than the stated time, or is reported; nothing leaks",
+        arguments: 1...12 as ClosedRange<UInt64>
+    )
+    func copiesOfDifferentTimes(seed: UInt64) throws {
+        try TestCluster.run(5, seed: seed) { old in
+            let history = await Self.write(old, seed: seed)
+            for node in old.nodes[3...] { node.machine.crash() }
+            // With odd seeds one directory is lost, too.
+            let salvage = await Self.salvage(Array(old.nodes.dropLast(Int(seed % 2))))
+            #expect(salvage.coverage.complete == Limit.partitions && salvage.coverage.hasSettings)
+            let cutoff = try #require(salvage.coverage.cutoff).microseconds
+
+            let new = try await old.another(3)
+            var reported: Set<ObjectName> = []
+            try await ClusterRecovery(into: new[0]).run(salvage) {
+                reported.formUnion($1.map(\.name))
+            }
+            for (name, writes) in history.sorted(by: { $0.key.key < $1.key.key }) {
+                let last = writes.lastIndex { $0.time <= cutoff }
+                let possible = writes[(last ?? 0)...].map(\.bytes) + (last == nil ? [nil] : [])
+                var found: ByteBuffer?
+                let failure = await code { found = try await new[1].get(name) }
+                #expect(failure == nil || failure == .objectNotFound)
+                #expect(
+                    possible.contains(found?.readableBytes) || reported.contains(name),
+                    "\(name)"
+                )
+                #expect(found == found.map { content($0.readableBytes) })
+                // Content that others share has to stay.
+                try await new[2].delete(name)
+                await new.collectAll()
+            }
+            #expect(new.chunks == 0)
+        }
+    }
+
+    @Test("Coverage counts the partitions whose acknowledged writes may be missing")
+    func coverage() throws {
+        try TestCluster.run(4) { old in
+            for node in old.nodes { node.machine.crash() }
+            let coverage = await Self.salvage([old.nodes[0]]).coverage
+            #expect((coverage.complete, coverage.partial, coverage.lost) == (0, 192, 64))
+            #expect(!coverage.hasSettings)
+        }
+    }
+
+    @Test("A repeated recovery adds nothing, and keeps what a client has written since")
+    func repeated() throws {
+        try TestCluster.run { old in
+            try await old[0].set(.versioning(.enabled), of: photos)
+            for name in ["a", "a", "b"] { try await old[0].put(object(name), content(20_000)) }
+            await old.wait()
+            for node in old.nodes { node.machine.crash() }
+            let (salvage, new) = (await Self.salvage(old.nodes), try await old.another(3))
+            try await ClusterRecovery(into: new[0]).run(salvage)
+            try await new[1].put(object("b"), content(5))
+            var losses: [SalvageLoss] = []
+            try await ClusterRecovery(into: new[2]).run(salvage) { losses += $1 }
+            await new.wait()
+            #expect(losses == [SalvageLoss(object("b"), .overwritten)])
+            #expect(try await new[0].get(object("b")) == content(5))
+            #expect(try await new[0].usage(of: photos).oldVersions == 2)
+        }
+    }
+}
