@@ -31,16 +31,18 @@ package struct AdminServer: Service {
     private let connections: ConnectionLimiter
     private let source: any AdminSource
     private let access: (any AccessAdmin)?
+    private let cluster: (any ClusterAdmin)?
     private let registry: MetricsRegistry
     private let logger: Logger
     private let listening: @Sendable (_ port: Int) async -> Void
 
-    /// Without `access` there are no routes for keys and buckets; `listening` runs with the bound
+    /// Without `access` and `cluster` their routes do not exist; `listening` runs with the bound
     /// port once connections are accepted.
     package init(
         settings: Settings,
         source: any AdminSource,
         access: (any AccessAdmin)? = nil,
+        cluster: (any ClusterAdmin)? = nil,
         registry: MetricsRegistry,
         logger: Logger,
         listening: @escaping @Sendable (_ port: Int) async -> Void = { _ in }
@@ -52,6 +54,7 @@ package struct AdminServer: Service {
         )
         self.source = source
         self.access = access
+        self.cluster = cluster
         self.registry = registry
         self.logger = logger
         self.listening = listening
@@ -84,8 +87,12 @@ package struct AdminServer: Service {
         self.addLayout(to: &router, authentication)
         self.addCopies(to: &router, authentication)
         self.addRepairs(to: &router, authentication)
+        let strict = BearerAuthentication(token: self.settings.token, guardsReads: true)
+        if let admin = self.cluster {
+            self.addStatus(admin, to: &router, authentication)
+            self.addSettings(admin, to: &router, strict)
+        }
         if let admin = self.access {
-            let strict = BearerAuthentication(token: self.settings.token, guardsReads: true)
             self.addKeys(admin, to: &router, strict)
             self.addBuckets(admin, to: &router, strict)
         }

@@ -10,6 +10,8 @@ package struct BucketReport: Hashable, Sendable, Codable {
     package var settings: [String]
     /// Grants made by administrators; null in lists.
     package var grants: [GrantReport]?
+    /// Null while it is not available.
+    package var usage: UsageReport?
 
     package init(
         name: String,

@@ -62,6 +62,22 @@ package final class MetricsRegistry: MetricsFactory {
     package func destroyRecorder(_ handler: any RecorderHandler) {}
     package func destroyTimer(_ handler: any TimerHandler) {}
 
+    /// Replaces all series of a gauge whose subjects come and go, such as buckets.
+    ///
+    /// Keeps the first ``labelSetsMax``.
+    package func replaceGauge(
+        _ label: String,
+        by samples: [(labels: [(String, String)], value: Double)]
+    ) {
+        var family = Family(kind: .gauge)
+        for sample in samples.prefix(Self.labelSetsMax) {
+            let series = GaugeSeries()
+            series.set(sample.value)
+            family.series[MetricLabels(sample.labels)] = series
+        }
+        self.families.withLock { $0[Self.name(label)] = samples.isEmpty ? nil : family }
+    }
+
     /// All series in the Prometheus text format, sorted by name and labels.
     package func text() -> String {
         let families = self.families.withLock { $0 }

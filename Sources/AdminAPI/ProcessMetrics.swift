@@ -7,7 +7,12 @@ package struct ProcessMetrics: Sendable {
     private let residentPeak = Gauge(label: "process_resident_memory_peak_bytes")
     private let openFiles = Gauge(label: "process_open_fds")
 
-    package init() {}
+    /// Creating it counts as the start of the process.
+    package init() {
+        Gauge(label: "process_start_time_seconds").record(
+            Date().timeIntervalSince1970.rounded(.down)
+        )
+    }
 
     /// Samples the values; those that cannot be read keep their last sample.
     package func refresh() {

@@ -1,5 +1,5 @@
 /// Background work that an operator can start.
-package enum RepairWork: String, Hashable, Sendable, CaseIterable {
+package enum RepairWork: String, Hashable, Sendable, Codable, CaseIterable {
     /// A repair round: finds and restores missing replicas of chunks.
     case repair
     /// A scrub pass: reads and verifies all chunks of the node.
@@ -24,7 +24,7 @@ package struct RepairReport: Hashable, Sendable, Codable {
         /// Length of the repair queue, and the age of its oldest entry.
         package var waiting = 0
         package var oldestSeconds: Double = 0
-        /// Queued repairs that succeeded and failed since the node's start.
+        /// Queued repairs since the node's start that succeeded, and that found no intact copy.
         package var replaced = 0
         package var givenUp = 0
         /// Chunks without any replica, which layout changes left behind since the node's start.

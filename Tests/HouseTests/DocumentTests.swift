@@ -22,9 +22,11 @@ struct DocumentTests {
     @Test("docs/reference/metrics.md lists exactly the metrics of the code")
     func metrics() throws {
         let instrument = /(?:Counter|Gauge|Meter|Recorder|Timer)\(\s*label:\s*"([a-z0-9_]+)"/
+        let sampled = /(?:set|replace)Gauge\(\s*"([a-z0-9_]+)"/
         var names: Set<String> = []
         for file in try SourceFile.all(in: "Sources") {
             names.formUnion(file.text.matches(of: instrument).map { String($0.1) })
+            names.formUnion(file.text.matches(of: sampled).map { String($0.1) })
         }
         let listed = self.firstColumn(try SourceFile("docs/reference/metrics.md"))
         #expect(names.count > 10)

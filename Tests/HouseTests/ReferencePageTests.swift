@@ -26,6 +26,7 @@ struct ReferencePageTests {
         }
         // The path of background work ends with its name.
         routes.formUnion(["POST /v1/repairs/repair", "POST /v1/repairs/scrub"])
+        routes.formUnion(["POST /v1/nodes/*/repairs/repair", "POST /v1/nodes/*/repairs/scrub"])
         #expect(routes.count > 15)
         #expect(routes.subtracting(listed).sorted() == [], "not listed")
         #expect(Set(listed).subtracting(routes).sorted() == [], "not in the code")

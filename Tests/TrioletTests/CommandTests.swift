@@ -9,7 +9,7 @@ struct CommandTests {
         for noun in ["layout", "ring"] {
             let command = try Triolet.parseAsRoot([noun, "replace", "n2", "n5", "--json"])
             let replace = try #require(command as? LayoutCommand.Replace)
-            #expect(replace.old == "n2" && replace.new == "n5" && replace.port.json)
+            #expect(replace.old == "n2" && replace.new == "n5" && replace.change.port.json)
         }
         let help = Triolet.helpMessage()
         #expect(help.contains("\n  layout") && !help.contains("\n  ring"))

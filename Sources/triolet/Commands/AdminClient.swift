@@ -17,7 +17,9 @@ struct AdminClient {
     /// Why the token in this node's settings cannot be read.
     private var tokenError: String?
     /// Longest time without a byte of the response.
-    var idleTimeout = TimeAmount.seconds(10)
+    ///
+    /// For most requests the node waits for other nodes first.
+    var idleTimeout = TimeAmount.seconds(30)
 
     /// - Parameters:
     ///   - admin: the admin address, host:port.
@@ -66,7 +68,9 @@ struct AdminClient {
                 } receive: { head, body in
                     (status: Int(head.status.code), text: try await body.text())
                 }
-        } catch { throw Failure("no response from \(self.address): \(error)", .degraded) }
+        } catch {
+            throw Failure("no response from \(self.address): \(PlainError.text(error))", .degraded)
+        }
         guard valid.contains(response.status) else { throw self.failure(response) }
         return response
     }

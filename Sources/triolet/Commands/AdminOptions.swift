@@ -1,3 +1,4 @@
+import AdminAPI
 import ArgumentParser
 import FoundationEssentials
 import NIOHTTP1
@@ -22,16 +23,61 @@ struct AdminOption: ParsableArguments, AdminOptions {
     var json = false
 }
 
-/// The admin port as an argument.
-struct AdminArgument: ParsableArguments, AdminOptions {
-    @Argument(help: "The admin address of a node.")
-    var admin = "127.0.0.1:7331"
+/// Options of commands that act on every member, unless one is named.
+struct NodeSelection: ParsableArguments, AdminOptions {
+    @Option(help: "Only this member: its name or a prefix of its id.")
+    var node: String?
 
-    @Option(help: AdminClient.tokenFileHelp)
-    var tokenFile: String?
+    @Argument(
+        help: ArgumentHelp(
+            "Only the node with this admin address, as in release 0.1.0.",
+            visibility: .hidden
+        )
+    )
+    var address: String?
 
-    @Flag(help: "Print JSON: one object, or one per line for lists.")
-    var json = false
+    @OptionGroup var port: AdminOption
+
+    var admin: String { self.address ?? self.port.admin }
+    var tokenFile: String? { self.port.tokenFile }
+    var json: Bool { self.port.json }
+
+    /// Sends a request for each selected node; `path` follows `/v1/nodes/NAME`.
+    ///
+    /// A node that does not respond is reported on standard error, unless it is the only one.
+    ///
+    /// - Returns: the reports by name, and whether all nodes have responded.
+    func sendToEach<Report: Decodable>(_ method: HTTPMethod, _ path: String, as _: Report.Type)
+        async throws -> (reports: [(node: String, report: Report)], isComplete: Bool)
+    {
+        if let address { return ([(address, try await self.send(method, "/v1" + path))], true) }
+        if let node {
+            return (
+                [(node, try await self.send(method, "/v1/nodes/\(node.pathSegment)\(path)"))], true
+            )
+        }
+        let members = try await self.send(.GET, "/v1/nodes", as: [String: [NodeReport]].self)[
+            "nodes",
+            default: []
+        ].filter { $0.capacityBytes > 0 }
+        var reports: [(node: String, report: Report)] = []
+        for member in members.sorted(by: { $0.name < $1.name }) {
+            do {
+                reports.append(
+                    (member.name, try await self.send(method, "/v1/nodes/\(member.id)\(path)"))
+                )
+            } catch let failure as Failure where failure.kind != .usage {
+                Terminal.printError("triolet: \(failure)")
+            }
+        }
+        return (reports, reports.count == members.count)
+    }
+
+    /// Prints the report of a node; with its name if the command acts on all.
+    func print(_ report: some Encodable, of node: String, _ lines: [String]) throws {
+        guard self.node == nil, self.address == nil else { return try self.print(report, lines) }
+        try self.print([node: report], lines.map { "\(node)  \($0)" })
+    }
 }
 
 extension AdminOptions {
@@ -54,6 +100,11 @@ extension AdminOptions {
             valid: [200, 201, 202]
         )
         return try self.decode(response.text)
+    }
+
+    /// Sends a change that has no response.
+    func put(_ body: some Encodable, to path: String) async throws {
+        _ = try await self.client().send(.PUT, path, body: try Self.encode(body), valid: [204])
     }
 
     func decode<Report: Decodable>(_ text: String) throws(Failure) -> Report {

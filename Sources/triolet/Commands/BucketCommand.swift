@@ -11,7 +11,9 @@ struct BucketCommand: AsyncParsableCommand {
     )
 
     struct List: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "List all buckets.")
+        static let configuration = CommandConfiguration(
+            abstract: "List all buckets with their sizes."
+        )
 
         @OptionGroup var port: AdminOption
 
@@ -88,14 +90,26 @@ struct BucketCommand: AsyncParsableCommand {
 /// Text output of buckets.
 enum BucketText {
     static func table(_ buckets: [BucketReport]) -> [[String]] {
-        [["bucket", "owner", "created", "versioning", "settings"]]
+        [["bucket", "owner", "created", "versioning", "settings"] + self.sizeColumns]
             + buckets.map { bucket in
                 [
                     bucket.name, bucket.owner.shown, KeyText.time(bucket.created),
                     bucket.versioning,
                     bucket.settings.isEmpty ? "-" : bucket.settings.joined(separator: ", "),
-                ]
+                ] + self.cells(bucket.usage)
             }
+    }
+
+    static let sizeColumns = [
+        "objects", "size", "old versions", "old size", "uploads", "upload size",
+    ]
+
+    static func cells(_ usage: UsageReport?) -> [String] {
+        guard let usage else { return self.sizeColumns.map { _ in "?" } }
+        return [
+            (usage.objects, usage.bytes), (usage.oldVersions, usage.oldBytes),
+            (usage.uploads, usage.uploadBytes),
+        ].flatMap { ["\($0)", StatusText.size($1)] }
     }
 
     static func lines(_ bucket: BucketReport) -> [String] {
@@ -106,6 +120,7 @@ enum BucketText {
             "versioning:  \(bucket.versioning)",
             "settings:    "
                 + (bucket.settings.isEmpty ? "none" : bucket.settings.joined(separator: ", ")),
-        ] + (bucket.grants ?? []).map { "grant:       \(KeyText.line($0))" }
+        ] + (bucket.usage.map { ["size:        \(StatusText.sizes($0))"] } ?? [])
+            + (bucket.grants ?? []).map { "grant:       \(KeyText.line($0))" }
     }
 }

@@ -3,11 +3,11 @@ import ArgumentParser
 import FoundationEssentials
 import NIOHTTP1
 
-/// Monitors the copies that a node coordinates.
+/// Monitors the copies that nodes coordinate.
 struct CopyCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "copy",
-        abstract: "Show copies in progress on a node.",
+        abstract: "Show copies in progress.",
         subcommands: [List.self, Watch.self]
     )
 
@@ -16,10 +16,10 @@ struct CopyCommand: AsyncParsableCommand {
             abstract: "List copies in progress, and recent ones that transferred content."
         )
 
-        @OptionGroup var port: AdminArgument
+        @OptionGroup var port: NodeSelection
 
         func run() async throws {
-            let copies = try await self.port.send(.GET, "/v1/copies", as: CopiesReport.self).copies
+            let copies = try await self.port.copies().copies
             try self.port.print(copies, copies.map { [CopyText.line($0)] }, empty: "no copies")
         }
     }
@@ -31,15 +31,20 @@ struct CopyCommand: AsyncParsableCommand {
 
         @Argument(help: "The copy: a prefix of its id.")
         var id: String
-        @OptionGroup var port: AdminArgument
+        @OptionGroup var port: NodeSelection
 
         func run() async throws {
             var last: CopiesReport.Copy?
             while true {
-                let copy: CopiesReport.Copy = try await self.port.send(
-                    .GET,
-                    "/v1/copies/\(self.id.pathSegment)"
-                )
+                let found = try await self.port.copies().copies(self.id)
+                guard found.count == 1, let copy = found.first else {
+                    throw Failure(
+                        found.isEmpty
+                            ? "no such copy: \(self.id)"
+                            : "ambiguous id \(self.id): \(found.count) copies match",
+                        .notFound
+                    )
+                }
                 if copy.chunksDone != last?.chunksDone || copy.state != last?.state {
                     try self.port.print(copy, [CopyText.line(copy)])
                 }
@@ -49,6 +54,13 @@ struct CopyCommand: AsyncParsableCommand {
             }
             guard last?.state == .done else { throw ExitCode(Failure.Kind.failed.rawValue) }
         }
+    }
+}
+
+extension NodeSelection {
+    fileprivate func copies() async throws -> CopiesReport {
+        let reports = try await self.sendToEach(.GET, "/copies", as: CopiesReport.self).reports
+        return CopiesReport(copies: reports.flatMap(\.report.copies))
     }
 }
 

@@ -47,9 +47,6 @@ struct DemoCommand: AsyncParsableCommand {
                 throw Failure("cannot read \(file): \(error)", .usage)
             }
         }
-        guard let bytes = ByteSize.bytes(self.size) else {
-            throw Failure("invalid size \"\(self.size)\" (expected for example 64MiB)", .usage)
-        }
-        return .generated(bytes: bytes)
+        return .generated(bytes: try ByteSize.argument(self.size))
     }
 }

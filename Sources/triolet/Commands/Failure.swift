@@ -9,6 +9,8 @@ struct Failure: Error, CustomStringConvertible {
         case degraded = 3
         /// No object of that name exists.
         case notFound = 4
+        /// The data directory cannot be used; a restart does not help.
+        case unusable = 5
     }
 
     let description: String

@@ -7,16 +7,19 @@ struct HealthCommand: AsyncParsableCommand {
         abstract: "Check whether a node is ready. Exit code 3 if it is not."
     )
 
-    @Argument(help: "The admin address of a node.")
+    @Option(help: "The admin address of a node.")
     var admin = "127.0.0.1:7331"
 
+    @Argument(help: ArgumentHelp("The same, as in release 0.1.0.", visibility: .hidden))
+    var address: String?
+
     func run() async throws {
-        let address = try SocketName(argument: self.admin)
+        let address = try SocketName(argument: self.address ?? self.admin)
         let answer: (status: Int, text: String)
         do {
             answer = try await HTTPClient.admin(address).get("/health/ready")
         } catch {
-            throw Failure("no response from \(address): \(error)", .degraded)
+            throw Failure("no response from \(address): \(PlainError.text(error))", .degraded)
         }
         Terminal.print(String(answer.text.prefix { $0 != "\n" }))
         guard answer.status == 200 else { throw ExitCode(Failure.Kind.degraded.rawValue) }

@@ -1,15 +1,14 @@
 import AdminAPI
 import ArgumentParser
 import FoundationEssentials
-import NIOCore
 import NIOHTTP1
 
 /// Shows and changes the layout: which nodes are replicas of which partitions.
 struct LayoutCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "layout",
-        abstract: "Show the nodes of the cluster; add, replace and remove nodes.",
-        subcommands: [Show.self, Replace.self, Add.self, Remove.self]
+        abstract: "Show the nodes of the cluster; add, change, replace and remove nodes.",
+        subcommands: [Show.self, Replace.self, Add.self, Set.self, Remove.self, Forget.self]
     )
 
     struct Show: AsyncParsableCommand {
@@ -39,21 +38,85 @@ struct LayoutCommand: AsyncParsableCommand {
             help: "The waiting node: name, prefix of its id or peer address. Default: same name."
         )
         var new: String?
-        @OptionGroup var port: AdminOption
+        @OptionGroup var change: LayoutChangeOptions
 
         func run() async throws {
-            try await self.port.change(.init(replace: .init(old: self.old, new: self.new)))
+            try await self.change.run(.init(replace: .init(old: self.old, new: self.new)))
         }
     }
 
     struct Add: AsyncParsableCommand {
         static let configuration = CommandConfiguration(abstract: "Add a waiting node.")
 
-        @Argument(help: "The waiting node: name, prefix of its id or peer address.")
-        var node: String
-        @OptionGroup var port: AdminOption
+        @Argument(
+            help: "The waiting node: name, prefix of its id or peer address. None lists them."
+        )
+        var node: String?
 
-        func run() async throws { try await self.port.change(.init(add: self.node)) }
+        @OptionGroup var change: LayoutChangeOptions
+
+        func run() async throws {
+            if let node { return try await self.change.run(.init(add: node)) }
+            let waiting = try await self.change.port.layout().nodes.filter { $0.state == .waiting }
+            try self.change.port.print(
+                waiting,
+                LayoutText.table(waiting),
+                empty:
+                    "no node is waiting (one that is in no peer.seeds is added by its peer address)"
+            )
+        }
+    }
+
+    struct Set: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Change a member in place; only the partitions that must move do so."
+        )
+
+        @Argument(help: "The member: its name or a prefix of its id.")
+        var node: String
+
+        @Option(help: "Its failure domain.")
+        var zone: String?
+
+        @Option(help: "Its weight, for example 8TB.")
+        var capacity: String?
+
+        @Option(help: "Its peer address, host:port; the node has to listen there already.")
+        var address: String?
+
+        @OptionGroup var change: LayoutChangeOptions
+
+        func validate() throws {
+            guard self.zone != nil || self.capacity != nil || self.address != nil else {
+                throw ValidationError("nothing to set (valid: --zone, --capacity, --address)")
+            }
+        }
+
+        func run() async throws {
+            try await self.change.run(
+                .init(
+                    set: .init(
+                        node: self.node,
+                        zone: self.zone,
+                        capacity: try self.capacity.map(ByteSize.argument),
+                        address: self.address
+                    )
+                )
+            )
+        }
+    }
+
+    struct Forget: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Remove the row of a node that has left."
+        )
+
+        @Argument(help: "The former member: its name or a prefix of its id.")
+        var node: String
+
+        @OptionGroup var change: LayoutChangeOptions
+
+        func run() async throws { try await self.change.run(.init(forget: self.node)) }
     }
 
     struct Remove: AsyncParsableCommand {
@@ -65,16 +128,16 @@ struct LayoutCommand: AsyncParsableCommand {
         var node: String
         @Flag(help: "Confirm the removal.")
         var yes = false
-        @OptionGroup var port: AdminOption
+        @OptionGroup var change: LayoutChangeOptions
 
         func run() async throws {
-            guard self.yes else {
+            guard self.yes || self.change.plan else {
                 throw Failure(
                     "this removes \(self.node) from the cluster (add --yes to confirm)",
                     .usage
                 )
             }
-            try await self.port.change(.init(remove: self.node))
+            try await self.change.run(.init(remove: self.node))
         }
     }
 }
@@ -90,42 +153,49 @@ struct RingCommand: AsyncParsableCommand {
 }
 
 extension AdminOptions {
-    /// Most polls, one per second, of a change that is in progress when its request ends.
-    private static var pollsMax: Int { 120 }
-
-    /// The node contacts other nodes before it replies.
-    private func patientClient() throws(Failure) -> AdminClient {
-        var client = try self.client()
-        client.idleTimeout = .seconds(30)
-        return client
-    }
-
     fileprivate func layout() async throws -> LayoutReport {
-        let response = try await self.patientClient().send(.GET, "/v1/layout", valid: [200])
-        return try self.decode(response.text)
+        try await self.send(.GET, "/v1/layout")
     }
+}
+
+/// Options of all commands that change the layout.
+struct LayoutChangeOptions: ParsableArguments {
+    @Flag(help: "Change nothing; show what would move, and what the cluster would withstand.")
+    var plan = false
+
+    @Option(
+        help: "Show the progress for at most this time; the change continues without the command."
+    )
+    var wait = WaitTime(.seconds(120))
+
+    @OptionGroup var port: AdminOption
 
     /// Changes the layout, waits until it is stable again, and prints it.
-    fileprivate func change(_ change: LayoutChangeRequest) async throws {
-        let before = try await self.layout()
-        let response = try await self.patientClient().send(
+    func run(_ change: LayoutChangeRequest) async throws {
+        let plan: PlanReport = try await self.port.send(.POST, "/v1/layout/plan", body: change)
+        guard !self.plan else { return try self.port.print(plan, LayoutText.lines(plan)) }
+        if let note = LayoutText.note(plan) { Terminal.printError(note) }
+        let before = try await self.port.layout()
+        let body = String(decoding: try JSONEncoder().encode(change), as: UTF8.self)
+        let response = try await self.port.client().send(
             .POST,
             "/v1/layout/change",
-            body: String(decoding: try JSONEncoder().encode(change), as: UTF8.self),
+            body: body,
             valid: [200, 202]
         )
-        var report: LayoutReport = try self.decode(response.text)
+        var report: LayoutReport = try self.port.decode(response.text)
         var isDone = response.status == 200
-        for _ in 0..<Self.pollsMax where !isDone {
-            try await Task.sleep(for: .seconds(1))
-            report = try await self.layout()
+        if !isDone {
             // A change takes two epochs: joint, stable.
-            isDone = report.state == .stable && report.epoch >= before.epoch + 2
+            isDone = try await self.port.wait(for: \.isMigration, atMost: self.wait.duration) {
+                $0.epoch >= before.epoch + 2
+            }
+            report = try await self.port.layout()
         }
-        try self.print(report, LayoutText.lines(report))
+        try self.port.print(report, LayoutText.lines(report))
         guard isDone else {
             throw Failure(
-                "the layout change is still in progress (monitor it with: triolet layout show)",
+                "the layout change is still in progress (monitor it with: triolet status --watch)",
                 .degraded
             )
         }
@@ -135,9 +205,39 @@ extension AdminOptions {
 /// Text output of the layout.
 enum LayoutText {
     static func lines(_ report: LayoutReport) -> [String] {
-        let rows =
-            [["name", "id", "state", "up", "partitions", "capacity", "zone", "address"]]
-            + report.nodes.map { node in
+        // Nodes without a name are forgotten.
+        ["epoch \(report.epoch), \(report.state.rawValue)"]
+            + TextTable.lines(self.table(report.nodes.filter { !$0.name.isEmpty }))
+    }
+
+    static func lines(_ plan: PlanReport) -> [String] {
+        let rows = plan.nodes.map { [$0.name, $0.zone, "\($0.before)", "\($0.after)"] }
+        return TextTable.lines([["name", "zone", "partitions now", "afterwards"]] + rows) + [
+            "moves:       \(plan.replicas) replicas of partitions, about "
+                + "\(ByteSize.text(bytes: plan.bytes)) of chunks",
+            "now:         \(StatusText.sentence(plan.before))",
+            "afterwards:  \(StatusText.sentence(plan.after))",
+        ] + (self.note(plan).map { [$0] } ?? [])
+    }
+
+    /// What an operator may not expect of a change.
+    static func note(_ plan: PlanReport) -> String? {
+        let (before, after) = (plan.before, plan.after)
+        if after.nodes < before.nodes
+            || after.zones.contains(where: { !$1 && before.zones[$0] == true })
+        {
+            return "This makes the cluster less safe: it then \(StatusText.sentence(after))."
+        }
+        let grows = plan.nodes.count { $0.after > 0 } > plan.nodes.count { $0.before > 0 }
+        guard grows, after.nodes == before.nodes,
+            !after.zones.contains(where: { $1 && before.zones[$0] == false })
+        else { return nil }
+        return "Nothing is gained in safety: the cluster still \(StatusText.sentence(after))."
+    }
+
+    static func table(_ nodes: [LayoutReport.Node]) -> [[String]] {
+        [["name", "id", "state", "up", "partitions", "capacity", "zone", "address"]]
+            + nodes.map { node in
                 [
                     node.name, String(node.id.prefix(8)), node.state.rawValue,
                     node.up ? "yes" : "no", "\(node.partitions)",
@@ -145,6 +245,6 @@ enum LayoutText {
                     node.zone, node.address,
                 ]
             }
-        return ["epoch \(report.epoch), \(report.state.rawValue)"] + TextTable.lines(rows)
+
     }
 }

@@ -13,12 +13,15 @@ struct RepairCommand: AsyncParsableCommand {
 
     struct Start: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Start a repair round of the node: it checks the chunks of its manifests."
+            abstract: "Start a repair round: each node checks the chunks of its manifests."
         )
 
-        @OptionGroup var port: AdminArgument
+        @Option(help: "Show the progress for at most this time, for example 1h.")
+        var wait: WaitTime?
 
-        func run() async throws { try await self.port.start(.repair) }
+        @OptionGroup var port: NodeSelection
+
+        func run() async throws { try await self.port.start(.repair, waiting: self.wait) }
     }
 
     struct Status: AsyncParsableCommand {
@@ -26,23 +29,25 @@ struct RepairCommand: AsyncParsableCommand {
             abstract: "Show the last repair round. Exit code 3 if replicas are missing."
         )
 
-        @OptionGroup var port: AdminArgument
+        @OptionGroup var port: NodeSelection
 
         func run() async throws {
-            let repair = try await self.port.repairs().repair
-            try self.port.print(repair, RepairText.lines(repair))
-            guard repair.copiesMissing == 0 else {
+            let (reports, isComplete) = try await self.port.repairs()
+            for (node, report) in reports {
+                try self.port.print(report.repair, of: node, RepairText.lines(report.repair))
+            }
+            guard isComplete, reports.allSatisfy({ $0.report.repair.copiesMissing == 0 }) else {
                 throw ExitCode(Failure.Kind.degraded.rawValue)
             }
         }
     }
 }
 
-/// Starts and monitors the verification of all chunks of a node.
+/// Starts and monitors the verification of all chunks.
 struct ScrubCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "scrub",
-        abstract: "Verify all chunks of a node; show the progress.",
+        abstract: "Verify all chunks; show the progress.",
         subcommands: [Start.self, Status.self]
     )
 
@@ -51,9 +56,12 @@ struct ScrubCommand: AsyncParsableCommand {
             abstract: "Start a new scrub pass at full speed."
         )
 
-        @OptionGroup var port: AdminArgument
+        @Option(help: "Show the progress for at most this time, for example 1h.")
+        var wait: WaitTime?
 
-        func run() async throws { try await self.port.start(.scrub) }
+        @OptionGroup var port: NodeSelection
+
+        func run() async throws { try await self.port.start(.scrub, waiting: self.wait) }
     }
 
     struct Status: AsyncParsableCommand {
@@ -61,23 +69,62 @@ struct ScrubCommand: AsyncParsableCommand {
             abstract: "Show the progress of the scrub pass."
         )
 
-        @OptionGroup var port: AdminArgument
+        @OptionGroup var port: NodeSelection
 
         func run() async throws {
-            let scrub = try await self.port.repairs().scrub
-            try self.port.print(scrub, RepairText.lines(scrub))
+            let (reports, isComplete) = try await self.port.repairs()
+            for (node, report) in reports {
+                try self.port.print(report.scrub, of: node, RepairText.lines(report.scrub))
+            }
+            guard isComplete else { throw ExitCode(Failure.Kind.degraded.rawValue) }
         }
     }
 }
 
-extension AdminOptions {
-    fileprivate func repairs() async throws -> RepairReport {
-        try await self.send(.GET, "/v1/repairs")
+extension NodeSelection {
+    fileprivate func repairs() async throws -> (
+        reports: [(node: String, report: RepairReport)], isComplete: Bool
+    ) {
+        try await self.sendToEach(.GET, "/repairs", as: RepairReport.self)
     }
 
-    fileprivate func start(_ work: RepairWork) async throws {
-        let report: RepairReport = try await self.send(.POST, "/v1/repairs/\(work.rawValue)")
-        try self.print(report, ["\(work.rawValue) started on \(self.admin)"])
+    fileprivate func start(_ work: RepairWork, waiting time: WaitTime?) async throws {
+        let (started, isComplete) = try await self.sendToEach(
+            .POST,
+            "/repairs/\(work.rawValue)",
+            as: RepairReport.self
+        )
+        for (node, report) in started {
+            try self.print(report, of: node, ["\(work.rawValue) started"])
+        }
+        guard isComplete else { throw ExitCode(Failure.Kind.degraded.rawValue) }
+        guard let time else { return }
+        let isDone = try await self.wait(
+            for: { $0.kind.rawValue == work.rawValue },
+            atMost: time.duration
+        ) { _ in
+            let now = try await self.repairs()
+            return now.isComplete
+                && zip(started, now.reports).allSatisfy {
+                    $1.report.hasEnded(work, since: $0.report)
+                }
+        }
+        guard isDone else {
+            throw Failure(
+                "the \(work.rawValue) is still in progress (monitor it with: triolet status)",
+                .degraded
+            )
+        }
+    }
+}
+
+extension RepairReport {
+    /// Whether work has ended that was requested at the time of an earlier report.
+    fileprivate func hasEnded(_ work: RepairWork, since start: RepairReport) -> Bool {
+        switch work {
+        case .repair: self.repair.rounds > start.repair.rounds && !self.repair.running
+        case .scrub: !self.scrub.running
+        }
     }
 }
 
@@ -94,7 +141,7 @@ enum RepairText {
                 + "\(repair.handoffsReturned) handoffs returned, \(repair.copiesMissing) missing",
             "queue:     \(repair.waiting) waiting"
                 + (repair.waiting > 0 ? ", the oldest for \(Int(repair.oldestSeconds)) s" : ""),
-            "total:     \(repair.replaced) repaired, \(repair.givenUp) failed, "
+            "total:     \(repair.replaced) repaired, \(repair.givenUp) without an intact copy, "
                 + "\(repair.chunksLost) chunks lost in layout changes",
         ]
     }

@@ -24,18 +24,23 @@ struct ServeCommand: AsyncParsableCommand {
         }
     }
 
+    /// Prepares the process for a node; call it before the first suspension.
+    static func prepareProcess() {
+        CrashReports.disable(unlessSetIn: ProcessInfo.processInfo.environment)
+        ProcessLimits.raiseOpenFiles()
+        // Tasks and sockets share threads, so that replies need no thread switch
+        // (docs/decisions/0003-one-executor.md).
+        NIOSingletons.unsafeTryInstallSingletonPosixEventLoopGroupAsConcurrencyGlobalExecutor()
+    }
+
     /// Runs the node of a configuration.
     static func run(_ load: () throws -> NodeConfiguration) async throws {
-        let environment = ProcessInfo.processInfo.environment
-        CrashReports.disable(unlessSetIn: environment)
-        ProcessLimits.raiseOpenFiles()
-        // Before the first suspension: tasks and sockets share threads, so that replies need no
-        // thread switch (docs/decisions/0003-one-executor.md).
-        NIOSingletons.unsafeTryInstallSingletonPosixEventLoopGroupAsConcurrencyGlobalExecutor()
+        self.prepareProcess()
         let configuration = try load()
         configuration.log.bootstrap(node: configuration.node.name)
         configuration.logStart()
         #if INJECTED_BUGS
+        let environment = ProcessInfo.processInfo.environment
         try await NodeProcess.run(InjectedBugs.inject(into: configuration, by: environment))
         #else
         try await NodeProcess.run(configuration)

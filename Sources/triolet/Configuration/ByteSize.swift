@@ -11,6 +11,14 @@ enum ByteSize {
     /// - Returns: nil if the text is no size or exceeds 64 bits.
     static func bytes(_ text: String) -> UInt64? { UInt64(text) ?? text.product(of: self.units) }
 
+    /// Parses an argument of the command line.
+    static func argument(_ text: String) throws(Failure) -> UInt64 {
+        guard let bytes = self.bytes(text) else {
+            throw Failure("invalid size \"\(text)\" (expected for example 64MiB)", .usage)
+        }
+        return bytes
+    }
+
     /// For output: "64.0 MiB", "12 bytes".
     static func text(bytes: UInt64) -> String {
         let units: [(String, UInt64)] = [("TiB", 40), ("GiB", 30), ("MiB", 20), ("KiB", 10)]

@@ -78,6 +78,9 @@ struct NodeConfiguration: Sendable {
     var peer: Peer
     /// nil: read from the data directory, generated at the first start.
     var root: RootKey?
+    /// The files of the cluster secret and of the root user's; nil for one that is not read from a
+    /// file.
+    var secretFiles: (cluster: String?, root: String?)
     var users: UsersFile
     var buckets: [BucketName]
     var coordinator: CoordinatorSettings
@@ -144,6 +147,10 @@ struct NodeConfiguration: Sendable {
         self.admin = admin
         self.peer = peer
         self.root = root
+        self.secretFiles = (
+            reader.secretFile("peer.secret", file: "peer.secret_file"),
+            reader.secretFile("root.secret_key", file: "root.secret_key_file")
+        )
         self.users = users
         self.buckets = buckets
         self.coordinator = coordinator

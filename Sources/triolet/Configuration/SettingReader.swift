@@ -91,6 +91,11 @@ struct SettingReader {
         }
     }
 
+    /// The file that ``secret(_:file:)`` reads; nil if it reads none.
+    func secretFile(_ key: String, file fileKey: String) -> String? {
+        self.given(key)?.isEmpty == false ? nil : self.given(fileKey)
+    }
+
     /// - Returns: nil without a given value and a default, or after an error.
     private mutating func value<Value>(
         _ key: String,

@@ -189,13 +189,18 @@ private final class Mutable<Value> {
 extension LocalCluster {
     /// An S3 client of one node with the root key.
     func client(_ number: Int) -> S3Client {
-        let address = self.plan.s3(number)
-        return S3Client(
+        S3Client(self.plan.s3(number), self.root, region: ClientSettings.defaultRegion)
+    }
+}
+
+extension S3Client {
+    init(_ address: SocketName, _ key: NodeConfiguration.RootKey, region: String) {
+        self.init(
             HTTPOrigin(host: address.host, port: address.port),
             signer: RequestSigner(
-                accessKey: self.root.accessKey,
-                secret: SecretKey(self.root.secretKey.text),
-                region: ClientSettings.defaultRegion
+                accessKey: key.accessKey,
+                secret: SecretKey(key.secretKey.text),
+                region: region
             ),
             now: { CalendarTime(seconds: Int64(Date().timeIntervalSince1970)) }
         )

@@ -37,9 +37,15 @@ final class PlainFile: Sendable {
 
     func write(_ text: String) throws(SystemError) { try Self.write(text, to: self.descriptor) }
 
+    func write(_ bytes: [UInt8]) throws(SystemError) { try Self.write(bytes, to: self.descriptor) }
+
     /// Writes the whole text.
     static func write(_ text: String, to descriptor: Int32) throws(SystemError) {
-        var rest = Array(text.utf8)[...]
+        try self.write(Array(text.utf8), to: descriptor)
+    }
+
+    private static func write(_ bytes: [UInt8], to descriptor: Int32) throws(SystemError) {
+        var rest = bytes[...]
         while !rest.isEmpty {
             let count = unsafe rest.withUnsafeBytes { bytes in
                 unsafe Glibc.write(descriptor, bytes.baseAddress, bytes.count)

@@ -1,5 +1,6 @@
 import FoundationEssentials
 import Glibc
+import NIOCore
 import S3Client
 
 /// A cluster of several node processes on this machine.
@@ -78,6 +79,13 @@ struct LocalCluster: Sendable {
     /// Starts a node unless it is running.
     func start(_ number: Int) throws {
         guard self.process(number) == nil else { return }
+        for address in [self.plan.s3(number), self.plan.admin(number), self.plan.peer(number)]
+        where Self.isTaken(address) {
+            throw Failure(
+                "cannot start node n\(number): another program listens on \(address) (find it with:"
+                    + " ss -ltnp; a new cluster takes other ports with --base-port)"
+            )
+        }
         try FileManager.default.createDirectory(
             atPath: self.directory.node(number),
             withIntermediateDirectories: true
@@ -131,6 +139,26 @@ struct LocalCluster: Sendable {
                 }
             }
             try await Task.sleep(for: .milliseconds(50))
+        }
+    }
+
+    /// Whether a program listens at an address: it would answer for the node.
+    private static func isTaken(_ address: SocketName) -> Bool {
+        let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
+        defer { close(descriptor) }
+        var reuses: Int32 = 1
+        unsafe setsockopt(
+            descriptor,
+            SOL_SOCKET,
+            SO_REUSEADDR,
+            &reuses,
+            socklen_t(MemoryLayout<Int32>.size)
+        )
+        guard let address = try? SocketAddress(ipAddress: address.host, port: address.port) else {
+            return false
+        }
+        return unsafe address.withSockAddr {
+            unsafe bind(descriptor, $0, socklen_t($1)) != 0 && errno == EADDRINUSE
         }
     }
 

@@ -43,6 +43,8 @@ final class CertificateFiles: Service {
     /// For new connections: TLS 1.2 or later, HTTP/1.1, clients without certificates.
     var context: NIOSSLContext { self.current.withLock { $0.context } }
 
+    var expires: Date { self.current.withLock { $0.expires } }
+
     var handlers: TLSHandlerFactory { { NIOSSLServerHandler(context: self.context) } }
 
     /// Reads the files every `tls.reload`, until shutdown.
@@ -85,7 +87,7 @@ final class CertificateFiles: Service {
     }
 
     private func warnBeforeExpiry() {
-        let expires = self.current.withLock { $0.expires }
+        let expires = self.expires
         let warning = self.warnings.withLock { $0.next(expires: expires, now: Date()) }
         guard let warning else { return }
         self.logger.warning(

@@ -15,11 +15,23 @@ extension Failure {
     init(unusable path: String, _ error: StorageNodeError) {
         switch error {
         case .rows(.full), .chunks(.full): self = .noRoom(path)
+        case .rows(.damaged(let text)) where text == MetadataStore.retiredText:
+            self.init(retired: path)
         case .rows(.failed(let text)), .rows(.damaged(let text)):
             self = .unusable(path, "rows: \(text)")
         case .chunks(.failed(let text)): self = .unusable(path, "chunks: \(text)")
         case .chunks(let error): self = .unusable(path, "chunks: \(error)")
         }
+    }
+
+    init(retired path: String) {
+        self.init(
+            "cannot serve from \(path): it was restored to an earlier state, and lacks writes"
+                + " that it has acknowledged\n"
+                + "To restore all nodes from copies, run triolet recover: docs/operate/backup.md\n"
+                + "Otherwise move the directory away and replace the node: docs/operate/recover.md",
+            .unusable
+        )
     }
 
     private static func noRoom(_ path: String) -> Failure {
@@ -31,7 +43,8 @@ extension Failure {
             "cannot serve from \(path): \(reason)\n"
                 + "If files are corrupt, do not repair them: the node may have lost acknowledged"
                 + " writes.\nThe other nodes have all acknowledged data. Move the directory away"
-                + " and replace the node: docs/operate/recover.md"
+                + " and replace the node: docs/operate/recover.md",
+            .unusable
         )
     }
 }

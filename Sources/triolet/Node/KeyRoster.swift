@@ -51,6 +51,20 @@ struct KeyRoster {
         return known ?? KeyReport.User(id: recordID, name: "", account: "")
     }
 
+    /// The id under which records store the user with this name or canonical id.
+    ///
+    /// An id of the default form need not be known: the last key of its user may be deleted.
+    func recordID(ofUser name: String) throws(AdminError) -> String {
+        if name == "root" || name == self.settings.rootKey { return "" }
+        if let user = self.users.first(where: { $0.name == name || $0.id == name }) {
+            return user.id
+        }
+        guard Hexadecimal.bytes(name)?.count == 32 else {
+            throw AdminError(.unknown, "no such user: \(name) (list all with: triolet key list)")
+        }
+        return name
+    }
+
     private var users: [KeyReport.User] {
         self.settings.users.map(KeyReport.User.init) + self.keys.map(\.user)
     }

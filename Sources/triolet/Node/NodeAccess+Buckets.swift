@@ -13,7 +13,14 @@ extension NodeAccess {
         let buckets = try await self.mapErrors { () throws(ClusterError) in
             try await self.store.buckets()
         }
-        return BucketList(buckets: buckets.map { BucketReport($0, roster) })
+        let sizes = await self.bucketSizes()
+        return BucketList(
+            buckets: buckets.map { bucket in
+                var report = BucketReport(bucket, roster)
+                report.usage = sizes[report.name]
+                return report
+            }
+        )
     }
 
     func bucket(_ name: String) async throws(AdminError) -> BucketReport {
@@ -21,6 +28,7 @@ extension NodeAccess {
         let roster = try await self.roster()
         var report = BucketReport(bucket, roster)
         report.grants = Self.grants(of: bucket, roster)
+        report.usage = (try? await self.store.usage(of: bucket.name)).map(UsageReport.init)
         return report
     }
 
@@ -85,7 +93,7 @@ extension NodeAccess {
         try await self.mapErrors { () throws(ClusterError) in try await self.store.bucket(name) }
     }
 
-    private static func bucketName(
+    static func bucketName(
         _ text: String,
         _ kind: AdminError.Kind
     ) throws(AdminError) -> BucketName {

@@ -6,8 +6,9 @@ import StoreModel
 
 /// Access keys, grants and buckets of the cluster, for the admin port.
 struct NodeAccess: AccessAdmin {
-    let store: any ObjectStore & AccessKeyStore
+    let store: Coordinator
     let settings: KeyRoster.Settings
+    let clusterFormat: @Sendable () -> ClusterFormat
 
     func keys() async throws(AdminError) -> KeyList {
         KeyList(keys: try await self.roster().keys)
@@ -103,6 +104,8 @@ extension AdminError {
                 "the outcome is unknown: check it before a retry (triolet key list, triolet bucket"
                     + " info)"
             )
+        case .notReady where !error.detail.isEmpty:
+            self.init(.unavailable, "\(error.detail) (check with: triolet status)")
         case .quorumUnavailable, .notReady:
             self.init(.unavailable, "no quorum, nothing was changed (check with: triolet health)")
         default: self.init(.unavailable, "nothing was changed, retry: \(error)")

@@ -3,6 +3,7 @@ import Coordinator
 import Membership
 import ObjectStore
 import Placement
+import Runtime
 import StorageNode
 import StoreModel
 
@@ -14,7 +15,10 @@ extension NodeAdmin {
         await self.layout(waiting: self.nonMembers(at: []))
     }
 
-    func change(_ change: LayoutChangeRequest) async throws(AdminError) -> LayoutChangeOutcome {
+    /// The change that a request names, and the stable layout that it starts from.
+    func resolve(_ change: LayoutChangeRequest) async throws(AdminError) -> (
+        Layout, MembershipChange
+    ) {
         guard let layout = self.node.layouts.layout, self.coordinator.membership.isMember else {
             throw AdminError(
                 .unavailable,
@@ -30,9 +34,24 @@ extension NodeAdmin {
         let named = [change.add, change.replace?.new].compactMap(\.self)
         let candidates = LayoutCandidates(
             members: layout.record.nodes.filter { $0.capacityBytes > 0 },
-            waiting: await self.nonMembers(at: named.filter { $0.contains(":") })
+            waiting: await self.nonMembers(at: named.filter { $0.contains(":") }),
+            former: layout.record.nodes.filter { $0.capacityBytes == 0 && !$0.isForgotten }
         )
         let resolved = try candidates.resolve(change)
+        if case .update(let node) = resolved, change.set?.address != nil,
+            (try? await self.connector.connect(to: node.address)) != node.id
+        {
+            throw AdminError(
+                .conflict,
+                "\(node.name) does not respond at \(node.address):"
+                    + " start it with that peer.advertise first"
+            )
+        }
+        return (layout, resolved)
+    }
+
+    func change(_ change: LayoutChangeRequest) async throws(AdminError) -> LayoutChangeOutcome {
+        let (_, resolved) = try await self.resolve(change)
         let done: LayoutRecord?
         do throws(ClusterError) {
             done = try await self.coordinator.membership.beginLayoutChange(
@@ -46,7 +65,8 @@ extension NodeAdmin {
     /// Nodes that are not members, at the seeds, the members' addresses and `addresses`.
     private func nonMembers(at addresses: [String]) async -> [LayoutNode] {
         let own = self.node.description.address
-        let known = self.node.layouts.layout?.record.nodes.map(\.address) ?? []
+        let known =
+            self.node.layouts.layout?.record.nodes.filter { !$0.isForgotten }.map(\.address) ?? []
         return await self.coordinator.membership.nonMembers(
             at: (self.seeds + known + addresses).filter { $0 != own },
             connector: self.connector
@@ -58,16 +78,9 @@ extension NodeAdmin {
             return LayoutReport(epoch: 0, state: .forming, nodes: [], partitions: [], system: [])
         }
         let record = layout.record
-        let up = await self.answering(record.nodes).union(waiting.map(\.id))
+        let up = await self.answering(layout.members).union(waiting.map(\.id))
         let named = Set(record.nodes.map(\.id))
-        var nodes = record.nodes.indices.map { index in
-            LayoutReport.Node(
-                record.nodes[index],
-                state: layout.state(of: UInt16(index)),
-                partitions: record.replicaSets.count { $0.contains(UInt16(index)) },
-                up: up.contains(record.nodes[index].id)
-            )
-        }
+        var nodes = layout.reports(up: up)
         nodes += waiting.filter { !named.contains($0.id) }.map {
             LayoutReport.Node($0, state: .waiting, partitions: 0, up: true)
         }
@@ -86,18 +99,49 @@ struct LayoutCandidates {
     let members: [LayoutNode]
     /// Nodes that can join.
     let waiting: [LayoutNode]
+    /// Nodes that have left.
+    var former: [LayoutNode] = []
 
     func resolve(_ change: LayoutChangeRequest) throws(AdminError) -> MembershipChange {
-        switch (change.add, change.remove, change.replace) {
-        case (let name?, nil, nil):
+        switch (change.add, change.remove, change.replace, change.set, change.forget) {
+        case (let name?, nil, nil, nil, nil):
             return .add(try Self.find(name, in: self.waiting, "waiting node"))
-        case (nil, let name?, nil): return .remove(try self.member(name).id)
-        case (nil, nil, let replacement?):
+        case (nil, let name?, nil, nil, nil): return .remove(try self.member(name).id)
+        case (nil, nil, let replacement?, nil, nil):
             let old = try self.member(replacement.old)
             let new = try Self.find(replacement.new ?? old.name, in: self.waiting, "waiting node")
             return .replace(old.id, by: new)
-        default: throw AdminError(.invalid, "expected exactly one of add, remove and replace")
+        case (nil, nil, nil, let update?, nil): return .update(try self.updated(by: update))
+        case (nil, nil, nil, nil, let name?):
+            return .forget(try Self.find(name, in: self.former, "former member").id)
+        default:
+            throw AdminError(
+                .invalid,
+                "expected exactly one of add, remove, replace, set and forget"
+            )
         }
+    }
+
+    private func updated(by update: LayoutChangeRequest.Update) throws(AdminError) -> LayoutNode {
+        let old = try self.member(update.node)
+        guard (1...255).contains(update.zone?.utf8.count ?? 1) else {
+            throw AdminError(.invalid, "invalid zone (expected 1 to 255 bytes)")
+        }
+        guard update.capacity.map({ $0 >= 64 << 20 && $0 <= 1 << 60 }) ?? true else {
+            throw AdminError(.invalid, "invalid capacity (expected at least 64MiB)")
+        }
+        guard let address = SocketName(update.address ?? old.address), !address.isWildcard,
+            address.host.utf8.count <= 255
+        else {
+            throw AdminError(.invalid, "invalid address (expected host:port)")
+        }
+        return LayoutNode(
+            id: old.id,
+            name: old.name,
+            zone: update.zone ?? old.zone,
+            capacityBytes: update.capacity ?? old.capacityBytes,
+            address: address.description
+        )
     }
 
     private func member(_ name: String) throws(AdminError) -> LayoutNode {
@@ -105,7 +149,7 @@ struct LayoutCandidates {
     }
 
     /// The only node with this name, id prefix (at least 4 digits) or address.
-    private static func find(
+    static func find(
         _ name: String,
         in nodes: [LayoutNode],
         _ kind: String
@@ -142,7 +186,7 @@ extension AdminError {
 }
 
 extension LayoutReport.Node {
-    fileprivate init(_ node: LayoutNode, state: State, partitions: Int, up: Bool) {
+    init(_ node: LayoutNode, state: State, partitions: Int, up: Bool) {
         self.init(
             id: "\(node.id)",
             name: node.name,
@@ -157,6 +201,18 @@ extension LayoutReport.Node {
 }
 
 extension Layout {
+    /// All nodes in the order of the layout.
+    func reports(up: Set<NodeID>) -> [LayoutReport.Node] {
+        self.record.nodes.enumerated().map { index, node in
+            LayoutReport.Node(
+                node,
+                state: self.state(of: UInt16(index)),
+                partitions: self.record.replicaSets.count { $0.contains(UInt16(index)) },
+                up: up.contains(node.id)
+            )
+        }
+    }
+
     /// The state of the node with this index.
     func state(of index: UInt16) -> LayoutReport.Node.State {
         let node = self.record.nodes[Int(index)]

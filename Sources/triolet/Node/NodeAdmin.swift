@@ -21,14 +21,15 @@ struct NodeAdmin: AdminSource {
     let node: StorageNode
     let coordinator: Coordinator
     private let membership: MembershipService
-    private let caller: PeerCaller
-    private let directory: DataDirectory
+    let caller: PeerCaller
+    let directory: DataDirectory
     /// Peer addresses at which waiting nodes may reply.
-    var seeds: [String] { self.membership.seeds }
+    var seeds: [String] { self.membership.seeds + self.introductions.addresses }
     var connector: any SeedConnector { self.membership.connector }
     /// Connections of the S3 port and the peer port.
     private let connections: [ConnectionLimiter]
     private let gauges = NodeGauges()
+    let introductions = Introductions()
 
     init(
         node: StorageNode,
@@ -59,6 +60,16 @@ struct NodeAdmin: AdminSource {
         _ node: StorageNode,
         _ membership: MembershipService
     ) async -> NodeReadiness {
+        let readiness = await self.ownReadiness(node, membership)
+        guard readiness != .ready, membership.isSecretRefused() else { return readiness }
+        return .notReady(
+            "the other nodes refuse this node's cluster secret: correct peer.secret_file"
+        )
+    }
+
+    private static func ownReadiness(_ node: StorageNode, _ membership: MembershipService) async
+        -> NodeReadiness
+    {
         let coordinator = membership.coordinator
         if let outage = node.outageText {
             return .notReady("out of service, the data directory has failed: \(outage)")
@@ -68,6 +79,9 @@ struct NodeAdmin: AdminSource {
         }
         guard coordinator.membership.isMember else {
             return .notReady("\(Self.notMember): the data directory is a new one")
+        }
+        guard node.layouts.layout?.members.contains(node.id) == true else {
+            return .notReady("removed from the cluster: stop this node")
         }
         guard node.hasAnnouncedRestart else {
             return .notReady("announcing the restart to the other nodes")
@@ -88,9 +102,8 @@ struct NodeAdmin: AdminSource {
                     + "run timedatectl set-ntp true"
             )
         }
-        let needsStartup = !membership.buckets.isEmpty || node.clusterFormat < .newest
-        guard !needsStartup || membership.startup.isComplete else {
-            return .notReady("negotiating the cluster format, and creating buckets")
+        guard membership.startup.isComplete else {
+            return .notReady("negotiating the cluster format, creating buckets and reading quotas")
         }
         return .ready
     }
@@ -105,12 +118,14 @@ struct NodeAdmin: AdminSource {
             )
         }
         let record = layout.record
-        let up = await self.answering(record.nodes)
+        let up = await self.answering(layout.members)
         return ClusterReport(
             version: ProductVersion.text,
             node: self.node.settings.name,
             epoch: record.epoch,
-            nodes: record.nodes.map { Self.report($0, isUp: up.contains($0.id)) }
+            nodes: record.nodes.filter { !$0.isForgotten }.map {
+                Self.report($0, isUp: up.contains($0.id))
+            }
         )
     }
 
@@ -129,13 +144,13 @@ struct NodeAdmin: AdminSource {
         if let skew = self.coordinator.membership.clocks.skew { self.gauges.record(skew) }
     }
 
-    func answering(_ nodes: [LayoutNode]) async -> Set<NodeID> {
+    func answering(_ nodes: [NodeID]) async -> Set<NodeID> {
         await withTaskGroup(of: NodeID?.self) { group in
             for node in nodes {
                 group.addTask {
                     // Any error means that the node is not up.
-                    let reply = try? await self.caller.describe(node.id, within: Self.upTimeout)
-                    return reply == nil ? nil : node.id
+                    let reply = try? await self.caller.describe(node, within: Self.upTimeout)
+                    return reply == nil ? nil : node
                 }
             }
             var up: Set<NodeID> = []

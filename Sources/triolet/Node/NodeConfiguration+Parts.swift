@@ -63,10 +63,19 @@ extension NodeConfiguration {
 }
 
 extension NodeConfiguration {
+    /// All access keys: those of the settings, and those of the cluster.
+    func keys(root: RootKey, store: any AccessKeyStore, environment: Environment) -> KeyDirectory {
+        KeyDirectory(
+            fixed: self.credentials(root),
+            environment: environment,
+            readKeys: { () async throws(ClusterError) in try await store.accessKeys() }
+        )
+    }
+
     /// The S3 port.
     func gateway(
-        store: any ObjectStore & AccessKeyStore,
-        root: RootKey,
+        store: any ObjectStore,
+        keys: KeyDirectory,
         environment: Environment,
         group: any EventLoopGroup,
         tls: TLSHandlerFactory?,
@@ -86,11 +95,7 @@ extension NodeConfiguration {
             settings: .init(host: self.s3.listen.host, port: self.s3.listen.port, tls: tls),
             service: S3Service(
                 store: store,
-                credentials: KeyDirectory(
-                    fixed: self.credentials(root),
-                    environment: environment,
-                    readKeys: { () async throws(ClusterError) in try await store.accessKeys() }
-                ),
+                credentials: keys,
                 settings: settings,
                 environment: environment,
                 logger: logger

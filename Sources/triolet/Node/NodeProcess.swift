@@ -34,7 +34,12 @@ enum NodeProcess {
     private static let backgroundTimeout = Duration.seconds(5)
 
     /// Runs the node until SIGTERM or SIGINT; returns when all parts are closed.
-    static func run(_ configuration: NodeConfiguration) async throws {
+    ///
+    /// With `work` the node runs only until that has ended.
+    static func run(
+        _ configuration: NodeConfiguration,
+        work: (@Sendable (NodeAdmin) async throws -> Void)? = nil
+    ) async throws {
         let logger = Logger(label: "triolet.node")
         let registry = MetricsRegistry()
         MetricsSystem.bootstrap(registry)
@@ -58,6 +63,10 @@ enum NodeProcess {
         }
         let network = LoopbackNetwork(own: node.id, handler: node, remote: remote)
         node.attach(network)
+        let server = AsyncPromise<PeerServer>()
+        let clusterSecret = try configuration.clusterSecret(of: peering) {
+            background.run { await server.value.reauthenticate() }
+        }
         let peers = try await self.bound("peer", configuration.peer.listen) {
             try await PeerServer.start(
                 peering,
@@ -67,6 +76,8 @@ enum NodeProcess {
                 met: { remote.met($0) }
             )
         }
+
+        server.fulfil(peers)
 
         // Coordinator and client ports.
         let coordinator = Coordinator(
@@ -86,20 +97,23 @@ enum NodeProcess {
             seeds: configuration.peer.seeds,
             connector: remote,
             buckets: configuration.buckets,
+            differences: { configuration.differences(from: $0, as: node.id) },
+            isSecretRefused: { remote.isSecretRefused },
             logger: logger
         )
         let certificate = try configuration.tls.map { try CertificateFiles($0) }
+        let keys = configuration.keys(root: root, store: coordinator, environment: environment)
         let gateway = configuration.gateway(
             store: coordinator,
-            root: root,
+            keys: keys,
             environment: environment,
             group: group,
             tls: certificate?.handlers,
             isReady: { await NodeAdmin.readiness(node, membership) == .ready }
         )
-        let admin = AdminServer(
-            settings: configuration.adminServer,
-            source: NodeAdmin(
+        // Administration.
+        let monitor = NodeMonitor(
+            NodeAdmin(
                 node: node,
                 coordinator: coordinator,
                 caller: PeerCaller(network: network, layouts: layouts),
@@ -107,13 +121,23 @@ enum NodeProcess {
                 membership: membership,
                 connections: [gateway.connections, peers.handshakes]
             ),
-            access: NodeAccess(
-                store: coordinator,
-                settings: KeyRoster.Settings(
-                    rootKey: root.accessKey,
-                    users: configuration.users.users
-                )
-            ),
+            configuration,
+            secrets: [clusterSecret, try configuration.rootSecret(root, of: keys, in: directory)]
+                .compactMap(\.self),
+            certificate: certificate
+        )
+        let access = NodeAccess(
+            store: coordinator,
+            settings: KeyRoster.Settings(rootKey: root.accessKey, users: configuration.users.users),
+            clusterFormat: { node.clusterFormat }
+        )
+        let relay = NodeRelay(monitor: monitor)
+        node.serve { await relay.answer($0) }
+        let admin = AdminServer(
+            settings: configuration.adminServer,
+            source: monitor.admin,
+            access: access,
+            cluster: ClusterOperations(relay: relay, access: access),
             registry: registry,
             logger: Logger(label: "triolet.admin")
         )
@@ -126,6 +150,10 @@ enum NodeProcess {
                 .init(service: configuration.admin.service(admin)),
                 .init(service: membership),
                 .init(service: configuration.s3.service(gateway)),
+                .init(
+                    service: MonitorService(relay: relay, access: access, registry: registry)
+                ),
+                .init(service: RetirementService(node: node, path: directory.path)),
                 .init(
                     service: NodeStateService(
                         directory: directory,
@@ -143,6 +171,15 @@ enum NodeProcess {
                     service: StatusPage(address: address, s3: configuration.s3.listen) {
                         await NodeAdmin.readiness(node, membership)
                     }
+                )
+            )
+        }
+        if let work {
+            services.services.append(
+                .init(
+                    service: WorkService { try await work(monitor.admin) },
+                    successTerminationBehavior: .gracefullyShutdownGroup,
+                    failureTerminationBehavior: .gracefullyShutdownGroup
                 )
             )
         }
@@ -205,7 +242,7 @@ enum NodeProcess {
         _ start: () async throws -> Server
     ) async throws -> Server {
         do { return try await start() } catch {
-            throw Failure("cannot listen on \(name).listen, \(address): \(error)")
+            throw Failure("cannot listen on \(name).listen, \(address): \(PlainError.text(error))")
         }
     }
 }

@@ -2,6 +2,7 @@ import Coordinator
 import Logging
 import Maintenance
 import Membership
+import MetadataClient
 import ObjectStore
 import Peering
 import Placement
@@ -22,6 +23,13 @@ struct PeerService: Service {
     }
 }
 
+/// Work that is cancelled at graceful shutdown.
+struct WorkService: Service {
+    let work: @Sendable () async throws -> Void
+
+    func run() async throws { try await cancelWhenGracefulShutdown(self.work) }
+}
+
 /// A service that listens on a port; its errors name the setting and the address.
 struct PortService: Service, CustomStringConvertible {
     let service: any Service
@@ -36,7 +44,9 @@ struct PortService: Service, CustomStringConvertible {
         do {
             try await self.service.run()
         } catch let error where !(error is CancellationError) {
-            throw Failure("cannot serve on \(self.setting), \(self.address): \(error)")
+            throw Failure(
+                "cannot serve on \(self.setting), \(self.address): \(PlainError.text(error))"
+            )
         }
     }
 }
@@ -47,7 +57,7 @@ struct MembershipService: Service {
     final class Startup: Sendable {
         fileprivate let flag = Atomic(false)
 
-        /// Whether the members' formats have been requested, and the buckets created.
+        /// Whether the members' formats have been requested, buckets created and quotas read.
         var isComplete: Bool { self.flag.load(ordering: .relaxed) }
     }
 
@@ -59,6 +69,9 @@ struct MembershipService: Service {
     let connector: any SeedConnector
     /// Created as soon as the cluster has a layout.
     let buckets: [BucketName]
+    /// See ``NodeConfiguration/differences(from:as:)``.
+    let differences: @Sendable (LayoutRecord?) -> [String]
+    let isSecretRefused: @Sendable () -> Bool
     let logger: Logger
     let startup = Startup()
 
@@ -83,6 +96,8 @@ struct MembershipService: Service {
                     try await self.coordinator.membership.waitForMembership()
                 }
             } catch {
+                // A node that is out of service keeps running, so that its admin port says why.
+                while (try? await Task.sleep(for: .seconds(3_600))) != nil {}
                 self.logger.info("stopped before this node became a member of a cluster")
                 return
             }
@@ -93,15 +108,37 @@ struct MembershipService: Service {
                     "epoch": "\(self.coordinator.layout?.epoch ?? 0)",
                 ]
             )
+            self.logDifferences()
             await withDiscardingTaskGroup { group in
                 group.addTask { await self.coordinator.membership.clocks.run() }
                 await self.coordinator.membership.raiseFormat()
                 for bucket in self.buckets { await self.create(bucket) }
-                self.startup.flag.store(true, ordering: .relaxed)
+                group.addTask { await self.measureQuotas() }
                 group.addTask { await self.coordinator.maintenance.lifecycle.run() }
                 await self.coordinator.runMaintenance()
             }
         }
+    }
+
+    /// Measures quotas until the task is cancelled; the start is complete once they are known.
+    private func measureQuotas() async {
+        while !Task.isCancelled {
+            let metadata = self.coordinator.metadata
+            _ = await self.logger.attempt("measure quotas") { try await metadata.measureQuotas() }
+            // Sizes may take minutes after a crash of all nodes.
+            let isKnown = metadata.quotaLedger.isInitialized
+            if isKnown { self.startup.flag.store(true, ordering: .relaxed) }
+            try? await Task.sleep(for: isKnown ? MetadataClient.quotaInterval : .milliseconds(100))
+        }
+    }
+
+    private func logDifferences() {
+        let options = self.differences(self.coordinator.layout).joined(separator: " ")
+        guard !options.isEmpty else { return }
+        self.logger.warning(
+            "the settings of this node differ from the layout, which stays in force",
+            metadata: ["hint": "run: triolet layout set \(self.own.name) \(options)"]
+        )
     }
 
     /// Logs why the node waits, and the command that makes it a member.

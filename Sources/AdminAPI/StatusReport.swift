@@ -1,0 +1,188 @@
+/// The state of the whole cluster: `GET /v1/status`.
+package struct StatusReport: Hashable, Sendable, Codable {
+    package enum Health: String, Hashable, Sendable, Codable {
+        case ok
+        /// All data is available, but there are warnings.
+        case degraded
+        /// Some partitions have no quorum.
+        case unavailable
+    }
+
+    package struct Node: Hashable, Sendable, Codable {
+        package var layout: LayoutReport.Node
+        /// Null for a node that is down, or runs release 0.1.0.
+        package var status: NodeStatus?
+
+        package init(_ layout: LayoutReport.Node, _ status: NodeStatus?) {
+            self.layout = layout
+            self.status = status
+        }
+    }
+
+    package struct Warning: Hashable, Sendable, Codable {
+        package var text: String
+        /// What to run or do.
+        package var cure: String
+
+        package init(_ text: String, cure: String) {
+            self.text = text
+            self.cure = cure
+        }
+    }
+
+    package var health = Health.ok
+    package var epoch: UInt64 = 0
+    package var tolerance = ToleranceReport()
+    /// Members, including those that join and leave.
+    package var nodes: [Node] = []
+    package var tasks: [TaskReport] = []
+    package var warnings: [Warning] = []
+    /// Of all buckets; null while it is not available.
+    package var usage: UsageReport?
+    /// Logical bytes that take no space of their own, because they are copies by reference.
+    package var savedBytes: Int64?
+
+    package init() {}
+
+    enum CodingKeys: String, CodingKey {
+        case health, epoch, tolerance, nodes, tasks, warnings, usage
+        case savedBytes = "saved_bytes"
+    }
+}
+
+/// The failures that leave all data available.
+package struct ToleranceReport: Hashable, Sendable, Codable {
+    /// Any so many further nodes; negative without a quorum.
+    package var nodes = 0
+    /// By name, whether the whole zone may fail.
+    package var zones: [String: Bool] = [:]
+    /// Partitions with a replica that is down, and those of them without a quorum.
+    package var degradedPartitions = 0
+    package var unavailablePartitions = 0
+
+    package init() {}
+
+    enum CodingKeys: String, CodingKey {
+        case nodes, zones
+        case degradedPartitions = "degraded_partitions"
+        case unavailablePartitions = "unavailable_partitions"
+    }
+}
+
+/// What a node reports of itself. Times are in seconds since 1970.
+package struct NodeStatus: Hashable, Sendable, Codable {
+    package var version = ""
+    /// Why the node is not ready; null if it is.
+    package var notReady: String?
+    /// Of the file system of the data directory; free space is that above the reserve.
+    package var diskBytes: UInt64 = 0
+    package var freeBytes: UInt64 = 0
+    /// Physical bytes of chunks.
+    package var chunkBytes: UInt64 = 0
+    /// When the disk is full at its recent growth; null if it does not grow, or that is unknown.
+    package var fullAt: Double?
+    /// Seconds by which the clock is ahead; null unless that is a warning.
+    package var clockSkew: Double?
+    package var certificateExpires: Double?
+    /// Replicas of chunks that the last repair round could not restore, or that wait in its queue.
+    package var missingReplicas = 0
+    /// Chunks of which no intact copy was found since the node's start.
+    package var lostChunks = 0
+    /// Options of `triolet layout set` that would make the layout agree with the node's settings.
+    package var differences: [String] = []
+    /// Secrets whose previous value is still valid.
+    package var rotating: [SecretKind] = []
+    package var tasks: [TaskReport] = []
+
+    package init() {}
+
+    enum CodingKeys: String, CodingKey {
+        case version, differences, rotating, tasks
+        case notReady = "not_ready"
+        case diskBytes = "disk_bytes"
+        case freeBytes = "free_bytes"
+        case chunkBytes = "chunk_bytes"
+        case fullAt = "full_at"
+        case clockSkew = "clock_skew"
+        case certificateExpires = "certificate_expires"
+        case missingReplicas = "missing_replicas"
+        case lostChunks = "lost_chunks"
+    }
+}
+
+/// Background work in progress on a node.
+package struct TaskReport: Hashable, Sendable, Codable {
+    package enum Kind: String, Hashable, Sendable, Codable, CaseIterable {
+        /// The two steps of a layout change.
+        case migrateRows = "migrate-rows"
+        case migrateChunks = "migrate-chunks"
+        case repair
+        case scrub
+    }
+
+    package var kind: Kind
+    package var node: String
+    /// Both 0 for a scrub, which counts bytes only.
+    package var partitionsDone = 0
+    package var partitions = 0
+    package var bytesDone: UInt64 = 0
+    /// An estimate, except for a scrub; null if there is none.
+    package var bytes: UInt64?
+    /// Both null until the node has seen progress.
+    package var bytesPerSecond: Double?
+    package var secondsLeft: Double?
+    /// What stops it; null while it makes progress.
+    package var waitsFor: String?
+
+    package init(_ kind: Kind, on node: String) {
+        self.kind = kind
+        self.node = node
+    }
+
+    /// From 0 to 1.
+    package var fraction: Double {
+        guard self.partitions == 0 else {
+            return min(1, Double(self.partitionsDone) / Double(self.partitions))
+        }
+        return min(1, Double(self.bytesDone) / Double(max(1, self.bytes ?? .max)))
+    }
+
+    package var isMigration: Bool { self.kind == .migrateRows || self.kind == .migrateChunks }
+
+    enum CodingKeys: String, CodingKey {
+        case kind, node, partitions, bytes
+        case partitionsDone = "partitions_done"
+        case bytesDone = "bytes_done"
+        case bytesPerSecond = "bytes_per_second"
+        case secondsLeft = "seconds_left"
+        case waitsFor = "waits_for"
+    }
+}
+
+/// What a layout change would do: `POST /v1/layout/plan`.
+package struct PlanReport: Hashable, Sendable, Codable {
+    /// A member before or after the change, with its numbers of partitions.
+    package struct Node: Hashable, Sendable, Codable {
+        package var name: String
+        package var zone: String
+        package var before: Int
+        package var after: Int
+
+        package init(name: String, zone: String, before: Int, after: Int) {
+            self.name = name
+            self.zone = zone
+            self.before = before
+            self.after = after
+        }
+    }
+
+    package var nodes: [Node] = []
+    /// Replicas of partitions that nodes have to receive, and an estimate of their chunks' bytes.
+    package var replicas = 0
+    package var bytes: UInt64 = 0
+    /// With all nodes up.
+    package var before = ToleranceReport()
+    package var after = ToleranceReport()
+
+    package init() {}
+}
