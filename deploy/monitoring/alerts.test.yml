@@ -1,0 +1,188 @@
+# Tests of alerts.yml: promtool test rules alerts.test.yml
+#
+# Each series has one sample a minute: two of a healthy node, then those of the fault.
+rule_files: [alerts.yml]
+tests:
+  - interval: 1m
+    input_series:
+      - { series: 'up{job="triolet",instance="n1"}', values: 1 1 0x30 }
+    alert_rule_test:
+      - { alertname: TrioletNodeDown, eval_time: 1m }
+      - alertname: TrioletNodeDown
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: { instance: n1, job: triolet, severity: warning }
+            exp_annotations: { summary: The node does not answer Prometheus }
+  - interval: 1m
+    input_series:
+      - { series: 'triolet_ready{instance="n1"}', values: 1 1 0x30 }
+    alert_rule_test:
+      - { alertname: TrioletNodeNotReady, eval_time: 1m }
+      - alertname: TrioletNodeNotReady
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { instance: n1, severity: warning }
+            exp_annotations: { summary: The node runs but is not ready }
+  - interval: 1m
+    input_series:
+      - { series: 'triolet_process_start_time_seconds{instance="n1"}', values: 1 1 1+60x30 }
+    alert_rule_test:
+      - { alertname: TrioletNodeRestarting, eval_time: 1m }
+      - alertname: TrioletNodeRestarting
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { instance: n1, severity: warning }
+            exp_annotations: { summary: The node has restarted more than three times in 30 minutes }
+  - interval: 1m
+    input_series:
+      - { series: 'triolet_cluster_tolerated_failures{instance="n1"}', values: 1 1 -1x30 }
+    alert_rule_test:
+      - { alertname: TrioletNoQuorum, eval_time: 1m }
+      - alertname: TrioletNoQuorum
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: { instance: n1, severity: critical }
+            exp_annotations: { summary: Some partitions have no quorum }
+  - interval: 1m
+    input_series:
+      - { series: 'triolet_cluster_tolerated_failures{instance="n1"}', values: 1 1 0x30 }
+      - { series: 'triolet_cluster_partitions_degraded{instance="n1"}', values: 0 0 257x30 }
+    alert_rule_test:
+      - { alertname: TrioletNoRedundancy, eval_time: 1m }
+      - alertname: TrioletNoRedundancy
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: { instance: n1, severity: critical }
+            exp_annotations: { summary: The next failure stops the cluster }
+  - interval: 1m
+    input_series:
+      - { series: 'triolet_disk_free_bytes{instance="n1"}', values: 50 50 10x30 }
+      - { series: 'triolet_disk_size_bytes{instance="n1"}', values: 100x32 }
+    alert_rule_test:
+      - { alertname: TrioletDiskLow, eval_time: 1m }
+      - alertname: TrioletDiskLow
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { instance: n1, severity: warning }
+            exp_annotations: { summary: Less than 15 % of the disk is free }
+  - interval: 1m
+    input_series:
+      - { series: 'triolet_disk_full_in_seconds{instance="n1"}', values: 9000000 9000000 400000x90 }
+    alert_rule_test:
+      - { alertname: TrioletDiskFillingUp, eval_time: 1m }
+      - alertname: TrioletDiskFillingUp
+        eval_time: 70m
+        exp_alerts:
+          - exp_labels: { instance: n1, severity: warning }
+            exp_annotations: { summary: The disk is full within a week }
+  - interval: 1m
+    input_series:
+      - { series: 'triolet_chunks_under_replicated{instance="n1"}', values: 0 0 12x150 }
+    alert_rule_test:
+      - { alertname: TrioletReplicasMissing, eval_time: 1m }
+      - alertname: TrioletReplicasMissing
+        eval_time: 130m
+        exp_alerts:
+          - exp_labels: { instance: n1, severity: warning }
+            exp_annotations: { summary: Replicas of chunks cannot be restored }
+  - interval: 1m
+    input_series:
+      - { series: 'triolet_chunks_corrupt_total{instance="n1"}', values: 0 0 3x30 }
+    alert_rule_test:
+      - { alertname: TrioletChunksCorrupt, eval_time: 1m }
+      - alertname: TrioletChunksCorrupt
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { instance: n1, severity: warning }
+            exp_annotations: { summary: The disk has returned wrong bytes }
+  - interval: 1m
+    input_series:
+      - { series: 'triolet_chunks_lost_total{instance="n1"}', values: 0 0 1x30 }
+    alert_rule_test:
+      - { alertname: TrioletChunksLost, eval_time: 1m }
+      - alertname: TrioletChunksLost
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { instance: n1, severity: critical }
+            exp_annotations: { summary: A layout change found chunks on no running node }
+  - interval: 1m
+    input_series:
+      - { series: 'triolet_task_blocked{instance="n1"}', values: 0 0 1x60 }
+    alert_rule_test:
+      - { alertname: TrioletLayoutChangeBlocked, eval_time: 1m }
+      - alertname: TrioletLayoutChangeBlocked
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: { instance: n1, severity: warning }
+            exp_annotations: { summary: A layout change waits for nodes or space }
+  - interval: 1m
+    input_series:
+      - { series: 'triolet_garbage_waiting_seconds{instance="n1"}', values: 60 60 4000x30 }
+    alert_rule_test:
+      - { alertname: TrioletGarbageBacklog, eval_time: 1m }
+      - alertname: TrioletGarbageBacklog
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: { instance: n1, severity: warning }
+            exp_annotations: { summary: Deleted content has been on disk for over an hour }
+  - interval: 1m
+    input_series:
+      - { series: 'triolet_quota_used_ratio{instance="n1",scope="bucket",name="photos"}', values: 0.5 0.5 0.95x30 }
+    alert_rule_test:
+      - { alertname: TrioletQuotaNearlyUsed, eval_time: 1m }
+      - alertname: TrioletQuotaNearlyUsed
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { scope: bucket, name: photos, severity: warning }
+            exp_annotations: { summary: A quota is used by more than 90 % }
+  - interval: 1m
+    input_series:
+      - { series: 'triolet_s3_requests_total{instance="n1",code="200"}', values: 0+600x32 }
+      - { series: 'triolet_s3_requests_total{instance="n1",code="503"}', values: 0 0 0+300x30 }
+    alert_rule_test:
+      - { alertname: TrioletRequestsFailing, eval_time: 1m }
+      - alertname: TrioletRequestsFailing
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { instance: n1, severity: critical }
+            exp_annotations: { summary: More than 5 % of the requests fail }
+  - interval: 1m
+    input_series:
+      - { series: 'triolet_connections_dropped_total{instance="n1",port="s3"}', values: 0 0 0+60x30 }
+    alert_rule_test:
+      - { alertname: TrioletConnectionsExhausted, eval_time: 1m }
+      - alertname: TrioletConnectionsExhausted
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { instance: n1, port: s3, severity: warning }
+            exp_annotations: { summary: The node closes connections because too many are open }
+  - interval: 1m
+    input_series:
+      - { series: 'triolet_clock_spread_seconds{instance="n1"}', values: 0 0 40x30 }
+    alert_rule_test:
+      - { alertname: TrioletClockSkew, eval_time: 1m }
+      - alertname: TrioletClockSkew
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { instance: n1, severity: warning }
+            exp_annotations: { summary: The clocks of the nodes differ }
+  - interval: 1m
+    input_series:
+      - { series: 'triolet_tls_certificate_expiry_seconds{instance="n1"}', values: 9000000 9000000 500000x30 }
+    alert_rule_test:
+      - { alertname: TrioletCertificateExpires, eval_time: 1m }
+      - alertname: TrioletCertificateExpires
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { instance: n1, severity: warning }
+            exp_annotations: { summary: The TLS certificate expires within a week }
+  - interval: 1m
+    input_series:
+      - { series: 'triolet_secrets_valid{instance="n1",secret="root"}', values: 1 1 2x1500 }
+    alert_rule_test:
+      - { alertname: TrioletRotationUnfinished, eval_time: 1m }
+      - alertname: TrioletRotationUnfinished
+        eval_time: 1450m
+        exp_alerts:
+          - exp_labels: { instance: n1, secret: root, severity: warning }
+            exp_annotations: { summary: A previous secret has been valid for a day }

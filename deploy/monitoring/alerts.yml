@@ -1,0 +1,93 @@
+# Alerting rules for Prometheus. Meaning and cure of each: docs/operate/alerts.md.
+groups:
+  - name: triolet
+    rules:
+      - alert: TrioletNodeDown
+        expr: up{job="triolet"} == 0
+        for: 2m
+        labels: { severity: warning }
+        annotations: { summary: The node does not answer Prometheus }
+      - alert: TrioletNodeNotReady
+        expr: triolet_ready == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: The node runs but is not ready }
+      - alert: TrioletNodeRestarting
+        expr: changes(triolet_process_start_time_seconds[30m]) > 3
+        labels: { severity: warning }
+        annotations: { summary: The node has restarted more than three times in 30 minutes }
+      - alert: TrioletNoQuorum
+        expr: triolet_cluster_tolerated_failures < 0
+        for: 1m
+        labels: { severity: critical }
+        annotations: { summary: Some partitions have no quorum }
+      - alert: TrioletNoRedundancy
+        expr: triolet_cluster_tolerated_failures == 0 and triolet_cluster_partitions_degraded > 0
+        for: 15m
+        labels: { severity: critical }
+        annotations: { summary: The next failure stops the cluster }
+      - alert: TrioletDiskLow
+        expr: triolet_disk_free_bytes / triolet_disk_size_bytes < 0.15
+        for: 10m
+        labels: { severity: warning }
+        annotations: { summary: Less than 15 % of the disk is free }
+      - alert: TrioletDiskFillingUp
+        expr: triolet_disk_full_in_seconds < 7 * 86400
+        for: 1h
+        labels: { severity: warning }
+        annotations: { summary: The disk is full within a week }
+      - alert: TrioletReplicasMissing
+        expr: triolet_chunks_under_replicated > 0
+        for: 2h
+        labels: { severity: warning }
+        annotations: { summary: Replicas of chunks cannot be restored }
+      - alert: TrioletChunksCorrupt
+        expr: increase(triolet_chunks_corrupt_total[1d]) > 0
+        labels: { severity: warning }
+        annotations: { summary: The disk has returned wrong bytes }
+      - alert: TrioletChunksLost
+        expr: increase(triolet_chunks_lost_total[1d]) > 0
+        labels: { severity: critical }
+        annotations: { summary: A layout change found chunks on no running node }
+      - alert: TrioletLayoutChangeBlocked
+        expr: triolet_task_blocked == 1
+        for: 30m
+        labels: { severity: warning }
+        annotations: { summary: A layout change waits for nodes or space }
+      - alert: TrioletGarbageBacklog
+        expr: triolet_garbage_waiting_seconds > 3600
+        for: 15m
+        labels: { severity: warning }
+        annotations: { summary: Deleted content has been on disk for over an hour }
+      - alert: TrioletQuotaNearlyUsed
+        expr: max by (scope, name) (triolet_quota_used_ratio) > 0.9
+        for: 10m
+        labels: { severity: warning }
+        annotations: { summary: A quota is used by more than 90 % }
+      - alert: TrioletRequestsFailing
+        expr: >-
+          sum by (instance) (rate(triolet_s3_requests_total{code=~"5.."}[5m]))
+          / sum by (instance) (rate(triolet_s3_requests_total[5m])) > 0.05
+        for: 5m
+        labels: { severity: critical }
+        annotations: { summary: More than 5 % of the requests fail }
+      - alert: TrioletConnectionsExhausted
+        expr: sum by (instance, port) (rate(triolet_connections_dropped_total[5m])) > 0.1
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: The node closes connections because too many are open }
+      - alert: TrioletClockSkew
+        expr: triolet_clock_spread_seconds > 10
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: The clocks of the nodes differ }
+      - alert: TrioletCertificateExpires
+        expr: triolet_tls_certificate_expiry_seconds - time() < 7 * 86400
+        for: 10m
+        labels: { severity: warning }
+        annotations: { summary: The TLS certificate expires within a week }
+      - alert: TrioletRotationUnfinished
+        expr: triolet_secrets_valid > 1
+        for: 1d
+        labels: { severity: warning }
+        annotations: { summary: A previous secret has been valid for a day }
