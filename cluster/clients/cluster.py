@@ -131,6 +131,30 @@ class Cluster:
             )
         return self.served[node]
 
+    def configure(self, node, seeds=None):
+        """Writes the settings of a further node, whose seeds are node 1 or `seeds`; returns their file."""
+        directory = self.directory / f"n{node}"
+        directory.mkdir(exist_ok=True)
+        text = (self.directory / "n1/triolet.yaml").read_text().replace(": n1", f": n{node}").replace("/n1/", f"/n{node}/")
+        for offset in range(3):
+            text = text.replace(f':{self.base_port + offset}"', f':{self.base_port + 10 * (node - 1) + offset}"')
+        addresses = ", ".join(f'"127.0.0.1:{self.peer_port(seed)}"' for seed in seeds or [1])
+        (directory / "triolet.yaml").write_text(re.sub(r"seeds: .*", f"seeds: [{addresses}]", text))
+        return directory / "triolet.yaml"
+
+    def add_waiting(self, node):
+        """Starts a further node, which waits to be added."""
+        self.configure(node)
+        self.serve(node)
+        wait_until(lambda: "not a member" in (self.readiness(node) or ""), "the new node does not wait")
+
+    def command(self, *arguments, node=1, check=True):
+        """Runs a command with the admin port of a node."""
+        return self.run(*arguments, "--admin", f"127.0.0.1:{self.base_port + 10 * (node - 1) + 1}", check=check)
+
+    def status(self, node=1):
+        return json.loads(self.admin(node, "/v1/status"))
+
     def data(self, node):
         return self.directory / f"n{node}" / "data"
 
@@ -194,7 +218,7 @@ class Cluster:
                     samples.append((match[1], labels, float(match[3])))
         return samples
 
-    def total(self, name, nodes=None, **labels):
+    def total(self, name, /, nodes=None, **labels):
         """The sum over all nodes, or some, of all series with these labels."""
         return sum(
             value
@@ -202,7 +226,7 @@ class Cluster:
             if found == name and labels.items() <= those.items()
         )
 
-    def node_total(self, node, name, **labels):
+    def node_total(self, node, name, /, **labels):
         return self.total(name, [node], **labels)
 
     # Clients

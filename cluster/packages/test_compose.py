@@ -25,7 +25,8 @@ SECRETS = {
 @pytest.fixture
 def compose(tmp_path):
     """Starts the services; returns a function for further commands."""
-    for name in ("compose.yaml", "haproxy.cfg", "prometheus.yml"):
+    (tmp_path / "monitoring").mkdir()
+    for name in ("compose.yaml", "haproxy.cfg", "prometheus.yml", "monitoring/alerts.yml"):
         text = (REPOSITORY / "deploy" / name).read_text()
         for old, new in REPLACEMENTS.items():
             text = text.replace(old, new)
