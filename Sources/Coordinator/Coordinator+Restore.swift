@@ -48,6 +48,15 @@ extension Coordinator {
         try await self.metadata.record(try await self.location(of: name)).newest
     }
 
+    /// Whether a key has this version or delete marker.
+    package func hasVersion(_ version: VersionName, of name: ObjectName) async throws(ClusterError)
+        -> Bool
+    {
+        try await self.manifests.archive.read(try await self.location(of: name)) { record, pages in
+            pages.version(version, of: record)
+        } != nil
+    }
+
     /// Adds a version to a key whose newest one is `previous`.
     ///
     /// - Returns: the version as stored; nil if the key has another newest one, or shared content
@@ -92,8 +101,13 @@ extension Coordinator {
     {
         switch content {
         case .body(let body):
-            return try await self.operations.writer.store(body, announced: version.size, writer)
-                .versionContent
+            return try await self.operations.writer.store(
+                body,
+                announced: version.size,
+                bytesMax: Limit.assembledBytes,
+                writer
+            )
+            .versionContent
         case .shared(let other):
             guard case .manifest = other.content,
                 let shared = try await self.manifests.content(of: other)

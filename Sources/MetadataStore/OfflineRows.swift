@@ -1,10 +1,11 @@
 import Register
 package import Runtime
 package import StoreModel
+import Synchronization
 import Wire
 
 /// Reads the rows of a node that is not running; writes nothing, and continues behind damage.
-package struct OfflineRows: Sendable {
+package final class OfflineRows: Sendable {
     /// What a replica has accepted for a register.
     package struct Row: Sendable {
         package let ballot: Ballot
@@ -17,21 +18,25 @@ package struct OfflineRows: Sendable {
         package var rows: [(key: RegisterKey, row: Row?)] = []
         /// Where the next page begins; nil at the end.
         package var next: [UInt8]?
-        /// Whether rows before ``next`` were skipped, because their file is damaged.
-        package var hasGap = false
+
     }
 
     /// Rows in one page; each may take 4 MiB.
     private static let pageRows = 128
 
     private let engine: any KeyValueEngine
+    private let damage: Atomic<Bool>
     /// These three are nil if their rows are missing or damaged.
     package let node: NodeID?
     package let layout: LayoutRecord?
     /// The time of the node's last write, or up to a second earlier.
     package let lastWrite: HybridTime?
 
+    /// Whether a row has been skipped so far, because it or its file is damaged.
+    package var hasSkippedRows: Bool { self.damage.load(ordering: .relaxed) }
+
     package init(_ engine: any KeyValueEngine) async {
+        self.damage = Atomic((engine as? ReadOnlyEngine)?.isDamaged ?? false)
         func own<Record: BinaryRecord>(_ key: [UInt8], as _: Record.Type) async -> Record? {
             (try? await engine.get(.node, key)).flatMap { try? Record(sealed: $0, under: key) }
         }
@@ -46,8 +51,10 @@ package struct OfflineRows: Sendable {
     /// The row of a register, settled or not; nil if it is absent or damaged.
     package func row(of key: RegisterKey) async -> Row? {
         for family in [ColumnFamily.rows, .deleted] {
-            guard let bytes = try? await self.engine.get(family, key.row) else { continue }
-            return await self.row(try? AcceptorRow(sealed: bytes, under: key.row), at: key.row)
+            do {
+                guard let bytes = try await self.engine.get(family, key.row) else { continue }
+                return await self.row(try? AcceptorRow(sealed: bytes, under: key.row), at: key.row)
+            } catch { self.noteDamage() }
         }
         return nil
     }
@@ -62,7 +69,8 @@ package struct OfflineRows: Sendable {
             found = try? await self.engine.scan(.rows, from: start, to: end, limit: limit)
         }
         guard let found else {
-            return Page(next: await self.firstReadable(after: start, to: end), hasGap: true)
+            self.noteDamage()
+            return Page(next: await self.firstReadable(after: start, to: end))
         }
         for (bytes, value) in found {
             let stored = try? AcceptorRow(sealed: value, under: bytes)
@@ -118,7 +126,17 @@ package struct OfflineRows: Sendable {
         return (try? await self.engine.scan(.rows, from: key, to: end, limit: 1)) != nil
     }
 
+    private func noteDamage() { self.damage.store(true, ordering: .relaxed) }
+
+    /// Nil if nothing was accepted, or if the row is damaged; then `stored` may be nil.
     private func row(_ stored: AcceptorRow?, at key: [UInt8]) async -> Row? {
+        guard stored?.accepted != .zero else { return nil }
+        let row = await self.joined(stored, at: key)
+        if row == nil { self.noteDamage() }
+        return row
+    }
+
+    private func joined(_ stored: AcceptorRow?, at key: [UInt8]) async -> Row? {
         guard let stored, let value = stored.value else { return nil }
         guard let name = value.detachedList else {
             return Row(ballot: stored.accepted, value: value)

@@ -6,10 +6,22 @@ package import Runtime
 package final class ReadOnlyEngine: KeyValueEngine {
     private let database: RocksDatabase
     private let workers: any Workers
+    /// Whether it could only be opened by skipping damage, such as records of its log.
+    let isDamaged: Bool
 
     /// Blocks its thread while the log is replayed; `workers` execute all later reads.
     package init(path: String, workers: any Workers) throws(EngineError) {
-        self.database = try RocksDatabase(path: path, settings: RocksSettings(), isReadOnly: true)
+        let intact = try? RocksDatabase(path: path, settings: RocksSettings(), access: .read)
+        self.isDamaged = intact == nil
+        if let intact {
+            self.database = intact
+        } else {
+            self.database = try RocksDatabase(
+                path: path,
+                settings: RocksSettings(),
+                access: .salvage
+            )
+        }
         self.workers = workers
     }
 

@@ -15,15 +15,24 @@ import Runtime
     private let writing: OpaquePointer
     private let durableWriting: OpaquePointer
 
-    /// Opens the database in the directory `path`; creates it if it is missing, unless
-    /// `isReadOnly`.
-    init(path: String, settings: RocksSettings, isReadOnly: Bool = false) throws(EngineError) {
+    enum Access {
+        /// Creates the database if it is missing.
+        case write
+        case read
+        /// Reads as much as is left of a damaged one.
+        case salvage
+    }
+
+    /// Opens the database in the directory `path`.
+    init(path: String, settings: RocksSettings, access: Access = .write) throws(EngineError) {
+
         let cache: OpaquePointer = unsafe rocksdb_cache_create_lru(settings.blockCacheBytes)
         let options = unsafe RocksOptions(settings, cache: cache)
         defer { options.destroy() }
+        if access == .salvage { options.skipDamage() }
         do throws(EngineError) {
             (unsafe self.database, unsafe self.families) =
-                try unsafe isReadOnly ? options.openForSalvage(path) : options.open(path)
+                try unsafe access == .write ? options.open(path) : options.openForReading(path)
         } catch {
             unsafe rocksdb_cache_destroy(cache)
             throw error

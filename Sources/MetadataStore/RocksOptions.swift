@@ -94,15 +94,19 @@ import Runtime
         return unsafe (database, Array(opened.dropFirst()))
     }
 
-    /// The same without writes, and with as much as can be read of a damaged database.
-    ///
-    /// Families that release 0.1.0 lacks get the handle of the default one, which is empty.
-    func openForSalvage(_ path: String) throws(EngineError) -> (OpaquePointer, [OpaquePointer]) {
+    /// Lets a damaged database be opened.
+    func skipDamage() {
         unsafe rocksdb_options_set_paranoid_checks(self.options, 0)
         unsafe rocksdb_options_set_wal_recovery_mode(
             self.options,
             Int32(rocksdb_skip_any_corrupted_records_recovery)
         )
+    }
+
+    /// Opens a database without any write to its directory.
+    ///
+    /// Families that release 0.1.0 lacks get the handle of the default one, which is empty.
+    func openForReading(_ path: String) throws(EngineError) -> (OpaquePointer, [OpaquePointer]) {
         var message: UnsafeMutablePointer<CChar>?
         var count = 0
         let list = unsafe rocksdb_list_column_families(self.options, path, &count, &message)

@@ -79,14 +79,23 @@ package final class ClusterRecovery: SalvageTarget {
             }
         }
         var losses: [SalvageLoss] = []
+        func note(_ reason: SalvageLoss.Reason) {
+            let loss = SalvageLoss(key.name, reason)
+            if !losses.contains(loss) { losses.append(loss) }
+        }
         try await self.retrying {
             var newest = try await self.coordinator.newestVersion(of: key.name)
             var rest = key.versions[...]
             if let newest {
                 guard let index = rest.lastIndex(where: { $0.version.id == newest.id }) else {
-                    return losses.append(SalvageLoss(key.name, .overwritten))
+                    return note(.overwritten)
                 }
                 self.remember(newest, as: rest[index])
+                // An earlier run may have found their chunks damaged.
+                for old in rest[..<index].map(\.version.name)
+                where try await !self.coordinator.hasVersion(old, of: key.name) {
+                    note(.content(old))
+                }
                 rest = rest[(index + 1)...]
             }
             for version in rest {
@@ -98,8 +107,7 @@ package final class ClusterRecovery: SalvageTarget {
                         salvage
                     )
                 } catch let error as ClusterError where error.cause is MissingContent {
-                    let loss = SalvageLoss(key.name, .content(version.version.name))
-                    if !losses.contains(loss) { losses.append(loss) }
+                    note(.content(version.version.name))
                 }
             }
         }

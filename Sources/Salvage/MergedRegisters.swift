@@ -4,7 +4,6 @@ import StoreModel
 /// The registers of a range in all directories, merged by key; one page of each is in memory.
 struct MergedRegisters {
     private struct Cursor {
-        let name: String
         let rows: OfflineRows
         var page: ArraySlice<(key: RegisterKey, row: OfflineRows.Row?)> = []
         var next: [UInt8]?
@@ -12,13 +11,11 @@ struct MergedRegisters {
 
     private let end: [UInt8]
     private var cursors: [Cursor]
-    /// Directories in whose files rows had to be skipped.
-    private(set) var damaged: Set<String> = []
 
     init(_ sources: [SalvageSource], from start: [UInt8], to end: [UInt8]) {
         self.end = end
         self.cursors = sources.compactMap { source in
-            source.rows.map { Cursor(name: source.name, rows: $0, next: start) }
+            source.rows.map { Cursor(rows: $0, next: start) }
         }
     }
 
@@ -28,7 +25,7 @@ struct MergedRegisters {
             while self.cursors[index].page.isEmpty, let start = self.cursors[index].next {
                 let page = await self.cursors[index].rows.page(from: start, to: self.end)
                 (self.cursors[index].page, self.cursors[index].next) = (page.rows[...], page.next)
-                if page.hasGap { self.damaged.insert(self.cursors[index].name) }
+
             }
         }
         guard let key = self.cursors.compactMap({ $0.page.first?.key }).min() else { return nil }

@@ -1,3 +1,4 @@
+import MetadataStore
 import ObjectStore
 package import Runtime
 import StoreModel
@@ -18,7 +19,7 @@ package struct SalvageSummary: Hashable, Sendable {
     package var versions = 0
     package var bytes: UInt64 = 0
     package var losses = 0
-    /// Directories with damaged files, sorted: keys that only those files had are unknown.
+    /// Directories with damaged rows: keys and settings may be missing, or in an older state.
     package var damaged: [String] = []
 }
 
@@ -63,7 +64,7 @@ extension Salvage {
                 summary.bytes += key.versions.reduce(0) { $0 + $1.version.size }
             }
             summary.losses += losses.count
-            summary.damaged = rows.damaged.sorted()
+            summary.damaged = self.sources.filter { $0.rows?.hasSkippedRows == true }.map(\.name)
             report(summary, losses)
         }
         return summary

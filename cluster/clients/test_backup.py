@@ -162,6 +162,21 @@ def test_salvage_writes_files_and_lists_what_is_missing(backup, cluster, tmp_pat
     assert "is in use" in cluster.run("salvage", str(cluster.data(1)), "--to", str(tmp_path / "x"), check=False).stderr
 
 
+def test_a_damaged_log_is_reported_and_a_damaged_directory_is_not_written(backup, cluster, tmp_path):
+    damaged = tmp_path / "damaged"
+    subprocess.run(["cp", "-a", "--sparse=always", backup["copies"][2], damaged], check=True)
+    with open(max((damaged / "rows").glob("*.log"), key=lambda log: log.stat().st_size), "r+b") as log:
+        log.seek(100_000)
+        log.write(b"damage")
+    salvaged = cluster.run("salvage", str(damaged), "--to", str(tmp_path / "files"), check=False)
+    assert salvaged.returncode == 3 and "some rows were skipped" in salvaged.stdout, salvaged.stdout + salvaged.stderr
+
+    shutil.rmtree(damaged / "rows")
+    refused = recover(cluster, [damaged, backup["copies"][0]], "--node-data", str(damaged), "--accept-data-loss")
+    assert refused.returncode == 2 and "choose an empty directory" in refused.stderr
+    assert not (damaged / "rows").exists()
+
+
 def test_salvage_continues_behind_a_damaged_table(backup, cluster, tmp_path):
     damaged = tmp_path / "damaged"
     subprocess.run(["cp", "-a", "--sparse=always", backup["copies"][2], damaged], check=True)
@@ -170,10 +185,10 @@ def test_salvage_continues_behind_a_damaged_table(backup, cluster, tmp_path):
     with subprocess.Popen([cluster.binary, "serve", "--node-data", damaged, *ports], stderr=subprocess.PIPE) as node:
         next(line for line in node.stderr if b"node started" in line)
         node.kill()
-    for table in (damaged / "rows").glob("*.sst"):
-        if b"rows" in table.read_bytes()[-2_000:]:
-            with open(table, "r+b") as file:
-                file.write(b"damage")
+    table = max((damaged / "rows").glob("*.sst"), key=lambda table: table.stat().st_size)
+    with open(table, "r+b") as file:
+        file.seek(table.stat().st_size // 2)
+        file.write(b"damage")
     alone = cluster.run("salvage", str(damaged), "--to", str(tmp_path / "alone"), check=False)
     assert alone.returncode == 3 and "some rows were skipped" in alone.stdout, alone.stdout + alone.stderr
     assert (tmp_path / "alone/index.jsonl").read_text().count("long/common/prefix") >= 2 * 98, "only one block is lost"

@@ -38,10 +38,7 @@ final class ObjectWriter: Sendable {
         }
         let repeatable = key.map { PutChange.Request(.put, $0, began: self.metadata.ballots.now()) }
         try await self.checkEarly(request.condition, key, target, promised)
-        let room = try self.metadata.quotaLedger.reserve(
-            .init(bytes: request.announcedBytes ?? 0, objects: 1),
-            at: target
-        )
+        let (room, retry) = try await self.reserve(for: request, key, at: target)
         defer { room?.end(isStored: false) }
         let body = room.metering(body, announced: request.announcedBytes)
         // The promise travels while the body arrives.
@@ -55,6 +52,10 @@ final class ObjectWriter: Sendable {
         self.manifests.begin(writer.inFlightOperations)
         defer { self.manifests.end(writer.inFlightOperations) }
         let stored = try await self.store(body, announced: request.announcedBytes, writer)
+        if let retry, stored.etag != retry.etag {
+            self.manifests.discard(writer)
+            throw retry.refusal
+        }
         let (content, reference) = stored.versionContent
         let version = Version(
             id: writer.versionID,
@@ -82,6 +83,24 @@ final class ObjectWriter: Sendable {
             guard cached != nil, error.code == .bucketNotFound else { throw error }
         }
         return try await self.putAgain(put, request)
+    }
+
+    /// Reserves room in the quotas.
+    ///
+    /// - Returns: `retry` if there is none, but a first try has taken effect, perhaps with the last
+    ///   room. The request then needs none, unless its content has another ETag.
+    private func reserve(for request: PutRequest, _ key: IdempotencyKey?, at target: ObjectLocation)
+        async throws(ClusterError) -> (
+            QuotaReservation?, retry: (etag: String, refusal: ClusterError)?
+        )
+    {
+        let amount = QuotaLedger.Amount(bytes: request.announcedBytes ?? 0, objects: 1)
+        do {
+            return (try self.metadata.quotaLedger.reserve(amount, at: target), nil)
+        } catch {
+            let first = try await self.idempotency.firstTry(of: key, at: request.name, after: error)
+            return (nil, (first.version.etag, error))
+        }
     }
 
     private func summary(of committed: CommittedVersion, at target: ObjectLocation) -> ObjectSummary
@@ -157,13 +176,14 @@ final class ObjectWriter: Sendable {
     func store(
         _ body: any BodySource,
         announced: UInt64?,
+        bytesMax: UInt64 = Limit.objectBytes,
         _ writer: ManifestWriter
     ) async throws(ClusterError) -> UploadedContent<ManifestReference> {
         let upload = ContentUpload(
             replicas: self.manifests.chunks,
             place: ChunkPlace(manifest: writer.manifest, storageClass: writer.storageClass),
             inlineBytes: writer.target.bucket.inlineBytes,
-            bytesMax: Limit.objectBytes,
+            bytesMax: bytesMax,
             open: { () throws(ClusterError) in try await self.manifests.open(writer) },
             finish: { segments, isOpen throws(ClusterError) in
                 try await self.manifests.finish(writer, segments, isOpen: isOpen)

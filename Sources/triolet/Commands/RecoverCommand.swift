@@ -43,9 +43,7 @@ struct RecoverCommand: AsyncParsableCommand {
         guard self.acceptDataLoss else {
             throw Failure("nothing was changed (add --accept-data-loss to go on)", .usage)
         }
-        if let engine = await Salvage.engine(in: configuration.node.data) {
-            try Self.checkIsNew(await OfflineRows(engine).node.map { [$0] } ?? [], salvage)
-        }
+        try await Self.checkIsNew(directory: configuration.node.data, salvage)
         // They would take the names of the old ones.
         configuration.buckets = []
         if configuration.log.level == "info" { configuration.log.level = "warning" }
@@ -92,6 +90,20 @@ struct RecoverCommand: AsyncParsableCommand {
             try await Task.sleep(for: .milliseconds(250))
         }
         throw Failure("timed out waiting for the new cluster: \(last)", .degraded)
+    }
+
+    /// A start in a directory of the old cluster, however damaged, would delete its chunks.
+    private static func checkIsNew(directory: String, _ salvage: Salvage) async throws(Failure) {
+        if let engine = await Salvage.engine(in: directory),
+            let node = await OfflineRows(engine).node
+        {
+            return try self.checkIsNew([node], salvage)
+        }
+        guard Salvage.isDataDirectory(directory) else { return }
+        throw Failure(
+            "node.data, \(directory), has damaged data: choose an empty directory",
+            .usage
+        )
     }
 
     private static func checkIsNew(_ nodes: [NodeID], _ salvage: Salvage) throws(Failure) {

@@ -51,12 +51,13 @@ extension Salvage {
         }
     }
 
+    /// Whether it has readable metadata or volumes.
+    static func isDataDirectory(_ path: String) -> Bool {
+        ["/rows", "/chunks"].contains { FileManager.default.isReadableFile(atPath: path + $0) }
+    }
+
     private static func check(_ path: String) throws(Failure) {
-        guard
-            ["/rows", "/chunks"].contains(where: {
-                FileManager.default.isReadableFile(atPath: path + $0)
-            })
-        else {
+        guard Self.isDataDirectory(path) else {
             throw Failure(
                 "\(path) is no data directory that this user can read"
                     + " (expected rows/ and chunks/ in it)",
@@ -90,6 +91,10 @@ extension Salvage {
             "- Writes after \(Self.text(coverage.cutoff)) may be missing,"
                 + " and objects deleted after it may reappear."
         )
+        lines.append(
+            "- Objects that were renamed or moved after it may be missing under both names."
+        )
+
         if coverage.partial > 0 {
             lines.append(
                 "- Of \(coverage.partial) of \(Limit.partitions) partitions too few replicas are"
@@ -136,10 +141,10 @@ struct SalvageOutput {
         for name in summary.damaged {
             Terminal.print(
                 "damaged: \(name): some rows were skipped;"
-                    + " keys that no other directory has are unknown"
+                    + " keys and settings may be missing, or in an older state"
             )
         }
-        Terminal.print("read \(Self.text(summary))")
+        Terminal.print("found \(Self.text(summary))")
         guard summary.losses == 0 else {
             throw Failure("\(summary.losses) items are missing, as listed", .degraded)
         }
@@ -158,7 +163,7 @@ struct SalvageOutput {
         case .record: "its record is damaged"
         case .nameTooLong: "not written, the key is too long with its prefix"
         case .archivedVersions(let count): "up to \(count) old versions"
-        case .overwritten: "not restored, a client has written the key meanwhile"
+        case .overwritten: "not restored, the new cluster has another version of the key"
         }
     }
 }
