@@ -24,13 +24,20 @@ extension MetadataClient {
     }
     /// Runs `body` for many items at the same time, whose requests share messages and syncs.
     ///
+    /// All callers together run two batches at most, so `body` must not call this again.
+    ///
     /// - Returns: the outcomes in the order of `items`; fewer in a cancelled task.
     package func inBatches<Item: Sendable, Outcome: Sendable>(
         _ items: [Item],
         _ body: @escaping @Sendable (Item) async -> Outcome
     ) async -> [(key: Item, outcome: Outcome)] {
         let outcomes = await RequestBatcher.batching {
-            await self.environment.background.map(items, width: RequestBatcher.requestsMax, body)
+            await self.environment.background.map(items, width: RequestBatcher.requestsMax) {
+                item in
+                await self.batchedItems.take(1)
+                defer { self.batchedItems.release(1) }
+                return await body(item)
+            }
         }
         return zip(items, outcomes).compactMap { item, outcome in outcome.map { (item, $0) } }
     }

@@ -21,6 +21,8 @@ package final class MetadataClient: Sendable {
     package let forwarder: ChangeForwarder
     package let buckets = BucketCache()
     package let quotaLedger = QuotaLedger()
+    /// Semaphore for the items of ``inBatches(_:_:)``: replicas keep room for other requests.
+    let batchedItems = MemoryLimiter(bytes: 2 * RequestBatcher.requestsMax)
     package let instruments: MetadataInstruments
 
     /// Without a `logger` nothing is logged.

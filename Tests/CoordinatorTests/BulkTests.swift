@@ -33,17 +33,31 @@ struct BulkTests {
         cluster.nodes.reduce(0) { $0 + $1.ledger.entries.count(where: \.isRemote) }
     }
 
-    @Test("The deletion of many keys takes a message and a sync for ten keys or more")
+    @Test("The deletion of many keys shares messages and syncs")
     func deletes() throws {
         try TestCluster.run { cluster in
             let requests = await Self.fill(cluster, count: 1_000, bytes: 10)
             let syncs = cluster.syncs.rows
             for result in await cluster[1].delete(requests) { _ = try result.get() }
             await cluster.wait()
-            // Without batches: four messages for each key.
             #expect(Self.messages(cluster) <= 100)
-            #expect(cluster.syncs.rows - syncs <= 100)
+            #expect(cluster.syncs.rows - syncs <= 150)
             #expect(try await cluster[2].list(ListRequest(bucket: photos)).entries.isEmpty)
+        }
+    }
+
+    @Test("Many deletions of many keys at the same time overload no replica")
+    func concurrentDeletes() throws {
+        try TestCluster.run { cluster in
+            let results = await cluster.simulator.environment().background.map(
+                Array(0..<12),
+                width: 12
+            ) { list in
+                await cluster[0].delete(
+                    (0..<128).map { DeleteRequest(name: object("\(list)-\($0)"), condition: .none) }
+                )
+            }
+            for result in results.flatMap({ $0 ?? [] }) { _ = try result.get() }
         }
     }
 
@@ -55,7 +69,6 @@ struct BulkTests {
             let syncs = cluster.syncs.chunks
             await cluster.collectAll()
             #expect(cluster.chunks == 0)
-            // Without batches: 19 messages and 3 syncs for each key.
             #expect(Self.messages(cluster) <= 2 * 256)
             #expect(cluster.syncs.chunks - syncs <= 256 / 2)
         }

@@ -49,6 +49,37 @@ struct QuotaTests {
         }
     }
 
+    @Test("The retry of a put that has taken the last room gets its answer; other content does not")
+    func retry() throws {
+        try TestCluster.run { cluster in
+            try await Self.limit(cluster, bytes: 30_000)
+            func put(_ bytes: Int) async -> ClusterError.Code? {
+                var request = PutRequest(
+                    name: object("a"),
+                    metadata: ObjectMetadata(),
+                    announcedBytes: UInt64(bytes)
+                )
+                request.token = ClientToken("one", accessKey: "alice")
+                return await code {
+                    _ = try await cluster[0].put(request, body: TestBody(content(bytes)))
+                }
+            }
+            #expect(await [put(20_000), put(20_000), put(20_001)] == [nil, nil, .quotaExceeded])
+            await cluster.collectAll()
+            #expect(try await cluster[1].get(object("a")) == content(20_000))
+        }
+    }
+
+    @Test("A node that starts admits no write before it knows the quotas")
+    func start() throws {
+        try TestCluster.run { cluster in
+            cluster[0].metadata.quotaLedger.refuseUntilMeasured()
+            #expect(await code { try await cluster[0].put(object("a"), content(1)) } == .notReady)
+            try await cluster[0].metadata.measureQuotas()
+            try await cluster[0].put(object("a"), content(1))
+        }
+    }
+
     @Test("A refused write sends nothing, and a failed one gives its room back")
     func refusal() throws {
         try TestCluster.run { cluster in

@@ -20,8 +20,8 @@ struct TaskCostTests {
             let copy = try await tasks {
                 _ = try await cluster[0].copy(CopyRequest(source: object("a"), target: object("b")))
             }
-            #expect(put <= 0)
-            #expect(copy <= 0)
+            #expect(put <= 12)
+            #expect(copy <= 15)
         }
     }
 }

@@ -56,18 +56,23 @@ package final class QuotaLedger: Sendable {
     }
 
     private let accounts = Mutex<[QuotaSubject: Account]>([:])
-    private let wasRead = Atomic(false)
+    private let isAwaited = Atomic(false)
 
-    /// Whether the quotas have been read since the start; until then none applies.
-    package var isInitialized: Bool { self.wasRead.load(ordering: .acquiring) }
+    /// Whether writes are admitted: see ``refuseUntilMeasured()``.
+    package var isInitialized: Bool { !self.isAwaited.load(ordering: .acquiring) }
+
+    /// Refuses all writes with `notReady` until the quotas have been read; called at the start.
+    package func refuseUntilMeasured() { self.isAwaited.store(true, ordering: .releasing) }
 
     /// Reserves room for a write; the caller ends the reservation.
     ///
     /// - Returns: nil if no quota applies.
-    /// - Throws: `quotaExceeded`.
+    /// - Throws: `quotaExceeded`; `notReady` while the node starts.
     package func reserve(_ amount: Amount, at target: ObjectLocation) throws(ClusterError)
         -> QuotaReservation?
     {
+        guard self.isInitialized else { throw ClusterError(.notReady, "quotas are being read") }
+
         let subjects: [QuotaSubject] = self.accounts.withLock { accounts in
             guard !accounts.isEmpty else { return [] }
             return [.bucket(target.name.bucket), .user(target.bucket.settings.access.owner)].filter
@@ -121,7 +126,7 @@ package final class QuotaLedger: Sendable {
 
     /// Replaces all quotas; without `sizes` the last ones stay in force.
     func endMeasurement(_ quotas: [Quota], sizes: [QuotaSubject: Usage]?) {
-        defer { self.wasRead.store(true, ordering: .releasing) }
+        defer { self.isAwaited.store(false, ordering: .releasing) }
         self.accounts.withLock { accounts in
             let old = accounts
             accounts = [:]

@@ -91,6 +91,7 @@ enum NodeProcess {
             makeLogger: { Logger(label: $0) }
         )
         node.serve(changes: coordinator.receiver)
+        coordinator.metadata.quotaLedger.refuseUntilMeasured()
         let membership = MembershipService(
             coordinator: coordinator,
             own: node.description,
