@@ -18,7 +18,10 @@ struct CommandTests {
     @Test("Invalid arguments are errors that name the valid ones")
     func messages() async throws {
         for (arguments, message) in [
-            (["demo", "--size", "5x"], "invalid size \"5x\" (expected for example 64MiB)"),
+            (
+                ["demo", "--size", "5x"],
+                "invalid size \"5x\" (expected a whole number of kB to TB, or KiB to TiB)"
+            ),
             (["bench", "steal:1KiB"], "invalid workload \"steal:1KiB\""),
             (["health", "n1"], "invalid address \"n1\" (expected host:port)"),
             (["layout", "remove", "n2"], "add --yes"),

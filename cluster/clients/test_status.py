@@ -52,6 +52,7 @@ def test_status_names_what_the_cluster_withstands_and_the_cure(fresh_cluster):
     cluster.kill(2)
     assert cluster.status()["health"] == "unavailable"
     assert "triolet recover" in warnings(cluster)["257 partitions have no quorum"]
+    assert "layout replace" not in warnings(cluster)["n3 is down"]
 
 
 def test_commands_act_on_all_nodes_unless_one_is_named(fresh_cluster):
@@ -85,17 +86,17 @@ def test_a_member_is_added_changed_removed_and_forgotten(growing):
     assert cluster.status()["epoch"] == 1
     assert "Nothing is gained in safety" in cluster.command("layout", "add", "n4").stderr
 
-    assert "of zone n1: no" not in cluster.command("layout", "set", "n4", "--zone", "n1", "--plan").stdout
+    # Half of the replicas of buckets and keys are then in one zone.
+    assert "less safe" in cluster.command("layout", "set", "n4", "--zone", "n1", "--plan").stdout
     cluster.command("layout", "set", "n4", "--zone", "n1", "--capacity", "8TB")
     member = cluster.status()["nodes"][3]["layout"]
     assert (member["zone"], member["capacity_bytes"]) == ("n1", 8 * 10**12)
-    assert warnings(cluster) == {"n4 has settings that differ from the layout": "triolet layout set n4 --zone n4"}
-    assert "less safe" in cluster.command("layout", "set", "n2", "--zone", "n1", "--plan").stdout
+    assert warnings(cluster)["n4 has settings that differ from the layout"].endswith("triolet layout set n4 --zone n4")
     wrong = cluster.command("layout", "set", "n4", "--address", f"127.0.0.1:{cluster.peer_port(2)}", check=False)
     assert "does not respond at" in wrong.stderr
     cluster.kill(4)
     cluster.serve(4)
-    wait_until(lambda: any(line.get("hint") == "run: triolet layout set n4 --zone n4" for line in cluster.log(4)), "hint")
+    wait_until(lambda: any(line.get("hint") == "if they are right, run: triolet layout set n4 --zone n4" for line in cluster.log(4)), "hint")
 
     assert cluster.command("layout", "forget", "n4", check=False).returncode == 4
     cluster.command("layout", "remove", "n4", "--yes")

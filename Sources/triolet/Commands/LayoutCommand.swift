@@ -103,6 +103,8 @@ struct LayoutCommand: AsyncParsableCommand {
                     )
                 )
             )
+            guard !self.change.plan else { return }
+            Terminal.printError("Put the same values into the file of \(self.node).")
         }
     }
 
@@ -215,8 +217,9 @@ enum LayoutText {
         return TextTable.lines([["name", "zone", "partitions now", "afterwards"]] + rows) + [
             "moves:       \(plan.replicas) replicas of partitions, about "
                 + "\(ByteSize.text(bytes: plan.bytes)) of chunks",
-            "now:         \(StatusText.sentence(plan.before))",
+            "before:      \(StatusText.sentence(plan.before))",
             "afterwards:  \(StatusText.sentence(plan.after))",
+            "             (both with all nodes up)",
         ] + (self.note(plan).map { [$0] } ?? [])
     }
 

@@ -77,7 +77,12 @@ struct QuotaCommand: AsyncParsableCommand {
                 objects: self.objects
             )
             try await self.port.put(quota, to: "/v1/quotas")
-            try self.port.print(quota, ["quota set; all nodes apply it within 2 s"])
+            let size = quota.bytes.map(ByteSize.text) ?? "any size"
+            let count = quota.objects.map { "\($0)" } ?? "any number of"
+            try self.port.print(
+                quota,
+                ["quota set to \(size) and \(count) objects; all nodes apply it within 2 s"]
+            )
         }
     }
 

@@ -16,12 +16,19 @@ struct SettingsCommand: AsyncParsableCommand {
             abstract: "Write them to a file that only its owner can read: it has secret keys."
         )
 
-        @Argument(help: "The file; an existing one is replaced.")
+        @Argument(help: "The file; an earlier export is replaced, but no other file.")
         var file: String
 
         @OptionGroup var port: AdminOption
 
         func run() async throws {
+            guard self.file != "-" else { throw ValidationError("expected the name of a file") }
+            if FileManager.default.fileExists(atPath: self.file),
+                (try? SettingsDocument(path: self.file)) == nil
+            {
+                throw Failure("\(self.file) exists and is no export: choose another name", .usage)
+            }
+
             let document: SettingsDocument = try await self.port.send(.GET, "/v1/settings")
             try document.write(to: self.file)
             try self.port.print(["exported": "\(document)"], ["exported \(document)"])
@@ -42,14 +49,15 @@ struct SettingsCommand: AsyncParsableCommand {
         @OptionGroup var port: AdminOption
 
         func run() async throws {
-            guard let data = FileManager.default.contents(atPath: self.file),
-                let document = try? JSONDecoder().decode(SettingsDocument.self, from: data)
-            else {
-                throw Failure(
-                    "cannot read \(self.file) (expected a file of: triolet settings export)",
-                    .usage
-                )
+            let document = try SettingsDocument(path: self.file)
+            do { try await self.send(document) } catch {
+                Terminal.printError("The import may be incomplete; it can be repeated.")
+                throw error
             }
+            try self.port.print(["imported": "\(document)"], ["imported \(document)"])
+        }
+
+        private func send(_ document: SettingsDocument) async throws {
             let progress = ProgressLine()
             defer { progress.clear() }
             var part = document
@@ -61,13 +69,22 @@ struct SettingsCommand: AsyncParsableCommand {
                 part.buckets = Array(document.buckets[start...].prefix(Self.bucketsMax))
                 try await self.port.put(part, to: "/v1/settings")
             }
-            progress.clear()
-            try self.port.print(["imported": "\(document)"], ["imported \(document)"])
+
         }
     }
 }
 
 extension SettingsDocument {
+    fileprivate init(path: String) throws(Failure) {
+        guard let data = FileManager.default.contents(atPath: path) else {
+            throw Failure("cannot read \(path)", .usage)
+        }
+        guard let document = try? JSONDecoder().decode(Self.self, from: data) else {
+            throw Failure("\(path) is no file of: triolet settings export", .usage)
+        }
+        self = document
+    }
+
     func write(to path: String) throws {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]

@@ -89,7 +89,7 @@ enum StatusText {
             "replicas:  "
                 + (degraded + missing == 0
                     ? "complete"
-                    : "\(degraded) partitions lack one; \(missing) of chunks are missing")
+                    : "missing for \(degraded) partitions and \(missing) chunks")
         )
         if let first = report.nodes.filter({ $0.status?.fullAt != nil }).min(by: {
             $0.status?.fullAt ?? 0 < $1.status?.fullAt ?? 0

@@ -14,7 +14,10 @@ enum ByteSize {
     /// Parses an argument of the command line.
     static func argument(_ text: String) throws(Failure) -> UInt64 {
         guard let bytes = self.bytes(text) else {
-            throw Failure("invalid size \"\(text)\" (expected for example 64MiB)", .usage)
+            throw Failure(
+                "invalid size \"\(text)\" (expected a whole number of kB to TB, or KiB to TiB)",
+                .usage
+            )
         }
         return bytes
     }

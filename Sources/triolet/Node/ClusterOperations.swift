@@ -132,8 +132,8 @@ struct ClusterOperations: ClusterAdmin {
         else { return }
         throw AdminError(
             .conflict,
-            "nothing was changed: clients may still use the secret that this revokes (keep it in"
-                + " FILE.previous until it is unused for 5 minutes, or add --force)"
+            "nothing was changed: clients may still use the secret that this revokes"
+                + " (repeat this once it has been unused for 5 minutes, or add --force)"
         )
     }
 

@@ -137,7 +137,9 @@ struct MembershipService: Service {
         guard !options.isEmpty else { return }
         self.logger.warning(
             "the settings of this node differ from the layout, which stays in force",
-            metadata: ["hint": "run: triolet layout set \(self.own.name) \(options)"]
+            metadata: [
+                "hint": "if they are right, run: triolet layout set \(self.own.name) \(options)"
+            ]
         )
     }
 

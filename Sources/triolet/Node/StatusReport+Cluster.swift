@@ -27,7 +27,8 @@ extension StatusReport {
         self.usage = sizes.map { UsageReport($0.total) }
         self.savedBytes = sizes?.savedBytes
         self.warnings =
-            self.nodes.flatMap { Self.warnings(of: $0, now: now) } + self.clusterWarnings()
+            self.quorumWarnings() + self.nodes.flatMap { self.warnings(of: $0, now: now) }
+            + self.clusterWarnings()
             + Self.warnings(of: sizes)
         self.health =
             self.tolerance.nodes < 0 ? .unavailable : self.warnings.isEmpty ? .ok : .degraded
@@ -65,11 +66,14 @@ extension StatusReport {
         return task
     }
 
-    private static func warnings(of node: Node, now: Double) -> [Warning] {
+    private func warnings(of node: Node, now: Double) -> [Warning] {
         let name = node.layout.name
         guard node.layout.up else {
-            let cure =
-                "systemctl start triolet, on \(name); if it is lost: triolet layout replace \(name)"
+            var cure = "systemctl start triolet, on \(name)"
+            // A layout change needs a quorum.
+            if self.tolerance.nodes >= 0 {
+                cure += "; if it is lost: triolet layout replace \(name)"
+            }
             return node.layout.state == .leaving ? [] : [Warning("\(name) is down", cure: cure)]
         }
         guard let status = node.status else { return [] }
@@ -101,7 +105,8 @@ extension StatusReport {
         if !status.differences.isEmpty {
             add(
                 "has settings that differ from the layout",
-                "triolet layout set \(name) \(status.differences.joined(separator: " "))"
+                "correct its file and restart it; or, if the file is right: triolet layout set"
+                    + " \(name) \(status.differences.joined(separator: " "))"
             )
         }
         if status.lostChunks > 0 {
@@ -113,16 +118,18 @@ extension StatusReport {
         return warnings
     }
 
+    private func quorumWarnings() -> [Warning] {
+        guard self.tolerance.nodes < 0 else { return [] }
+        return [
+            Warning(
+                "\(self.tolerance.unavailablePartitions) partitions have no quorum",
+                cure: "start the nodes that are down; if they are lost: triolet recover"
+            )
+        ]
+    }
+
     private func clusterWarnings() -> [Warning] {
         var warnings: [Warning] = []
-        if self.tolerance.nodes < 0 {
-            warnings.append(
-                Warning(
-                    "\(self.tolerance.unavailablePartitions) partitions have no quorum",
-                    cure: "start the nodes; if they are lost: triolet recover"
-                )
-            )
-        }
         if self.missingReplicas > 0 {
             warnings.append(
                 Warning(
@@ -137,7 +144,8 @@ extension StatusReport {
             warnings.append(
                 Warning(
                     "the previous \(kind) secret is still valid",
-                    cure: "delete FILE.previous on all nodes, then: triolet secret rotate \(kind)"
+                    cure: "once it is unused, delete the file .previous beside the secret's file"
+                        + " on all nodes, then: triolet secret rotate \(kind)"
                 )
             )
         }
