@@ -69,7 +69,9 @@ package struct ToleranceReport: Hashable, Sendable, Codable {
     }
 }
 
-/// What a node reports of itself. Times are in seconds since 1970.
+/// What a node reports of itself.
+///
+/// Times are in seconds since 1970.
 package struct NodeStatus: Hashable, Sendable, Codable {
     package var version = ""
     /// Why the node is not ready; null if it is.

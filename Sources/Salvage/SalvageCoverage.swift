@@ -15,7 +15,9 @@ package struct SalvageCoverage: Hashable, Sendable {
     package private(set) var lost = 0
     /// Whether every majority of the replicas of buckets, keys and quotas has a directory.
     package private(set) var hasSettings = false
-    /// The last write of the oldest directory; later ones may be missing. Nil if it is unknown.
+    /// The last write of the oldest directory; later ones may be missing.
+    ///
+    /// Nil if it is unknown.
     package let cutoff: HybridTime?
 
     init(of sources: [SalvageSource], by record: LayoutRecord?) {

@@ -99,10 +99,8 @@ extension NodeSelection {
         }
         guard isComplete else { throw ExitCode(Failure.Kind.degraded.rawValue) }
         guard let time else { return }
-        let isDone = try await self.wait(
-            for: { $0.kind.rawValue == work.rawValue },
-            atMost: time.duration
-        ) { _ in
+        func isWork(_ task: TaskReport) -> Bool { task.kind.rawValue == work.rawValue }
+        let isDone = try await self.wait(for: isWork, atMost: time.duration) { _ in
             let now = try await self.repairs()
             return now.isComplete
                 && zip(started, now.reports).allSatisfy {

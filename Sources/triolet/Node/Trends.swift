@@ -2,7 +2,9 @@ import AdminAPI
 
 /// Linear forecast of the time until a disk is full, from its free space over the last week.
 struct DiskForecast {
-    /// A shorter history says too little. In seconds, like all times here.
+    /// A shorter history says too little.
+    ///
+    /// In seconds, like all times here.
     private static let historyMin = 600.0
     private static let samplePause = 3_600.0
     private static let samplesMax = 7 * 24
