@@ -89,7 +89,7 @@ def test_flipped_bits_in_the_log_of_rows(fresh_cluster):
             place = (path, offset + chance.randrange(100), chance.randrange(8))
             flip(*place)
             before = len(log_text(cluster, 3))
-            assert cluster.serve(3).wait(timeout=60) == 1
+            assert cluster.serve(3).wait(timeout=60) == 5
             said = log_text(cluster, 3)[before:]
             assert "cannot serve from" in said and "orruption" in said, said
             assert "replace the node" in said
