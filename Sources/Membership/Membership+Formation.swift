@@ -42,7 +42,7 @@ extension Membership {
             }
         }
         self.recordLayout()
-        try await self.waitUntilConfirmed()
+        try await self.waitUntilConfirmed(seeds, connector)
         if let index = self.metadata.layouts.layout?.index(of: self.local.id) {
             self.metadata.ballots.become(node: index)
         }
@@ -84,8 +84,15 @@ extension Membership {
     /// Waits until enough other members have recorded the incarnation of the own node.
     ///
     /// Before that the incarnation may be an earlier one, and ballots with it would not be unique.
-    private func waitUntilConfirmed() async throws(ClusterError) {
+    private func waitUntilConfirmed(_ seeds: [String], _ connector: any SeedConnector)
+        async throws(ClusterError)
+    {
+        var searched = self.environment.time.now
         while !Task.isCancelled {
+            if self.environment.time.now.elapsed(since: searched) >= Self.layoutSearchPause {
+                await self.adoptNewerLayout(seeds, connector)
+                searched = self.environment.time.now
+            }
             do throws(PeerCallError) {
                 _ = try await self.local.register(.layout, .read)
                 return
@@ -100,6 +107,32 @@ extension Membership {
             await self.environment.time.sleep(for: Self.formationPause / 5)
         }
         throw ClusterError(.notReady, "join the cluster")
+    }
+
+    /// Pause between two searches of a node whose restart is not acknowledged.
+    private static let layoutSearchPause = Duration.seconds(5)
+
+    /// Asks members and seeds for their layouts: the nodes that this one waits for may have been
+    /// replaced while it was down.
+    private func adoptNewerLayout(_ seeds: [String], _ connector: any SeedConnector) async {
+        let members = await gather(
+            from: (self.metadata.layouts.layout?.members ?? []).filter { $0 != self.local.id },
+            background: self.environment.background,
+            request: { node in
+                try? await self.metadata.caller.describe(
+                    node,
+                    within: self.metadata.settings.registerTimeout
+                )
+            },
+            enough: { _ in false }
+        ).compactMap { $0.reply }
+        let layouts = (members + (await self.describeSeeds(seeds, connector))).compactMap(\.layout)
+        // A seed may belong to another cluster by now.
+        let own = layouts.filter { $0.nodes.contains { $0.id == self.local.id } }
+        guard let newest = own.max(by: { $0.epoch < $1.epoch }),
+            newest.epoch > self.metadata.layouts.epoch
+        else { return }
+        await self.adopt(newest)
     }
 
     /// The seeds that respond; as soon as one of them has a layout, the others are not waited for.

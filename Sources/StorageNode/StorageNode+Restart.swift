@@ -68,6 +68,8 @@ extension StorageNode {
             }
             if isNew { self.environment.background.runLong { await self.announce(to: node) } }
         }
+        // A layout with fewer members needs fewer acknowledgements.
+        self.completeIfAcknowledged()
     }
 
     var otherMembers: [NodeID] {
@@ -163,10 +165,16 @@ extension StorageNode {
     }
 
     private func wasAcknowledged(by node: NodeID) {
-        let needed = (self.otherMembers.count + 1) / 2
-        let isServing = self.announcement.withLock { announcement in
+        self.announcement.withLock { announcement in
             announcement.contacted.insert(node)
             announcement.acknowledgedBy.insert(node)
+        }
+        self.completeIfAcknowledged()
+    }
+
+    private func completeIfAcknowledged() {
+        let needed = (self.otherMembers.count + 1) / 2
+        let isServing = self.announcement.withLock { announcement in
             guard !announcement.isComplete, announcement.acknowledgedBy.count >= needed else {
                 return false
             }
