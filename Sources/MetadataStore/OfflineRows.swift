@@ -18,7 +18,6 @@ package final class OfflineRows: Sendable {
         package var rows: [(key: RegisterKey, row: Row?)] = []
         /// Where the next page begins; nil at the end.
         package var next: [UInt8]?
-
     }
 
     /// Rows in one page; each may take 4 MiB.

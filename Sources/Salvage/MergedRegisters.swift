@@ -25,7 +25,6 @@ struct MergedRegisters {
             while self.cursors[index].page.isEmpty, let start = self.cursors[index].next {
                 let page = await self.cursors[index].rows.page(from: start, to: self.end)
                 (self.cursors[index].page, self.cursors[index].next) = (page.rows[...], page.next)
-
             }
         }
         guard let key = self.cursors.compactMap({ $0.page.first?.key }).min() else { return nil }

@@ -113,6 +113,25 @@ struct RecoveryTests {
         }
     }
 
+    @Test("A repeated recovery lists an old version that the new cluster lacks")
+    func repeatedWithGap() throws {
+        try TestCluster.run { old in
+            try await old[0].set(.versioning(.enabled), of: photos)
+            let first = VersionName.id(try await old[0].put(object("a"), content(10)).version)
+            try await old[0].put(object("a"), content(20))
+            await old.wait()
+            for node in old.nodes { node.machine.crash() }
+            let (salvage, new) = (await Self.salvage(old.nodes), try await old.another(3))
+            try await ClusterRecovery(into: new[0]).run(salvage)
+            _ = try await new[0].delete(
+                DeleteRequest(name: object("a"), version: first, condition: .none)
+            )
+            var losses: [SalvageLoss] = []
+            try await ClusterRecovery(into: new[0]).run(salvage) { losses += $1 }
+            #expect(losses == [SalvageLoss(object("a"), .content(first))])
+        }
+    }
+
     @Test("A repeated recovery adds nothing, and keeps what a client has written since")
     func repeated() throws {
         try TestCluster.run { old in
