@@ -8,7 +8,12 @@ enum Program {
     @MainActor
     static func main() async {
         ProcessMemory.boundAllocator()
-        await Triolet.main()
+        let code = await Triolet.execute()
+        // Not `exit`: it runs RocksDB's static destructors, and another thread that still uses or
+        // closes a database would abort the process.
+        LogOutput.standardError.flush()
+        fflush(nil)
+        _exit(code)
     }
 }
 
@@ -40,8 +45,10 @@ struct Triolet: AsyncParsableCommand {
         ]
     )
 
-    /// Runs the command and exits with the codes of ``Failure``.
-    static func main() async {
+    /// Runs the command of the process's arguments.
+    ///
+    /// - Returns: the exit code, one of ``Failure``.
+    static func execute() async -> Int32 {
         do {
             var command = try await self.asyncParseAsRoot()
             if var command = command as? any AsyncParsableCommand {
@@ -49,14 +56,17 @@ struct Triolet: AsyncParsableCommand {
             } else {
                 try command.run()
             }
+            return 0
         } catch let failure as Failure {
             Terminal.printError("triolet: \(failure)")
-            Glibc.exit(failure.kind.rawValue)
-        } catch  where self.exitCode(for: error) == .validationFailure {
-            Terminal.printError(self.fullMessage(for: error))
-            Glibc.exit(Failure.Kind.usage.rawValue)
+            return failure.kind.rawValue
         } catch {
-            self.exit(withError: error)
+            // Help and the version arrive as errors, too.
+            let (code, message) = (self.exitCode(for: error), self.fullMessage(for: error))
+            if !message.isEmpty {
+                code.isSuccess ? Terminal.print(message) : Terminal.printError(message)
+            }
+            return code == .validationFailure ? Failure.Kind.usage.rawValue : code.rawValue
         }
     }
 }

@@ -91,6 +91,13 @@ def recover(cluster, copies, *arguments):
     return cluster.run("recover", "--config", str(config), "--from", *map(str, copies), *arguments, check=False)
 
 
+def test_commands_end_without_the_destructors_of_libraries(backup, tmp_path):
+    """Those of RocksDB abort the process if another thread is closing a database."""
+    command = [backup["cluster"].binary, "salvage", backup["copies"][0], "--to", tmp_path / "out"]
+    loader = subprocess.run(command, env={"LD_DEBUG": "files"}, capture_output=True, text=True).stderr
+    assert "calling init" in loader and "calling fini" not in loader
+
+
 def test_a_plain_start_of_the_copies_is_refused_for_good(backup):
     cluster = backup["cluster"]
     for node, copy in enumerate(backup["copies"], 1):

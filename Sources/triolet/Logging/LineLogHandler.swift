@@ -61,7 +61,6 @@ extension NodeConfiguration.Log {
             case "console": .console
             default: isatty(STDERR_FILENO) == 1 ? .console : .json
             }
-        atexit { LogOutput.standardError.flush() }
         LoggingSystem.bootstrap(
             { label, provider in
                 LineLogHandler(
