@@ -70,6 +70,18 @@ struct QuotaTests {
         }
     }
 
+    @Test("A put that finds its cached bucket deleted and created again counts against the quota")
+    func recreatedBucket() throws {
+        try TestCluster.run { cluster in
+            try await Self.limit(cluster, bytes: 1_500)
+            #expect(await code { _ = try await cluster[0].open(object("a")) } == .objectNotFound)
+            try await cluster[1].deleteBucket(photos)
+            try await cluster[1].createBucket(photos)
+            #expect(await Self.put(through: [0], cluster, "a") == 1)
+            #expect(await Self.put(through: [0], cluster, "b") == 0)
+        }
+    }
+
     @Test("A node that starts admits no write before it knows the quotas")
     func start() throws {
         try TestCluster.run { cluster in

@@ -82,6 +82,7 @@ final class ObjectWriter: Sendable {
         } catch {
             guard cached != nil, error.code == .bucketNotFound else { throw error }
         }
+        room?.end(isStored: false)
         return try await self.putAgain(put, request)
     }
 
@@ -135,12 +136,16 @@ final class ObjectWriter: Sendable {
             throw ClusterError(.busy, "the bucket was deleted and created again")
         }
         let (target, promised) = try await self.metadata.prepare(request.name)
+        let amount = QuotaLedger.Amount(bytes: put.version.size, objects: 1)
+        let room = try self.metadata.quotaLedger.reserve(amount, at: target)
+        defer { room?.end(isStored: false) }
         let committed = try await self.manifests.commit(
             put,
             at: target,
             reference: nil,
             from: promised
         )
+        room?.end(isStored: true)
         return self.summary(of: committed, at: target)
     }
 
