@@ -115,17 +115,7 @@ extension Membership {
     /// Asks members and seeds for their layouts: the nodes that this one waits for may have been
     /// replaced while it was down.
     private func adoptNewerLayout(_ seeds: [String], _ connector: any SeedConnector) async {
-        let members = await gather(
-            from: (self.metadata.layouts.layout?.members ?? []).filter { $0 != self.local.id },
-            background: self.environment.background,
-            request: { node in
-                try? await self.metadata.caller.describe(
-                    node,
-                    within: self.metadata.settings.registerTimeout
-                )
-            },
-            enough: { _ in false }
-        ).compactMap { $0.reply }
+        let members = await self.metadata.describeMembers()
         let layouts = (members + (await self.describeSeeds(seeds, connector))).compactMap(\.layout)
         // A seed may belong to another cluster by now.
         let own = layouts.filter { $0.nodes.contains { $0.id == self.local.id } }

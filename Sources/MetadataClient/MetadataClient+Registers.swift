@@ -1,7 +1,7 @@
 import Content
 import Logging
 package import ObjectStore
-import PeerProtocol
+package import PeerProtocol
 import Placement
 package import Register
 import Runtime
@@ -22,6 +22,7 @@ extension MetadataClient {
         )
         return zip(keys, outcomes).compactMap { key, outcome in outcome.map { (key, $0) } }
     }
+
     /// Runs `body` for many items at the same time, whose requests share messages and syncs.
     ///
     /// All callers together run two batches at most, so `body` must not call this again.
@@ -42,19 +43,22 @@ extension MetadataClient {
         return zip(items, outcomes).compactMap { item, outcome in outcome.map { (item, $0) } }
     }
 
-    /// The members that are up, this one included.
-    package func nodesUp() async -> Set<NodeID> {
-        let others = (self.layouts.layout?.members ?? []).filter { $0 != self.caller.own }
-        let replies = await gather(
-            from: others,
+    /// The descriptions of the other members that are up.
+    package func describeMembers() async -> [NodeDescription] {
+        await gather(
+            from: (self.layouts.layout?.members ?? []).filter { $0 != self.caller.own },
             background: self.environment.background,
             request: { node in
                 // Any error means that the node is not up.
                 try? await self.caller.describe(node, within: self.settings.registerTimeout)
             },
             enough: { _ in false }
-        )
-        return Set(replies.filter { $0.reply != nil }.map(\.node) + [self.caller.own])
+        ).compactMap { $0.reply }
+    }
+
+    /// The members that are up, this one included.
+    package func nodesUp() async -> Set<NodeID> {
+        Set(await self.describeMembers().map(\.node.id) + [self.caller.own])
     }
 
     /// This node's index among the replicas of a row: the first one collects its garbage.
