@@ -34,8 +34,9 @@ package final class OfflineRows: Sendable {
     /// Whether a row has been skipped so far, because it or its file is damaged.
     package var hasSkippedRows: Bool { self.damage.load(ordering: .relaxed) }
 
-    package init(_ engine: any KeyValueEngine) async {
-        self.damage = Atomic((engine as? ReadOnlyEngine)?.isDamaged ?? false)
+    /// With `isDamaged` the engine has skipped rows when it was opened.
+    package init(_ engine: any KeyValueEngine, isDamaged: Bool = false) async {
+        self.damage = Atomic(isDamaged)
         func own<Record: BinaryRecord>(_ key: [UInt8], as _: Record.Type) async -> Record? {
             (try? await engine.get(.node, key)).flatMap { try? Record(sealed: $0, under: key) }
         }

@@ -7,7 +7,7 @@ package final class ReadOnlyEngine: KeyValueEngine {
     private let database: RocksDatabase
     private let workers: any Workers
     /// Whether it could only be opened by skipping damage, such as records of its log.
-    let isDamaged: Bool
+    package let isDamaged: Bool
 
     /// Blocks its thread while the log is replayed; `workers` execute all later reads.
     package init(path: String, workers: any Workers) throws(EngineError) {

@@ -37,6 +37,11 @@ struct MergedRegisters {
                 } else { await self.cursors[index].rows.row(of: key) }
             if let row { rows.append(row) }
         }
-        return (key, rows.sorted { $0.ballot > $1.ballot }.map(\.value))
+        return (key, rows.valuesNewestFirst)
     }
+}
+
+extension [OfflineRows.Row] {
+    /// The values of one register's rows, by descending ballot.
+    var valuesNewestFirst: [RegisterValue] { self.sorted { $0.ballot > $1.ballot }.map(\.value) }
 }

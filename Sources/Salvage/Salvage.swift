@@ -15,9 +15,9 @@ package struct SalvageSource: Sendable {
     package let rows: OfflineRows?
     package let volumes: OfflineVolumes
 
-    package init(name: String, engine: (any KeyValueEngine)?, disk: any Disk) async {
+    package init(name: String, rows: OfflineRows?, disk: any Disk) async {
         self.name = name
-        self.rows = if let engine { await OfflineRows(engine) } else { nil }
+        self.rows = rows
         self.volumes = await OfflineVolumes(disk)
     }
 }
@@ -77,7 +77,7 @@ package struct Salvage: Sendable {
         for source in self.sources {
             if let row = await source.rows?.row(of: key) { rows.append(row) }
         }
-        return rows.sorted { $0.ballot > $1.ballot }.map(\.value)
+        return rows.valuesNewestFirst
     }
 
     // MARK: Content

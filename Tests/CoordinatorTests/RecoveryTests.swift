@@ -1,6 +1,7 @@
 import Coordinator
 import Maintenance
 import MetadataClient
+import MetadataStore
 import NIOCore
 import ObjectStore
 import Runtime
@@ -58,7 +59,7 @@ struct RecoveryTests {
             sources.append(
                 await SalvageSource(
                     name: node.machine.name,
-                    engine: node.machine.engine,
+                    rows: await OfflineRows(node.machine.engine),
                     disk: node.machine.disk
                 )
             )

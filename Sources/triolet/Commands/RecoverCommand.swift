@@ -94,9 +94,7 @@ struct RecoverCommand: AsyncParsableCommand {
 
     /// A start in a directory of the old cluster, however damaged, would delete its chunks.
     private static func checkIsNew(directory: String, _ salvage: Salvage) async throws(Failure) {
-        if let engine = await Salvage.engine(in: directory),
-            let node = await OfflineRows(engine).node
-        {
+        if let node = await Salvage.rows(in: directory)?.node {
             return try self.checkIsNew([node], salvage)
         }
         guard Salvage.isDataDirectory(directory) else { return }

@@ -25,7 +25,7 @@ extension Salvage {
             sources.append(
                 await SalvageSource(
                     name: path,
-                    engine: await Self.engine(in: path),
+                    rows: await Self.rows(in: path),
                     disk: ReadOnlyDirectory(path: path + "/chunks")
                 )
             )
@@ -45,10 +45,12 @@ extension Salvage {
     }
 
     /// Nil if the database cannot be opened.
-    static func engine(in directory: String) async -> ReadOnlyEngine? {
-        await WorkerThreads.shared.run {
+    static func rows(in directory: String) async -> OfflineRows? {
+        let engine = await WorkerThreads.shared.run {
             try? ReadOnlyEngine(path: directory + "/rows", workers: WorkerThreads.shared)
         }
+        guard let engine else { return nil }
+        return await OfflineRows(engine, isDamaged: engine.isDamaged)
     }
 
     /// Whether it has readable metadata or volumes.
