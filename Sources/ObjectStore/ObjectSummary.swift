@@ -61,7 +61,8 @@ package struct ObjectSummary: Hashable, Sendable {
         checksums: [Checksum],
         parts: [PartRun] = [],
         tags: [Tag] = [],
-        access: AccessList = AccessList()
+        access: AccessList = AccessList(),
+        expiry: LifecycleExpiry? = nil
     ) {
         self.version = version
         self.name = name
@@ -74,5 +75,6 @@ package struct ObjectSummary: Hashable, Sendable {
         self.parts = parts
         self.tags = tags
         self.access = access
+        self.expiry = expiry
     }
 }

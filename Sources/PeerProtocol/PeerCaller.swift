@@ -17,7 +17,7 @@ package enum PeerCallError: Error, Hashable, Sendable {
 /// Sends requests to nodes, and brings both sides to the newest layout that either of them has.
 ///
 /// Each kind of request has a function of its own in `PeerCaller+Requests.swift`.
-package struct PeerCaller: Sendable {
+package final class PeerCaller: Sendable {
     private let network: LoopbackNetwork
     private let layouts: LayoutHolder
 

@@ -4,7 +4,7 @@ package import StoreModel
 ///
 /// In a joint layout the replicas of a partition are those of the old set and the joining ones, and
 /// a quorum needs a majority of the old set *and* one of the new.
-package struct Layout: Hashable, Sendable {
+package final class Layout: Hashable, Sendable {
     package let record: LayoutRecord
     /// The distinct replica sets of the ring's partitions, including old ones, each sorted: replies
     /// from a majority of each set cover every partition.
@@ -29,6 +29,10 @@ package struct Layout: Hashable, Sendable {
         )
         assert(self.entries.count == record.entries.count, "A node joins a partition once.")
     }
+
+    package static func == (left: Layout, right: Layout) -> Bool { left.record == right.record }
+
+    package func hash(into hasher: inout Hasher) { hasher.combine(self.epoch) }
 
     package var epoch: UInt64 { self.record.epoch }
 

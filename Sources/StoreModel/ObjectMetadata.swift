@@ -2,16 +2,23 @@
 package struct ObjectMetadata: Hashable, Sendable, BinaryRecord {
     /// Longest stored header value, in bytes.
     package static let headerBytes = 4 << 10
-    /// Number of stored headers, each in a field of its own.
-    static let headers = 7
+    /// Number of stored headers.
+    static let headers = Header.allCases.count
 
-    package var contentType: String?
-    package var cacheControl: String?
-    package var contentDisposition: String?
-    package var contentEncoding: String?
-    package var contentLanguage: String?
-    package var expires: String?
-    package var websiteRedirect: String?
+    /// The stored headers, in the order of the binary form.
+    private enum Header: CaseIterable, Comparable {
+        case contentType, cacheControl, contentDisposition, contentEncoding, contentLanguage
+        case expires, websiteRedirect
+    }
+
+    private struct Field: Hashable {
+        let header: Header
+        let value: String
+    }
+
+    /// The headers that have a value, in order: most objects have one, and versions are copied
+    /// often.
+    private var fields: [Field] = []
     /// Names in lower case without `x-amz-meta-`, sorted, each once.
     package var user: [NamedValue]
 
@@ -28,18 +35,12 @@ package struct ObjectMetadata: Hashable, Sendable, BinaryRecord {
     package init() { self.user = [] }
 
     package init(from reader: inout ByteReader) throws(RecordError) {
-        func text(_ reader: inout ByteReader) throws(RecordError) -> String? {
-            try reader.readOptional { reader throws(RecordError) in
+        for header in Header.allCases {
+            let value = try reader.readOptional { reader throws(RecordError) in
                 try reader.readString(limit: Self.headerBytes)
             }
+            if let value { self.fields.append(Field(header: header, value: value)) }
         }
-        self.contentType = try text(&reader)
-        self.cacheControl = try text(&reader)
-        self.contentDisposition = try text(&reader)
-        self.contentEncoding = try text(&reader)
-        self.contentLanguage = try text(&reader)
-        self.expires = try text(&reader)
-        self.websiteRedirect = try text(&reader)
         self.user = try reader.readList(limit: Limit.userMetadataBytes) {
             reader throws(RecordError) in
             NamedValue(
@@ -50,10 +51,8 @@ package struct ObjectMetadata: Hashable, Sendable, BinaryRecord {
     }
 
     package func encode(into writer: inout ByteWriter) {
-        for text in [
-            self.contentType, self.cacheControl, self.contentDisposition, self.contentEncoding,
-            self.contentLanguage, self.expires, self.websiteRedirect,
-        ] {
+        for header in Header.allCases {
+            let text = self[header]
             assert((text?.utf8.count ?? 0) <= Self.headerBytes, "A header is bounded.")
             writer.writeOptional(text) { $0.writeString($1) }
         }
@@ -63,6 +62,56 @@ package struct ObjectMetadata: Hashable, Sendable, BinaryRecord {
             assert($1.value.utf8.count <= Limit.userMetadataBytes, "A value is bounded.")
             $0.writeString($1.name)
             $0.writeString($1.value)
+        }
+    }
+
+    package var contentType: String? {
+        get { self[.contentType] }
+        set { self[.contentType] = newValue }
+    }
+
+    package var cacheControl: String? {
+        get { self[.cacheControl] }
+        set { self[.cacheControl] = newValue }
+    }
+
+    package var contentDisposition: String? {
+        get { self[.contentDisposition] }
+        set { self[.contentDisposition] = newValue }
+    }
+
+    package var contentEncoding: String? {
+        get { self[.contentEncoding] }
+        set { self[.contentEncoding] = newValue }
+    }
+
+    package var contentLanguage: String? {
+        get { self[.contentLanguage] }
+        set { self[.contentLanguage] = newValue }
+    }
+
+    package var expires: String? {
+        get { self[.expires] }
+        set { self[.expires] = newValue }
+    }
+
+    package var websiteRedirect: String? {
+        get { self[.websiteRedirect] }
+        set { self[.websiteRedirect] = newValue }
+    }
+
+    private subscript(header: Header) -> String? {
+        get {
+            self.fields.indices.first { self.fields[$0].header == header }.map {
+                self.fields[$0].value
+            }
+        }
+        set {
+            guard newValue != self[header] else { return }
+            self.fields.removeAll { $0.header == header }
+            guard let newValue else { return }
+            let index = self.fields.count { $0.header < header }
+            self.fields.insert(Field(header: header, value: newValue), at: index)
         }
     }
 

@@ -212,15 +212,13 @@ final class ObjectCopier: Sendable {
     /// - Returns: nil if the source's content is gone: the source has to be found again.
     private func checksums(_ plan: Plan) async throws(ClusterError) -> [Checksum]? {
         guard let observe = plan.request.observe else { return plan.checksums }
-        let summary = ObjectSummary(plan.version, in: plan.source.bucket)
         let object = ObjectReader(
             manifests: self.manifests,
             target: plan.source,
-            version: plan.version,
-            summary: summary
+            version: plan.version
         )
         let bytes = ObjectBody(reader: object.read(0..<plan.version.size), progress: plan.progress)
-        guard let body = observe(summary, bytes) else { return plan.checksums }
+        guard let body = observe(object.summary, bytes) else { return plan.checksums }
         do {
             while try await body.next() != nil {}
             return await body.checksumsAtEnd()

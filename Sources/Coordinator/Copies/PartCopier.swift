@@ -206,8 +206,7 @@ final class PartCopier: Sendable {
         let object = ObjectReader(
             manifests: self.manifests,
             target: plan.source,
-            version: plan.version,
-            summary: ObjectSummary(plan.version, in: plan.source.bucket)
+            version: plan.version
         )
         let bytes = ObjectBody(reader: object.read(plan.range), progress: plan.progress)
         let body = plan.request.observe.map { $0(bytes) } ?? bytes

@@ -23,12 +23,12 @@ final class ObjectOpener: Sendable {
         return self.reader(of: version, at: target)
     }
 
-    func reader(of version: Version, at target: ObjectLocation) -> ObjectReader {
+    func reader(of version: consuming Version, at target: ObjectLocation) -> ObjectReader {
         ObjectReader(
             manifests: self.manifests,
             target: target,
             version: version,
-            summary: ObjectSummary(current: version, at: target, self.lifecycleDay)
+            lifecycleDay: self.lifecycleDay
         )
     }
 }

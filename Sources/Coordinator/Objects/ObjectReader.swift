@@ -8,11 +8,31 @@ import StoreModel
 import Synchronization
 
 /// Reads one version of an object, whatever happens to the key meanwhile.
-struct ObjectReader: ObjectHandle, ChunkedContent {
+final class ObjectReader: ObjectHandle, ChunkedContent {
     let manifests: ManifestStore
     let target: ObjectLocation
     let version: Version
-    let summary: ObjectSummary
+    /// Nil if the summary needs no expiry.
+    private let lifecycleDay: LifecycleDay?
+
+    init(
+        manifests: ManifestStore,
+        target: ObjectLocation,
+        version: consuming Version,
+        lifecycleDay: LifecycleDay? = nil
+    ) {
+        self.manifests = manifests
+        self.target = target
+        self.version = version
+        self.lifecycleDay = lifecycleDay
+    }
+
+    var summary: ObjectSummary {
+        guard let day = self.lifecycleDay else {
+            return ObjectSummary(self.version, in: self.target.bucket)
+        }
+        return ObjectSummary(current: self.version, at: self.target, day)
+    }
 
     func read(_ range: Range<UInt64>) -> any BodyReader {
         precondition(range.upperBound <= self.version.size, "The range lies within the object.")

@@ -85,8 +85,8 @@ extension ClusterError {
 }
 
 extension ObjectSummary {
-    /// What clients see of a version, except for its expiry.
-    init(_ version: Version, in bucket: BucketRecord) {
+    /// What clients see of a version.
+    init(_ version: Version, in bucket: BucketRecord, expiry: LifecycleExpiry? = nil) {
         self.init(
             version: version.id,
             name: version.name(in: bucket),
@@ -98,14 +98,15 @@ extension ObjectSummary {
             checksums: version.checksums,
             parts: version.parts,
             tags: version.tags,
-            access: version.access
+            access: version.access,
+            expiry: expiry
         )
     }
 
     /// What clients see of the current version of a key: with its expiry by the lifecycle rules.
     init(current version: Version, at target: ObjectLocation, _ day: LifecycleDay) {
-        self.init(version, in: target.bucket)
-        self.expiry = target.bucket.settings.lifecycle?.expiry(of: version, target.name.key, day)
+        let expiry = target.bucket.settings.lifecycle?.expiry(of: version, target.name.key, day)
+        self.init(version, in: target.bucket, expiry: expiry)
     }
 }
 

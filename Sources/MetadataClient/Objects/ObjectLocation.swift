@@ -3,7 +3,7 @@ package import StoreModel
 
 /// The register of an object, or of a part of an upload, with the bucket as the operation has read
 /// it.
-package struct ObjectLocation: Sendable {
+package final class ObjectLocation: Sendable {
     package let name: ObjectName
     package let bucket: BucketRecord
     package let key: RegisterKey
