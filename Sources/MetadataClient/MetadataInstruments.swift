@@ -31,7 +31,7 @@ package final class MetadataInstruments: Sendable {
         switch request {
         case .prepare: self.prepares.increment()
         case .accept: self.accepts.increment()
-        case .read: self.reads.increment()
+        case .read, .readIfChanged: self.reads.increment()
         case .erase, .repair: break
         }
     }

@@ -63,7 +63,7 @@ extension MetadataStore {
                 return (request, nil)
             }
             return (.repair(ballot, split.head), split.detachedList)
-        case .prepare, .read, .erase: return (request, nil)
+        case .prepare, .read, .readIfChanged, .erase: return (request, nil)
         }
     }
 

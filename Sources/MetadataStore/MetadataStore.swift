@@ -104,10 +104,10 @@ package final class MetadataStore: Sendable {
         isInstall: Bool = false
     ) async throws(MetadataError) -> ReplicaReply {
         let rowKey = key.row
-        if case .read = request {
+        if request.isRead {
             let row = try await self.wholeRow(rowKey)
             guard self.acts(under: epoch) else { return .otherLayout }
-            return .reply(row?.read() ?? self.reportedCorrupt(rowKey))
+            return .reply(row?.read(unless: request.knownBallot) ?? self.reportedCorrupt(rowKey))
         }
         if case .prepare = request, PromiseTable.covers(key) {
             try await self.makeRoomForPromise(under: epoch)
@@ -323,6 +323,15 @@ extension RegisterRequest {
     }
 }
 
+extension RegisterRequest {
+    /// The ballot of a conditional read.
+    fileprivate var knownBallot: Ballot? {
+        if case .readIfChanged(let known) = self { known } else { nil }
+    }
+
+    fileprivate var isRead: Bool { self == .read || self.knownBallot != nil }
+}
+
 extension AcceptorRow {
     var hasGarbage: Bool { self.value?.hasGarbage ?? false }
 
@@ -335,8 +344,8 @@ extension AcceptorRow {
             self.prepare(ballot, floor: rules.floor)
         case .accept(let ballot, let value, let generation, let next):
             self.accept(ballot, value, generation: generation, next: next, rules: rules)
-        case .read:
-            self.read()
+        case .read, .readIfChanged:
+            self.read(unless: request.knownBallot)
         case .repair(let ballot, let value):
             // A chosen value passes every fence.
             self.accept(ballot, value, generation: .max, rules: rules)

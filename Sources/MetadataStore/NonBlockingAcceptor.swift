@@ -23,6 +23,11 @@ package struct NonBlockingAcceptor: Sendable {
         case .read:
             guard let row = self.tryRow(key.row), self.store.acts(under: epoch) else { return nil }
             return row.read()
+        case .readIfChanged(let known):
+            guard self.tryAccepted(key.row) == known else {
+                return self.tryExecute(.read, on: key, under: epoch)
+            }
+            return self.store.acts(under: epoch) ? .unchanged : nil
         case .prepare(let ballot):
             guard PromiseTable.covers(key), self.store.promises.overdue == nil else { return nil }
             let rowKey = key.row
@@ -34,6 +39,14 @@ package struct NonBlockingAcceptor: Sendable {
             }
         case .accept, .erase, .repair: return nil
         }
+    }
+
+    /// The accepted ballot, without decoding the value; nil unless an intact row is in memory.
+    private func tryAccepted(_ key: [UInt8]) -> Ballot? {
+        guard case .known(let bytes?) = self.store.tombstoneStore.tryValue(of: key),
+            var reader = try? SealedRow.open(bytes, under: key)
+        else { return nil }
+        return try? AcceptorRow.accepted(in: &reader)
     }
 
     /// - Returns: an empty row if there is none; nil if it is not in memory, is damaged, or has a

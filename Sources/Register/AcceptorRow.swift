@@ -99,8 +99,16 @@ package struct AcceptorRow: Hashable, Sendable, BinaryRecord {
 
     /// Returns the accepted ballot and value.
     ///
-    /// Promises stay as they are.
-    package func read() -> RegisterReply { .row(accepted: self.accepted, value: self.value) }
+    /// Promises stay as they are. `known` is the ballot of a conditional read.
+    package func read(unless known: Ballot? = nil) -> RegisterReply {
+        self.accepted == known ? .unchanged : .row(accepted: self.accepted, value: self.value)
+    }
+
+    /// Reads the accepted ballot of a row's binary form, and not its value.
+    package static func accepted(in reader: inout ByteReader) throws(RecordError) -> Ballot {
+        _ = try Ballot(from: &reader)
+        return try Ballot(from: &reader)
+    }
 
     /// Erases a tombstone that every replica has accepted at `tombstone`; the partition's floor
     /// takes over its promise.

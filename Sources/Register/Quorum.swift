@@ -123,7 +123,7 @@ package struct Quorum: Hashable, Sendable {
 ///
 /// Prepare and accept of one ballot go to the same group with the same epoch: a replica that acts
 /// by another layout refuses them.
-package struct ReplicaGroup: Hashable, Sendable {
+package final class ReplicaGroup: Hashable, Sendable {
     /// The layout's epoch: the configuration number of the register.
     package let epoch: UInt64
     /// A replica's index here identifies it in ``quorum`` and in replies.
@@ -142,4 +142,12 @@ package struct ReplicaGroup: Hashable, Sendable {
     }
 
     package var count: Int { self.members.count }
+
+    package static func == (left: ReplicaGroup, right: ReplicaGroup) -> Bool {
+        left === right
+            || (left.epoch, left.members, left.quorum, left.isJoint)
+                == (right.epoch, right.members, right.quorum, right.isJoint)
+    }
+
+    package func hash(into hasher: inout Hasher) { hasher.combine(self.epoch) }
 }

@@ -102,7 +102,7 @@ package struct RegisterState: Hashable, Sendable {
     package let value: RegisterValue?
 
     package init(ballot: Ballot, value: RegisterValue?) {
-        precondition((ballot == .zero) == (value == nil), "A value has a ballot.")
+        precondition((ballot == .zero) == (value?.changeNumber == nil), "A value has a ballot.")
         self.ballot = ballot
         self.value = value
     }

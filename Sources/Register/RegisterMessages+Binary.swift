@@ -7,6 +7,7 @@ package import StoreModel
 ///     read    3
 ///     erase   4 | ballot
 ///     repair  5 | ballot | value
+///     read if changed 6 | ballot
 ///
 /// Source: docs/protocol/registers.md, "Bytes".
 extension RegisterRequest: BinaryRecord {
@@ -33,6 +34,8 @@ extension RegisterRequest: BinaryRecord {
             self = .erase(try Ballot(from: &reader))
         case 5:
             self = .repair(try Ballot(from: &reader), try RegisterValue(from: &reader))
+        case 6:
+            self = .readIfChanged(try Ballot(from: &reader))
         case let tag:
             throw .unknownTag(tag)
         }
@@ -55,6 +58,9 @@ extension RegisterRequest: BinaryRecord {
             value.encode(into: &writer)
         case .read:
             writer.write(UInt8(3))
+        case .readIfChanged(let known):
+            writer.write(UInt8(6))
+            known.encode(into: &writer)
         case .erase(let tombstone):
             writer.write(UInt8(4))
             tombstone.encode(into: &writer)
@@ -76,6 +82,7 @@ extension RegisterRequest: BinaryRecord {
 ///     corrupt  6
 ///     erased   7
 ///     detached list missing 8
+///     unchanged 9
 ///
 /// Values in replies are whole.
 ///
@@ -110,6 +117,8 @@ extension RegisterReply: BinaryRecord {
             self = .erased
         case 8:
             self = .detachedListMissing
+        case 9:
+            self = .unchanged
         case let tag:
             throw .unknownTag(tag)
         }
@@ -141,6 +150,8 @@ extension RegisterReply: BinaryRecord {
             writer.write(UInt8(7))
         case .detachedListMissing:
             writer.write(UInt8(8))
+        case .unchanged:
+            writer.write(UInt8(9))
         }
     }
 }

@@ -10,6 +10,9 @@ package enum RegisterRequest: Hashable, Sendable {
     /// `next` is a higher ballot that the replica promises together with the accept.
     case accept(Ballot, RegisterValue, generation: UInt64, next: Ballot? = nil)
     case read
+    /// Conditional read: the sender has the value of this ballot, and needs the row only if the
+    /// replica has accepted another one.
+    case readIfChanged(Ballot)
     /// Erase the row: every replica has accepted a tombstone at this ballot, and none has promised
     /// a higher one.
     case erase(Ballot)
@@ -32,8 +35,8 @@ package enum RegisterReply: Hashable, Sendable {
     case conflict(newest: Ballot)
     /// Reply to accept: the bucket is being deleted, or has a newer generation.
     case fenced(generation: UInt64)
-    /// Reply to read.
-    case row(accepted: Ballot, value: RegisterValue?)
+    /// Reply to read; indirect, since a round copies each reply several times.
+    indirect case row(accepted: Ballot, value: RegisterValue?)
     /// The row is corrupt: its content is unknown, not absent.
     ///
     /// Counts in no quorum.
@@ -46,6 +49,10 @@ package enum RegisterReply: Hashable, Sendable {
     /// Nothing was written; the sender repeats the request with the whole value. Proposers never
     /// see it.
     case detachedListMissing
+    /// Reply to a conditional read: the row has that ballot.
+    ///
+    /// Proposers get the row in its place.
+    case unchanged
 }
 
 /// Options of one round of requests to the replicas of a register.

@@ -34,7 +34,7 @@ struct PrepareTally {
         case .conflict(let newest):
             self.refused.append(replica)
             self.newest = max(self.newest, newest)
-        case .accepted, .fenced, .row, .corrupt, .erased, .detachedListMissing:
+        case .accepted, .fenced, .row, .corrupt, .erased, .detachedListMissing, .unchanged:
             break
         }
     }
@@ -81,7 +81,7 @@ struct AcceptTally {
             case .fenced(let generation):
                 self.fenced.append(replica)
                 self.leastGeneration = max(self.leastGeneration, generation)
-            case .promised, .row, .corrupt, .erased, .detachedListMissing:
+            case .promised, .row, .corrupt, .erased, .detachedListMissing, .unchanged:
                 break
             }
         }
@@ -155,15 +155,21 @@ struct ReadTally {
     ///
     /// "No row" is a state of its own, different from a tombstone.
     var agreed: RegisterState? {
-        let quorum = self.group.quorum
-        for (_, reply) in self.replies {
-            guard case .row(let accepted, let value) = reply,
-                quorum.isMet(byReplies: self.replies, where: { $0.rowBallot == accepted })
-            else { continue }
-            assert(self.isQuorum, "The replicas that agree are among those that have replied.")
-            return RegisterState(ballot: accepted, value: value)
+        guard let index = self.agreedIndex,
+            case .row(let accepted, let value) = self.replies[index].reply
+        else { return nil }
+        assert(self.isQuorum, "The replicas that agree are among those that have replied.")
+        return RegisterState(ballot: accepted, value: value)
+    }
+
+    /// Whether there is an ``agreed`` state, without copying it.
+    var isAgreed: Bool { self.agreedIndex != nil }
+
+    private var agreedIndex: Int? {
+        self.replies.indices.first { index in
+            guard let ballot = self.replies[index].reply.rowBallot else { return false }
+            return self.group.quorum.isMet(byReplies: self.replies) { $0.rowBallot == ballot }
         }
-        return nil
     }
 
     var newest: RegisterState? {

@@ -177,6 +177,8 @@ package struct CoordinatorBugs: OptionSet, Hashable, Sendable {
     package static let tombstoneSettledByOneReplica = CoordinatorBugs(rawValue: 1 << 88)
     /// A listing takes any tombstones for agreement (L5).
     package static let differentTombstonesAreAgreement = CoordinatorBugs(rawValue: 1 << 89)
+    /// Any reply to a conditional read confirms the own row.
+    package static let changedRowCountsAsUnchanged = CoordinatorBugs(rawValue: 1 << 90)
 }
 
 /// Settings of a part of a coordinator that bugs can be injected into.

@@ -10,6 +10,7 @@ extension InjectedBug {
         switch self {
         case .registerQuorumOfOne: .registerQuorumOfOne
         case .readFromOneReplica: .readFromOneReplica
+        case .changedRowCountsAsUnchanged: .changedRowCountsAsUnchanged
         case .minorityCountsAsChosen: .minorityCountsAsChosen
         case .retryWithoutDeduplication: .retryWithoutDeduplication
         case .refusalWithoutRecommit: .refusalWithoutRecommit

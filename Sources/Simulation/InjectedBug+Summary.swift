@@ -5,6 +5,7 @@ extension InjectedBug {
         switch self {
         case .registerQuorumOfOne: "one replica's reply counts as a majority"
         case .readFromOneReplica: "a read returns the first reply"
+        case .changedRowCountsAsUnchanged: "any reply to a conditional read confirms the own row"
         case .minorityCountsAsChosen: "a value that a prepare finds on a minority counts as chosen"
         case .retryWithoutDeduplication: "a retried change does not check whether it was applied"
         case .refusalWithoutRecommit: "a refusal is sent before its reason is recommitted"

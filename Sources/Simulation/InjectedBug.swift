@@ -5,6 +5,7 @@
 package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
     // Registers: quorums, retries, conditions.
     case registerQuorumOfOne, readFromOneReplica, minorityCountsAsChosen, retryWithoutDeduplication
+    case changedRowCountsAsUnchanged
     case refusalWithoutRecommit, nonAtomicCondition
     // Tombstones.
     case eraseWithoutFloor, eraseOnMajority, eraseIgnoresPromise, absentIsTombstone
@@ -71,7 +72,8 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
     /// Whether a few runs detect it.
     package var isQuick: Bool {
         switch self {
-        case .registerQuorumOfOne, .readFromOneReplica, .retryWithoutDeduplication,
+        case .registerQuorumOfOne, .readFromOneReplica, .changedRowCountsAsUnchanged,
+            .retryWithoutDeduplication,
             .refusalWithoutRecommit, .nonAtomicCondition, .eraseWithoutFloor, .eraseOnMajority,
             .rowsBeforeSync, .chunksBeforeSync, .chunkQuorumOfOne, .copyWithoutReference,
             .releaseIgnoresFence, .referenceAfterAccept, .orphanSearchWithoutFence,

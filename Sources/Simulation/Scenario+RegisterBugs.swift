@@ -7,7 +7,8 @@ extension Scenario {
     mutating func exposeRegisterBug(_ bug: InjectedBug) -> Bool {
         switch bug {
         case .registerQuorumOfOne: break
-        case .readFromOneReplica, .minorityCountsAsChosen, .listingWithoutReadRepair:
+        case .readFromOneReplica, .changedRowCountsAsUnchanged, .minorityCountsAsChosen,
+            .listingWithoutReadRepair:
             self.contendForKeys(under: [.loss, .lateness, .rollingIsolation])
         case .retryWithoutDeduplication, .refusalWithoutRecommit, .nonAtomicCondition:
             self.contendForKeys(under: [.loss, .lateness, .duplicates])

@@ -23,6 +23,8 @@ final class Ledger: Sendable {
         let bodyAddress: UInt
         /// When it was sent.
         let nanoseconds: UInt64
+        /// Bytes of the reply without its stored blocks.
+        var replyHeadBytes = 0
 
         /// Whether the reply waits for a sync: a promise of an object or an upload does not.
         var isDurable: Bool {
@@ -78,6 +80,7 @@ final class Ledger: Sendable {
         self.state.withLock { entries in
             guard entries.indices.contains(entry) else { return }
             entries[entry].bodyBytes += reply.body.readableBytes
+            entries[entry].replyHeadBytes = reply.head.readableBytes
             if entries[entry].isRemote { entries[entry].frames += FrameCount.of(reply) }
         }
     }
@@ -103,7 +106,7 @@ final class Ledger: Sendable {
             switch request {
             case .prepare: return "prepare \(kind)"
             case .accept: return "accept \(kind)"
-            case .read: return "read \(kind)"
+            case .read, .readIfChanged: return "read \(kind)"
             case .erase: return "erase \(kind)"
             case .repair: return "repair \(kind)"
             }

@@ -93,6 +93,15 @@ struct SizeCostTests {
         }
     }
 
+    @Test("A replica that has the reader's own row replies with one byte, not with the value")
+    func conditionalRead() throws {
+        try Self.run { cluster in
+            _ = try await Self.cost(cluster) { _ = try await $0.get(object("small")) }
+            let remote = cluster.nodes[0].ledger.entries.filter(\.isRemote)
+            #expect(remote.map(\.replyHeadBytes) == [1])
+        }
+    }
+
     @Test("COPY: 10 frames for 1 KiB, and no blocks for 64 KiB, which are copied by reference")
     func copy() throws {
         try Self.run { cluster in

@@ -74,9 +74,11 @@ struct TailTests {
                     try await Self.copy(object("s"), to: "d\(number)", by: cluster[0])
                     await cluster.wait(.milliseconds(1_000))
                     let ledger = cluster.nodes[0].ledger
+                    // A read has a ballot or none, by whether the own row is in memory.
+                    let writes = ledger.entries.filter { $0.request != "read object" }
                     let cost = ReferenceCost(
                         messages: ledger.counts,
-                        sentBytes: ledger.headBytes,
+                        sentBytes: writes.reduce(0) { $0 + $1.headBytes },
                         writtenBytes: Self.written(cluster) - before.0,
                         syncs: cluster.syncs.rows - before.1
                     )

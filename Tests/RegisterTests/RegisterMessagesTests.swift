@@ -12,6 +12,7 @@ struct RegisterMessagesTests {
         ),
         .accept(ballot(5), value([1]), generation: 0, next: ballot(6)), .erase(ballot(5)),
         .repair(ballot(5), value([1])), .accept(ballot(5), named, generation: 0),
+        .readIfChanged(ballot(5)),
     ]
 
     private static let named = RegisterValue(
@@ -26,7 +27,7 @@ struct RegisterMessagesTests {
         .promised(accepted: .zero, value: nil), .promised(accepted: ballot(3), value: value([1])),
         .accepted, .conflict(newest: ballot(4)), .fenced(generation: 9),
         .row(accepted: .zero, value: nil), .row(accepted: ballot(3), value: value([])), .corrupt,
-        .erased, .detachedListMissing,
+        .erased, .detachedListMissing, .unchanged,
     ]
 
     private static func check<Message: BinaryRecord & Hashable>(_ message: Message) throws {
@@ -67,9 +68,9 @@ struct RegisterMessagesTests {
 
     @Test("Message tags are those of the documentation")
     func tags() {
-        #expect(Self.requests.map { $0.encoded[0] } == [1, 3, 2, 2, 2, 4, 5, 2])
-        #expect(Self.replies.map { $0.encoded[0] } == [1, 1, 2, 3, 4, 5, 5, 6, 7, 8])
-        #expect(throws: RecordError.unknownTag(6)) { try RegisterRequest(decoding: [6]) }
-        #expect(throws: RecordError.unknownTag(9)) { try RegisterReply(decoding: [9]) }
+        #expect(Self.requests.map { $0.encoded[0] } == [1, 3, 2, 2, 2, 4, 5, 2, 6])
+        #expect(Self.replies.map { $0.encoded[0] } == [1, 1, 2, 3, 4, 5, 5, 6, 7, 8, 9])
+        #expect(throws: RecordError.unknownTag(7)) { try RegisterRequest(decoding: [7]) }
+        #expect(throws: RecordError.unknownTag(10)) { try RegisterReply(decoding: [10]) }
     }
 }

@@ -165,6 +165,7 @@ final class World: @unchecked Sendable {
             return row.accept(ballot, value, generation: .max, rules: rules)
         case .prepare(let ballot): return row.prepare(ballot, floor: rules.floor)
         case .read: return row.read()
+        case .readIfChanged(let known): return row.read(unless: known)
         case .accept(let ballot, var value, let generation, let next):
             if self.injectedBug == .brokenPromises { row = AcceptorRow() }
             if self.injectedBug == .retryWithoutDeduplication { value.recentOperations = [] }

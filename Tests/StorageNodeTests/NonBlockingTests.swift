@@ -41,6 +41,12 @@ struct NonBlockingTests {
         try Self.run { node in
             let (first, live) = (Self.ballot(1), value(live: true))
             #expect(Self.reply(node, .read) == .row(accepted: first, value: live))
+            #expect(Self.reply(node, .readIfChanged(first)) == .unchanged)
+            #expect(Self.reply(node, .readIfChanged(first), epoch: 2) == nil)
+            #expect(Self.reply(node, .readIfChanged(Self.ballot(9))) == Self.reply(node, .read))
+            #expect(
+                Self.reply(node, .readIfChanged(first), "b") == .row(accepted: .zero, value: nil)
+            )
             #expect(Self.reply(node, .read, "b") == .row(accepted: .zero, value: nil))
             let promise = Self.reply(node, .prepare(Self.ballot(9)))
             #expect(promise == .promised(accepted: first, value: live))

@@ -8,8 +8,11 @@ struct ReplicaRequest: Sendable {
     let key: RegisterKey
     let epoch: UInt64
     let whole: RegisterRequest
-    /// Names the detached segment list instead of carrying it; nil if replicas may lack that list.
+    /// The request without what replicas may have: it names the detached segment list instead of
+    /// carrying it, or the ballot of ``ownRow``.
     var short: RegisterRequest?
+    /// The own replica's reply to a read, if it was read before the others.
+    var ownRow: RegisterReply?
 
     /// What a replica gets first.
     var first: RegisterRequest { self.short ?? self.whole }
@@ -68,9 +71,26 @@ final class ReplicaClient: Sendable {
         return ReplicaRequest(key: key, epoch: epoch, whole: request, short: short)
     }
 
+    /// A read for a group; conditional if the own replica has a row, which it reads now.
+    ///
+    /// Others that have the same ballot then send no value, as in the digest reads of Cassandra.
+    /// Source: docs/protocol/registers.md, "Reads".
+    func read(_ key: RegisterKey, of group: ReplicaGroup) -> ReplicaRequest {
+        var request = ReplicaRequest(key: key, epoch: group.epoch, whole: .read)
+        guard group.members.contains(self.own), self.clusterFormat >= .archives else {
+            return request
+        }
+        request.ownRow = self.tryOwnReply(to: request)
+        if case .row(let accepted, _)? = request.ownRow, accepted != .zero {
+            request.short = .readIfChanged(accepted)
+        }
+        return request
+    }
+
     /// The own replica's reply; nil if that needs ``reply(to:from:after:)``.
     func tryOwnReply(to request: ReplicaRequest) -> RegisterReply? {
-        self.local.tryExecute(request.first, on: request.key, under: request.epoch)
+        request.ownRow
+            ?? self.local.tryExecute(request.first, on: request.key, under: request.epoch)
             .flatMap { self.received($0, to: request, from: self.own) }
     }
 
@@ -97,7 +117,7 @@ final class ReplicaClient: Sendable {
         let key = request.key
         do throws(PeerCallError) {
             let reply = try await self.call(node, request, after: first)
-            guard reply == .detachedListMissing, request.short != nil else {
+            guard case .detachedListMissing = reply, request.short != nil else {
                 return self.received(reply, to: request, from: node)
             }
             self.health.heard(node)
@@ -136,7 +156,13 @@ final class ReplicaClient: Sendable {
         from node: NodeID
     ) -> RegisterReply? {
         self.health.heard(node)
+        if case .unchanged = reply { return request.short == nil ? nil : request.ownRow }
         #if INJECTED_BUGS
+        if self.settings.injects(.changedRowCountsAsUnchanged), request.short != nil,
+            let own = request.ownRow
+        {
+            return own
+        }
         if self.settings.injects(.absentIsTombstone), reply.isTombstone { return .noRow }
         #endif
         if request.short == nil {

@@ -35,7 +35,10 @@ final class RoundExchange: Sendable {
         of group: ReplicaGroup,
         client: ReplicaClient
     ) {
-        let request = client.request(request, about: key, under: group.epoch)
+        let request =
+            if case .read = request { client.read(key, of: group) } else {
+                client.request(request, about: key, under: group.epoch)
+            }
         self.client = client
         self.group = group
         self.request = request
