@@ -41,8 +41,19 @@ struct ListedPage {
 
 /// The text of the first element with this name.
 func element(_ name: String, in text: String) -> String? {
-    guard let open = text.firstRange(of: "<\(name)>"),
-        let close = text[open.upperBound...].firstRange(of: "</\(name)>")
+    guard let open = text.utf8.range(of: "<\(name)>"),
+        let close = text.utf8.range(of: "</\(name)>", from: open.upperBound)
     else { return nil }
     return String(text[open.upperBound..<close.lowerBound])
+}
+
+extension String.UTF8View {
+    /// Searches bytes: a search for characters took half of a client's CPU for a copy.
+    func range(of tag: String, from start: Index? = nil) -> Range<Index>? {
+        let rest = self[(start ?? self.startIndex)...]
+        let found = rest.indices.first {
+            rest[$0] == tag.utf8.first && rest[$0...].starts(with: tag.utf8)
+        }
+        return found.map { $0..<self.index($0, offsetBy: tag.utf8.count) }
+    }
 }

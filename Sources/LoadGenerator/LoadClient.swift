@@ -157,7 +157,8 @@ final class LoadClient {
                 "\(request.method) \(request.path): \(answer.status) \(answer.text.prefix(300))"
             )
         }
-        if use == .keep, answer.body.count < 64 << 10, answer.text.contains("<Error>") {
+        if use == .keep, answer.body.count < 64 << 10, answer.text.utf8.range(of: "<Error>") != nil
+        {
             throw LoadError(
                 "\(request.method) \(request.path): 200 with an error: \(answer.text.prefix(300))"
             )

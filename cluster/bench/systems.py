@@ -242,6 +242,18 @@ def sync_milliseconds(directory, count=200):
     return sorted(times)[count // 2] * 1e3
 
 
+def disk_megabytes_per_second(directory):
+    """What `dd conv=fsync` writes, 1 GiB: the median of three."""
+    path = Path(directory) / "dd"
+    rates = []
+    for _ in range(3):
+        began = time.perf_counter()
+        subprocess.run(["dd", "if=/dev/zero", f"of={path}", "bs=4M", "count=256", "conv=fsync", "status=none"], check=True)
+        rates.append(2**30 / 1e6 / (time.perf_counter() - began))
+        path.unlink()
+    return sorted(rates)[1]
+
+
 def machine():
     """One line about what this was measured on."""
     model = "unknown processor"
