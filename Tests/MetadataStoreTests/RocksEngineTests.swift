@@ -151,6 +151,25 @@ struct RocksEngineTests {
         await engine.close()
     }
 
+    @Test("The rows of 100,000 PUTs of 1 KiB cause at most six flushes")
+    func flushes() async throws {
+        let directory = try TemporaryDirectory()
+        let engine = try RocksEngine(path: directory.path)
+        let value = [UInt8](repeating: 7, count: 1_300)
+        for group in 0..<100 {
+            var batch = RowBatch()
+            for number in 0..<1_000 {
+                let key = Array("photos/\(group)/\(number)".utf8)
+                batch.put(.rows, key, value)
+                batch.put(.partitions, key, [1])
+            }
+            try await engine.commit(batch, durable: false)
+        }
+        await engine.close()
+        let log = try String(contentsOfFile: directory.path + "/LOG", encoding: .utf8)
+        #expect((1...6).contains(log.ranges(of: #""event": "flush_started""#).count))
+    }
+
     @Test("An idle engine flushes its large memtables, a busy one none")
     func idleFlush() async throws {
         let directory = try TemporaryDirectory()

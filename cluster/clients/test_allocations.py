@@ -1,7 +1,7 @@
-"""A signed HEAD makes few heap allocations at the node that receives it."""
+"""A signed HEAD makes few heap allocations and releases at the node that receives it."""
 
+import struct
 import subprocess
-import sys
 import time
 from pathlib import Path
 
@@ -10,11 +10,15 @@ import pytest
 from cluster import QUIET, content, started, wait_until
 from fast import FastClient
 
-# 79.7 on an idle machine. Timers add up to four on a slow one.
-ALLOCATIONS_MAX = 84
-REQUESTS = 500
+# 74.5 and 698 on an idle machine. Timers add some on a slow one.
+ALLOCATIONS_MAX, RELEASES_MAX = 80, 760
+CLIENTS, REQUESTS = 16, 800
 ROUNDS = 5
 KEY = "photos/2026/cat.jpg"
+HOOKS = (
+    "_swift_release", "_swift_retain", "_ZL21_swift_retain_adapter",
+    "_swift_enableSwizzlingOfAllocationAndRefCountingFunctions_forInstrumentsOnly",
+)
 
 
 @pytest.fixture
@@ -22,37 +26,55 @@ def quiet_cluster(tmp_path):
     yield from started(tmp_path / "quiet", environment=QUIET)
 
 
-def test_allocations_of_a_head(quiet_cluster, tmp_path):
+def release_hook(binary):
+    """The value of RELEASE_HOOK: see allocations.c."""
+    symbols = subprocess.run(["nm", "--defined-only", binary], check=True, capture_output=True, text=True).stdout
+    addresses = {line.split()[-1]: line.split()[0] for line in symbols.splitlines()}
+    if not addresses.keys() >= set(HOOKS):
+        pytest.skip("the Swift runtime of this program has other hooks than that of 6.3")
+    return " ".join(addresses[name] for name in HOOKS)
+
+
+def test_allocations_and_releases_of_a_head(quiet_cluster, tmp_path):
     cluster = quiet_cluster
     library, counter = tmp_path / "allocations.so", tmp_path / "allocations"
     source = Path(__file__).with_name("allocations.c")
     subprocess.run(["cc", "-O1", "-Wall", "-shared", "-fPIC", "-o", library, source], check=True)
-    counter.write_bytes(bytes(8))
+    counter.write_bytes(bytes(16))
     # Before the restart, after which a replica refuses writes for up to a second.
     cluster.s3(1).create_bucket(Bucket="counted")
     cluster.s3(1).put_object(Bucket="counted", Key=KEY, Body=content(1, 1024))
     time.sleep(0.5)
     cluster.kill(1)
-    cluster.environment = QUIET | {"LD_PRELOAD": str(library), "ALLOCATIONS_FILE": str(counter)}
+    cluster.environment = QUIET | {
+        "LD_PRELOAD": str(library), "ALLOCATIONS_FILE": str(counter), "RELEASE_HOOK": release_hook(cluster.binary)
+    }
     cluster.serve(1)
     cluster.environment = QUIET
     wait_until(lambda: cluster.readiness(1) == "ready", "node 1 is ready")
-    client = FastClient(cluster.host(1), cluster.keys())
+    clients = [FastClient(cluster.host(1), cluster.keys()) for _ in range(CLIENTS)]
+    for client in clients:
+        client.connect()
+    head = clients[0].head("HEAD", f"/counted/{KEY}", "", b"", {})
 
-    def allocations_of(work):
-        before = int.from_bytes(counter.read_bytes(), sys.byteorder)
+    def counts_of(work):
+        before = struct.unpack("QQ", counter.read_bytes())
         work()
-        return int.from_bytes(counter.read_bytes(), sys.byteorder) - before
+        return [now - then for now, then in zip(struct.unpack("QQ", counter.read_bytes()), before)]
 
     def heads():
-        for _ in range(REQUESTS):
-            client.request("HEAD", f"/counted/{KEY}")
+        for _ in range(REQUESTS // CLIENTS):
+            for client in clients:
+                client.socket.sendall(head)
+            for client in clients:
+                client.answer(has_body=False)
 
     # After its start a node computes the digests of its rows.
-    wait_until(lambda: allocations_of(lambda: time.sleep(0.3)) < REQUESTS, "node 1 is idle")
+    wait_until(lambda: counts_of(lambda: time.sleep(0.3))[0] < REQUESTS, "node 1 is idle")
     # Other background work and hedged requests only add to a round.
-    allocations = min(allocations_of(heads) for _ in range(ROUNDS)) / REQUESTS
-    client.close()
-    print(f"allocations of a HEAD: {allocations:.1f}")
-    assert allocations >= 1, "the counter is not loaded"
-    assert allocations <= ALLOCATIONS_MAX
+    allocations, releases = (min(counts) / REQUESTS for counts in zip(*(counts_of(heads) for _ in range(ROUNDS))))
+    for client in clients:
+        client.close()
+    print(f"a HEAD makes {allocations:.1f} allocations and {releases:.0f} releases")
+    assert 1 <= allocations <= ALLOCATIONS_MAX
+    assert 1 <= releases <= RELEASES_MAX
