@@ -260,7 +260,7 @@ let package = Package(
         // What users meet.
         module(
             "HTTPServer",
-            on: ["Runtime"],
+            on: ["Runtime", "StoreModel"],
             using: [nioCore, nioPosix, nioHTTP1, logging, lifecycle]
         ),
         module(

@@ -8,7 +8,7 @@ extension HTTPResponse {
     static func json(
         _ value: some Encodable,
         _ status: HTTPResponseStatus = .ok,
-        headers: HTTPHeaders = [:]
+        headers: ResponseHeaders = [:]
     ) throws -> HTTPResponse {
         let encoder = JSONEncoder()
         encoder.outputFormatting = .sortedKeys
@@ -54,7 +54,7 @@ extension AdminError {
         }
     }
 
-    fileprivate var headers: HTTPHeaders {
+    fileprivate var headers: ResponseHeaders {
         switch self.kind {
         case .unauthorized: ["WWW-Authenticate": "Bearer realm=\"triolet admin\""]
         case .wrongMethod(let allowed): ["Allow": allowed]

@@ -104,7 +104,7 @@ final class ConnectionHandler: ChannelInboundHandler {
     /// Writes the head of a response, without a flush.
     ///
     /// `length` is that of the body; without it and without `Content-Length` the body is chunked.
-    func beginResponse(_ status: HTTPResponseStatus, _ headers: HTTPHeaders, length: UInt64?) {
+    func beginResponse(_ status: HTTPResponseStatus, _ headers: ResponseHeaders, length: UInt64?) {
         let connection = self.state.beginResponse()
         let head = self.encoder.head(
             status,

@@ -19,13 +19,13 @@ enum FramingHeader {
     }
 
     private static func matches(_ name: String, _ lowerCase: StaticString) -> Bool {
-        var name = name
-        return name.withUTF8 { name in
+        let isEqual = unsafe name.utf8.withContiguousStorageIfAvailable { name in
             name.count == lowerCase.utf8CodeUnitCount
                 && (0..<name.count).allSatisfy { index in
                     let (byte, wanted) = unsafe (name[index], lowerCase.utf8Start[index])
                     return ((0x41...0x5A).contains(byte) ? byte + 0x20 : byte) == wanted
                 }
         }
+        return isEqual ?? (name.lowercased() == lowerCase.description)
     }
 }

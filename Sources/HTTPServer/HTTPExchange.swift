@@ -79,7 +79,7 @@ package struct HTTPExchange: Sendable {
     /// Without a `Content-Length` the body is chunked.
     package func begin(
         _ status: HTTPResponseStatus,
-        _ headers: HTTPHeaders,
+        _ headers: ResponseHeaders,
         flush: Bool = true
     ) async {
         await self.connection.with { handler in

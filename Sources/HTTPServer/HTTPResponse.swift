@@ -12,12 +12,12 @@ package struct HTTPResponse: Sendable {
     }
 
     package var status: HTTPResponseStatus
-    package var headers: HTTPHeaders
+    package var headers: ResponseHeaders
     package var body: Body
 
     package init(
         _ status: HTTPResponseStatus,
-        headers: HTTPHeaders = [:],
+        headers: ResponseHeaders = ResponseHeaders(),
         body: Body = .none
     ) {
         self.status = status

@@ -1,5 +1,6 @@
 import NIOCore
 import NIOHTTP1
+import StoreModel
 
 /// Encodes the responses of one connection as HTTP/1 bytes.
 ///
@@ -22,40 +23,30 @@ struct ResponseEncoder {
 
     /// The status line and the headers, with those that frame the body.
     ///
-    /// `length` is that of the body; a `Content-Length` among the headers takes precedence. Without
-    /// both, a body is chunked in HTTP/1.1. `connection` replaces the `Connection` header.
+    /// `length` is that of the body; ``ResponseHeaders/contentLength`` takes precedence. Without
+    /// both, a body is chunked in HTTP/1.1. `connection` is the value of `Connection`.
     mutating func head(
         _ status: HTTPResponseStatus,
-        _ headers: HTTPHeaders,
+        _ headers: ResponseHeaders,
         version: HTTPVersion,
         length: UInt64?,
         connection: String?
     ) -> ByteBuffer {
         self.text.removeAll(keepingCapacity: true)
-        self.write(version == .http1_0 ? "HTTP/1.0 " : "HTTP/1.1 ")
-        self.write(status == .ok ? "200 OK" : "\(status.code) \(status.reasonPhrase)")
-        self.write("\r\n")
-        let mayHaveBody = status.mayHaveResponseBody
-        var isDelimited = !mayHaveBody
-        for (name, value) in headers {
-            switch FramingHeader(name) {
-            case .contentLength:
-                guard mayHaveBody else { continue }
-                isDelimited = true
-            case .transferEncoding: continue
-            case .connection where connection != nil: continue
-            default: break
-            }
-            self.write(name, value)
+        self.text.append(literal: version == .http1_0 ? "HTTP/1.0 " : "HTTP/1.1 ")
+        self.text.append(text: status == .ok ? "200 OK" : "\(status.code) \(status.reasonPhrase)")
+        self.text.append(literal: "\r\n")
+        self.text += headers.lines
+        let length = headers.contentLength ?? length
+        if let length, status.mayHaveResponseBody {
+            self.text.append(literal: "Content-Length: ")
+            self.text.append(number: length)
+            self.text.append(literal: "\r\n")
         }
-        if let length, !isDelimited {
-            self.write("Content-Length", String(length))
-            isDelimited = true
-        }
-        if let connection { self.write("Connection", connection) }
-        self.isChunked = !isDelimited && version != .http1_0
-        if self.isChunked { self.write("transfer-encoding", "chunked") }
-        self.write("\r\n")
+        if let connection { self.text.append(text: "Connection: \(connection)\r\n") }
+        self.isChunked = length == nil && status.mayHaveResponseBody && version != .http1_0
+        if self.isChunked { self.text.append(literal: "transfer-encoding: chunked\r\n") }
+        self.text.append(literal: "\r\n")
         self.buffer.clear(minimumCapacity: self.text.count)
         self.buffer.writeBytes(self.text)
         let head = self.buffer
@@ -66,18 +57,5 @@ struct ResponseEncoder {
     /// The line before a chunk.
     static func chunkHead(bytes: Int) -> ByteBuffer {
         ByteBuffer(string: "\(String(bytes, radix: 16))\r\n")
-    }
-
-    private mutating func write(_ name: String, _ value: String) {
-        self.write(name)
-        self.write(": ")
-        self.write(value)
-        self.write("\r\n")
-    }
-
-    @inline(__always)
-    private mutating func write(_ text: String) {
-        var text = text
-        text.withUTF8 { unsafe self.text.append(contentsOf: $0) }
     }
 }

@@ -63,7 +63,7 @@ struct LoadShedderTests {
                 $0.status = 412
                 $0.responseBegin = time.now
             }
-            shedder.record(record.current, from: start)
+            record.update { shedder.record($0, from: start) }
             #expect(shedder.share(at: time.now) == .max)
         }
     }

@@ -1,8 +1,6 @@
 import Logging
 import Synchronization
 
-@testable import S3Gateway
-
 /// Log handler that collects the metadata of all lines.
 final class LogLines: LogHandler {
     private let lines = Mutex<[Logger.Metadata]>([])
@@ -36,14 +34,6 @@ final class LogLines: LogHandler {
     }
 
     func log(event: LogEvent) {
-        var metadata: Logger.Metadata = [:]
-        for (name, value) in event.metadata ?? [:] {
-            if case .stringConvertible(let value as any LogFields) = value {
-                value.forEach { metadata[$0] = "\($1)" }
-            } else {
-                metadata[name] = value
-            }
-        }
-        self.lines.withLock { $0.append(metadata) }
+        self.lines.withLock { $0.append(event.metadata ?? [:]) }
     }
 }

@@ -8,7 +8,7 @@ struct ResponseEncoderTests {
     /// The lines of a head, and whether chunks follow it.
     private static func head(
         _ status: HTTPResponseStatus,
-        _ headers: HTTPHeaders,
+        _ headers: ResponseHeaders,
         version: HTTPVersion = .http1_1,
         length: UInt64? = nil,
         connection: String? = nil
@@ -30,9 +30,20 @@ struct ResponseEncoderTests {
             Self.head(.ok, ["ETag": "a"], length: 5)
                 == "HTTP/1.1 200 OK\r\nETag: a\r\nContent-Length: 5\r\n\r\n"
         )
+        var headers = ResponseHeaders()
+        headers.contentLength = 9
         #expect(
-            Self.head(.ok, ["content-LENGTH": "9", "Transfer-Encoding": "chunked"], length: 0)
-                == "HTTP/1.1 200 OK\r\ncontent-LENGTH: 9\r\n\r\n"
+            Self.head(.ok, headers, length: 0) == "HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n"
+        )
+    }
+
+    @Test("A value cannot add a line, and a replaced field occurs once")
+    func fields() {
+        var headers: ResponseHeaders = ["Expires": "1", "A": "b\r\nC: d", "expires": "2", "E": ""]
+        headers.replaceOrAdd(name: "EXPIRES", value: "3")
+        #expect(
+            Self.head(.noContent, headers)
+                == "HTTP/1.1 204 No Content\r\nA: b  C: d\r\nE: \r\nEXPIRES: 3\r\n\r\n"
         )
     }
 
@@ -48,16 +59,16 @@ struct ResponseEncoderTests {
     @Test("A status without a body has neither a length nor chunks")
     func withoutBody() {
         #expect(
-            Self.head(.notModified, ["Content-Length": "9"], length: 0)
+            Self.head(.notModified, [:], length: 9)
                 == "HTTP/1.1 304 Not Modified\r\n\r\n"
         )
         #expect(Self.head(.noContent, [:]) == "HTTP/1.1 204 No Content\r\n\r\n")
     }
 
-    @Test("The state of the connection replaces the Connection header")
+    @Test("The state of the connection is in the Connection header")
     func connection() {
         #expect(
-            Self.head(.noContent, ["connection": "keep-alive"], connection: "close")
+            Self.head(.noContent, [:], connection: "close")
                 == "HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n"
         )
     }

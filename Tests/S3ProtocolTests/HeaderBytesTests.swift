@@ -1,3 +1,4 @@
+import StoreModel
 import Testing
 
 @testable import S3Protocol

@@ -2,7 +2,7 @@ import Dispatch
 import Foundation
 import Logging
 import Runtime
-import S3Gateway
+import S3Protocol
 import Synchronization
 import Testing
 
@@ -78,49 +78,35 @@ struct LogRecordTests {
         #expect(lines.first?.contains("\"op\":\"put\",\"request_id\":1") == true)
     }
 
-    private struct Request: LogFields {
-        func forEach(_ body: (String, LogFieldValue) -> Void) {
-            body("bucket", .text("42"))
-            body("bytes_in", .number(18_446_744_073_709_551_615))
-            body("key", .text("a\"b\n"))
-            body("op", .text(""))
-        }
+    @Test("The line of a request has the common fields; its texts are never numbers")
+    func request() throws {
+        let lines = WrittenLines()
+        let output = LogOutput(write: lines.take)
+        let log = JSONRequestLog(node: "n1", output: output)
+        var line = log.beginLine()
+        line.add("bucket", text: "42")
+        line.add("bytes_in", number: .max)
+        line.add("key", text: "a\"b\n")
+        line.add("op", text: "")
+        log.write(line)
+        output.flush()
+        let expected =
+            #"Z","level":"info","msg":"request","node":"n1","component":"s3","#
+            + #""bucket":"42","bytes_in":18446744073709551615,"key":"a\"b\n"}"#
+        #expect(lines.all.map { $0.hasSuffix(expected) } == [true])
     }
 
-    @Test("A value with several fields is written as these fields, in both formats")
-    func fields() throws {
-        let log: (Logger) -> Void = { logger in
-            logger.info(
-                "request",
-                metadata: ["request": .stringConvertible(Request()), "a": "1", "z": "2"]
-            )
-        }
-        let json = try #require(self.lines(.json, log).first)
-        let object = try JSONSerialization.jsonObject(with: Data(json.utf8)) as? [String: Any]
-        let fields = try #require(object)
-        // Text fields are strings, even if they look like numbers.
-        #expect(fields["bucket"] as? String == "42")
-        #expect(fields["bytes_in"] as? UInt64 == .max)
-        #expect(fields["key"] as? String == "a\"b\n")
-        #expect(fields["a"] as? Int == 1)
-        #expect(Set(fields.keys).isDisjoint(with: ["op", "request"]))
-        let console = try #require(self.lines(.console, log).first)
-        #expect(console.hasSuffix("  a=1  bucket=42  bytes_in=\(UInt64.max)  key=a\"b?  op=  z=2"))
-    }
-
-    @Test("Lines of a request have its id as a string; the request's own line has it once")
+    @Test("Lines of a request have its id as a string")
     func requestID() throws {
         let provider = Logger.MetadataProvider { ["request_id": "1234567890123456"] }
         let lines = self.lines(.json, provider: provider) { logger in
             logger.info("chunk read")
-            logger.info("request", metadata: ["request": .stringConvertible(Request())])
             let context = RequestContext(id: 0x1234_5678_9012_3456)
             logger.info("slow request", metadata: ["request_id": .stringConvertible(context)])
         }
-        try #require(lines.count == 3)
+        try #require(lines.count == 2)
         #expect(lines[0].contains(#""request_id":"1234567890123456""#))
-        #expect(!lines[1].contains("request_id"))
-        #expect(lines[2].contains(#""request_id":"1234567890123456""#))
+        #expect(lines[1].contains(#""request_id":"1234567890123456""#))
     }
 }
 

@@ -35,7 +35,7 @@ final class AccessControl: StoreClient {
             return request
         }
         try await self.checkExpectedOwner(request)
-        guard !request.sender.isRoot else { return request.with(.root, access: nil) }
+        guard !request.sender.isRoot else { return request }
         let access = await self.access(of: request.sender, to: try await self.bucket(request))
         // The keys of a DeleteObjects are authorized one by one, a part together with its upload.
         guard operation != .deleteObjects, operation != .getPart else {

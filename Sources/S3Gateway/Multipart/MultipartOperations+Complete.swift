@@ -1,5 +1,4 @@
 import HTTPServer
-import NIOHTTP1
 import ObjectStore
 import Runtime
 import S3Protocol
@@ -71,7 +70,7 @@ extension MultipartOperations {
         _ summary: ObjectSummary,
         _ request: GatewayRequest
     ) -> KeepAliveResponse.Content {
-        var headers = HTTPHeaders()
+        var headers = ResponseHeaders()
         headers.addNewVersion(summary.name)
         headers.addExpiry(summary.expiry)
         return KeepAliveResponse.Content(

@@ -49,7 +49,7 @@ extension MultipartOperations {
         guard let range = response.range else { return .empty(.notModified, headers: headers) }
         let bytes = range.upperBound - range.lowerBound
         guard bytes > 0 else {
-            headers.add(name: "Content-Length", value: "0")
+            headers.contentLength = 0
             return .empty(response.status, headers: headers)
         }
         let reader = part.read(range)
@@ -67,7 +67,7 @@ private struct PartResponse {
     /// 200, 206 or 304.
     let status: HTTPResponseStatus
     /// All but `Content-Length`.
-    let headers: HTTPHeaders
+    let headers: ResponseHeaders
     /// Offsets in the part; nil for 304.
     let range: Range<UInt64>?
 
@@ -78,7 +78,7 @@ private struct PartResponse {
         _ request: [HeaderField],
         at now: CalendarTime
     ) throws(S3Error) {
-        var headers: HTTPHeaders = ["ETag": "\"\(part.etag)\"", "Accept-Ranges": "bytes"]
+        var headers: ResponseHeaders = ["ETag": "\"\(part.etag)\"", "Accept-Ranges": "bytes"]
         headers.addState(of: whole)
         let modified = part.modified.calendarTime
         guard try request.needsContent(etag: part.etag, modified: modified, at: now) else {
@@ -98,7 +98,7 @@ private struct PartResponse {
     }
 }
 
-extension HTTPHeaders {
+extension ResponseHeaders {
     /// Adds the state of the upload, and the version and storage class.
     fileprivate mutating func addState(of whole: FoundPart.Whole) {
         let storageClass: StorageClass

@@ -1,4 +1,4 @@
-import NIOHTTP1
+import HTTPServer
 import ObjectStore
 import S3Protocol
 import StoreModel
@@ -74,7 +74,7 @@ extension MultipartOperations {
         _ copied: CopyPartResult,
         of upload: UploadSummary
     ) -> KeepAliveResponse.Content {
-        var headers: HTTPHeaders = [
+        var headers: ResponseHeaders = [
             "x-triolet-copy-mode": copied.mode.rawValue,
             "x-triolet-copy-bytes-moved": String(copied.bytesMoved),
         ]

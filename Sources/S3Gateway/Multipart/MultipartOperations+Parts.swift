@@ -1,3 +1,4 @@
+import HTTPServer
 import NIOHTTP1
 import ObjectStore
 import S3Protocol
@@ -21,7 +22,7 @@ extension MultipartOperations {
         let part = try await self.withS3Errors(request.uploadSubject) { () throws(ClusterError) in
             try await self.store.putPart(put, body: body)
         }
-        var headers: HTTPHeaders = ["ETag": "\"\(part.etag)\""]
+        var headers: ResponseHeaders = ["ETag": "\"\(part.etag)\""]
         let shown = checks.promised ?? upload.checksum?.algorithm
         headers.addChecksums(part.checksums.filter { $0.algorithm == shown }, withType: false)
         return .empty(.ok, headers: headers)

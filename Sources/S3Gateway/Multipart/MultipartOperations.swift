@@ -1,3 +1,4 @@
+import HTTPServer
 import NIOHTTP1
 import ObjectStore
 import Runtime
@@ -40,7 +41,7 @@ final class MultipartOperations: StoreClient {
         let upload = try await self.withS3Errors(request.subject) { () throws(ClusterError) in
             try await self.store.createUpload(create)
         }
-        var responseHeaders: HTTPHeaders = [:]
+        var responseHeaders: ResponseHeaders = [:]
         if let checksum = upload.checksum {
             responseHeaders.add(name: "x-amz-checksum-algorithm", value: checksum.algorithm.name)
             responseHeaders.add(name: ChecksumType.header, value: checksum.type.rawValue)

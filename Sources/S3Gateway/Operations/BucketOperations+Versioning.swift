@@ -1,3 +1,4 @@
+import HTTPServer
 import NIOHTTP1
 import ObjectStore
 import S3Protocol
@@ -85,7 +86,7 @@ extension VersionName {
     }
 }
 
-extension HTTPHeaders {
+extension ResponseHeaders {
     /// Adds the version id; none in a bucket that never had versioning.
     mutating func addVersion(_ name: VersionName?) {
         if let name { self.add(name: "x-amz-version-id", value: name.description) }

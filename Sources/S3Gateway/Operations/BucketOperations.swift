@@ -1,3 +1,4 @@
+import HTTPServer
 import NIOHTTP1
 import ObjectStore
 import S3Protocol
@@ -120,7 +121,7 @@ final class BucketOperations: StoreClient {
 
     func headBucket(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
         try await self.checkBucket(request)
-        var headers: HTTPHeaders = [
+        var headers: ResponseHeaders = [
             "x-amz-bucket-region": self.settings.region,
             "x-amz-bucket-arn": request.bucket.arn,
             "x-amz-access-point-alias": "false",

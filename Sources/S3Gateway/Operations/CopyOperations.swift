@@ -1,3 +1,4 @@
+import HTTPServer
 import NIOCore
 import NIOHTTP1
 import ObjectStore
@@ -106,9 +107,8 @@ final class CopyOperations: StoreClient {
         }
     }
 
-    private static func headers(_ copied: CopyResult) -> HTTPHeaders {
-        var headers = HTTPHeaders()
-        headers.reserveCapacity(ObjectResponse.usualHeaders)
+    private static func headers(_ copied: CopyResult) -> ResponseHeaders {
+        var headers = ResponseHeaders()
         headers.add(name: "x-triolet-copy-mode", value: copied.mode.rawValue)
         headers.add(name: "x-triolet-copy-bytes-moved", value: String(copied.bytesMoved))
         headers.addVersion(copied.summary.name)

@@ -22,7 +22,7 @@ final class KeepAliveResponse: Sendable {
     /// The response to a success.
     struct Content: Sendable {
         /// Omitted if the response began before they were known.
-        let headers: HTTPHeaders
+        let headers: ResponseHeaders
         /// Writes the content of the root element.
         let write: @Sendable (inout XMLWriter) -> Void
     }
@@ -157,7 +157,7 @@ final class KeepAliveResponse: Sendable {
     }
 
     private func begin() async {
-        var headers = HTTPHeaders()
+        var headers = ResponseHeaders()
         self.identity.addHeaders(
             to: &headers,
             server: self.settings.serverName,

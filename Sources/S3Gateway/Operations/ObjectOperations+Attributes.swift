@@ -1,4 +1,4 @@
-import NIOHTTP1
+import HTTPServer
 import ObjectStore
 import S3Protocol
 import StoreModel
@@ -21,7 +21,7 @@ extension ObjectOperations {
                 try await object.parts()
             }
         }
-        var headers: HTTPHeaders = ["Last-Modified": summary.modified.calendarTime.httpDate]
+        var headers: ResponseHeaders = ["Last-Modified": summary.modified.calendarTime.httpDate]
         headers.addVersion(summary.name)
         let document = XMLWriter.document("GetObjectAttributesResponse") { writer in
             // In the order of the schema, not in that of the request.

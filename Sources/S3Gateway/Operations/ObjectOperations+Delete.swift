@@ -1,3 +1,4 @@
+import HTTPServer
 import NIOHTTP1
 import ObjectStore
 import S3Protocol
@@ -19,7 +20,7 @@ extension ObjectOperations {
         let deleted = try await self.withS3Errors(subject) { () throws(ClusterError) in
             try await self.store.delete(deletion)
         }
-        var headers = HTTPHeaders()
+        var headers = ResponseHeaders()
         headers.addVersion(deleted.version)
         if deleted.isMarker { headers.add(name: "x-amz-delete-marker", value: "true") }
         return .empty(.noContent, headers: headers)

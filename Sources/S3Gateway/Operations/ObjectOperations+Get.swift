@@ -58,7 +58,7 @@ extension ObjectOperations {
             return .empty(.notModified, headers: response.headers)
         }
         if request.method == .HEAD || response.range.isEmpty {
-            response.headers.add(name: "Content-Length", value: String(response.bytes))
+            response.headers.contentLength = response.bytes
             return .empty(response.status, headers: response.headers)
         }
         let reader = object.read(response.range)

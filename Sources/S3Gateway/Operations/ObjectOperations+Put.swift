@@ -1,3 +1,4 @@
+import HTTPServer
 import NIOHTTP1
 import ObjectStore
 import S3Protocol
@@ -11,7 +12,7 @@ extension ObjectOperations {
             checks: try BodyChecks.ofObject(request.headers)
         )
         let summary = try await self.put(body, condition, request)
-        var headers = HTTPHeaders(ofNew: summary)
+        var headers = ResponseHeaders(ofNew: summary)
         if summary.storageClass != .standard {
             headers.add(name: "x-amz-storage-class", value: summary.storageClass.rawValue)
         }
@@ -58,11 +59,10 @@ extension StorageClass {
     }
 }
 
-extension HTTPHeaders {
+extension ResponseHeaders {
     /// The headers that describe an object just stored.
     init(ofNew summary: ObjectSummary) {
         self.init()
-        self.reserveCapacity(ObjectResponse.usualHeaders)
         self.add(name: "ETag", value: "\"\(summary.etag)\"")
         self.addNewVersion(summary.name)
         self.addExpiry(summary.expiry)

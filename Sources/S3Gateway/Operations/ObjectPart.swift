@@ -1,4 +1,4 @@
-import NIOHTTP1
+import HTTPServer
 import ObjectStore
 import S3Protocol
 import StoreModel
@@ -70,7 +70,7 @@ extension [HeaderField] {
     var wantsChecksums: Bool { self.first("x-amz-checksum-mode")?.uppercased() == "ENABLED" }
 }
 
-extension HTTPHeaders {
+extension ResponseHeaders {
     /// Adds the checksum of a part.
     mutating func addChecksums(of part: ObjectPart) {
         guard let type = part.type, !part.checksums.isEmpty else { return }

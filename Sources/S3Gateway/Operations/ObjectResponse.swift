@@ -1,3 +1,4 @@
+import HTTPServer
 import NIOHTTP1
 import ObjectStore
 import S3Protocol
@@ -13,12 +14,9 @@ struct ObjectResponse {
     /// 200, 206 or 304.
     let status: HTTPResponseStatus
     /// All but `Content-Length`.
-    var headers: HTTPHeaders
+    var headers: ResponseHeaders
     /// Offsets in the object, within its size.
     let range: Range<UInt64>
-
-    /// Initial capacity, sufficient for most objects and the headers that all responses have.
-    static let usualHeaders = 16
 
     /// Bytes of ``range``.
     var bytes: UInt64 { self.range.upperBound - self.range.lowerBound }
@@ -33,8 +31,7 @@ struct ObjectResponse {
         parts: PartList? = nil
     ) throws(S3Error) {
         let modified = summary.modified.calendarTime
-        var headers = HTTPHeaders()
-        headers.reserveCapacity(Self.usualHeaders)
+        var headers = ResponseHeaders()
         headers.add(name: "ETag", value: "\"\(summary.etag)\"")
         headers.add(name: "Last-Modified", value: modified.httpDate)
         headers.add(name: "Accept-Ranges", value: "bytes")
@@ -126,7 +123,7 @@ extension [HeaderField] {
     }
 }
 
-extension HTTPHeaders {
+extension ResponseHeaders {
     /// - Precondition: the range is not empty.
     mutating func addContentRange(_ range: Range<UInt64>, of size: UInt64) {
         self.add(

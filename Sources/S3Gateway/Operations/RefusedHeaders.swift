@@ -9,7 +9,8 @@ enum RefusedHeaders {
     ///
     /// - Throws: `NotImplemented`.
     static func check(_ headers: [HeaderField], hasEncryptedDisks: Bool) throws(S3Error) {
-        for header in headers {
+        for index in headers.indices where headers[index].prefix == .amazon {
+            let header = headers[index]
             guard let what = Self.missing(header) else { continue }
             let named = "\(what) (the header \(header.name))"
             guard what != Self.managed else {
@@ -32,10 +33,8 @@ enum RefusedHeaders {
     /// The unsupported feature that the header requests; nil if there is none.
     private static func missing(_ header: HeaderField) -> String? {
         let name = header.name
-        // Fast path: most headers have another prefix, or belong to the signature.
-        guard name.hasPrefix("x-amz-"), name != "x-amz-date", name != "x-amz-content-sha256" else {
-            return nil
-        }
+        // Fast path: these belong to the signature.
+        guard name != "x-amz-date", name != "x-amz-content-sha256" else { return nil }
         if name.hasPrefix(Self.ofCustomer) || name.hasPrefix(Self.ofCustomerOfSource) {
             return "Encryption by the server with a key of the client, SSE-C"
         }

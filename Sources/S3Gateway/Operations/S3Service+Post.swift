@@ -98,7 +98,7 @@ extension S3Service {
         _ summary: ObjectSummary
     ) -> GatewayResponse {
         let key = PercentEncoding.encode(request.object.key.bytes)
-        var headers = HTTPHeaders(ofNew: summary)
+        var headers = ResponseHeaders(ofNew: summary)
         if case .redirect(let url) = success {
             let query = "bucket=\(request.bucket)&key=\(key)&etag=%22\(summary.etag)%22"
             headers.add(name: "Location", value: Self.url(url, adding: query))

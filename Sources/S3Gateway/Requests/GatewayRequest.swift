@@ -21,6 +21,7 @@ final class GatewayRequest: Sendable {
     let receivedBody: ReceivedBody?
     /// The bucket's access control; nil for the root user, and for requests without a bucket.
     let access: BucketAccess?
+    /// Until the request is authorized, only the root user may do anything.
     let authorization: Authorization
     /// Whether it is a POST form, whose fields are the headers.
     let isForm: Bool
@@ -36,7 +37,7 @@ final class GatewayRequest: Sendable {
         received: CalendarTime,
         receivedBody: ReceivedBody? = nil,
         access: BucketAccess? = nil,
-        authorization: Authorization = .none,
+        authorization: Authorization? = nil,
         isForm: Bool = false
     ) {
         self.method = method
@@ -49,7 +50,7 @@ final class GatewayRequest: Sendable {
         self.received = received
         self.receivedBody = receivedBody
         self.access = access
-        self.authorization = authorization
+        self.authorization = authorization ?? (sender.isRoot ? .root : .none)
         self.isForm = isForm
     }
 

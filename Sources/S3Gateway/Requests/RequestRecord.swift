@@ -71,8 +71,6 @@ final class RequestRecord: Sendable {
             throw error
         }
     }
-
-    var current: Fields { self.fields.withLock { $0 } }
 }
 
 extension TimeSource {

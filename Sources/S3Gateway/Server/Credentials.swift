@@ -2,7 +2,7 @@ package import ObjectStore
 package import S3Protocol
 
 /// A user: can sign requests and own buckets and objects.
-package struct S3User: Hashable, Sendable {
+package final class S3User: Hashable, Sendable {
     /// Canonical id, as in ACLs and lists.
     package let id: String
     package let displayName: String
@@ -22,18 +22,26 @@ package struct S3User: Hashable, Sendable {
         self.account = account
         self.isRoot = isRoot
     }
+
+    package static func == (left: S3User, right: S3User) -> Bool {
+        (left.id, left.displayName, left.account, left.isRoot)
+            == (right.id, right.displayName, right.account, right.isRoot)
+    }
+
+    package func hash(into hasher: inout Hasher) { hasher.combine(self.id) }
 }
 
 /// The secret key and the user of an access key.
-package struct Credential: Hashable, Sendable {
+package final class Credential: Sendable {
     package let secret: SecretKey
     package let owner: S3User
     /// Valid too, while ``secret`` is being rotated.
-    package var previousSecret: SecretKey?
+    package let previousSecret: SecretKey?
 
-    package init(secret: SecretKey, owner: S3User) {
+    package init(secret: SecretKey, owner: S3User, previousSecret: SecretKey? = nil) {
         self.secret = secret
         self.owner = owner
+        self.previousSecret = previousSecret
     }
 }
 

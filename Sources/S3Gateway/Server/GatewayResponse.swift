@@ -11,7 +11,7 @@ enum GatewayResponse {
     case sent(bytes: UInt64, error: S3Error?)
 
     /// An XML document.
-    static func xml(_ document: [UInt8], headers: HTTPHeaders = [:]) -> GatewayResponse {
+    static func xml(_ document: [UInt8], headers: ResponseHeaders = [:]) -> GatewayResponse {
         var headers = headers
         headers.add(name: "Content-Type", value: "application/xml")
         return .whole(
@@ -22,14 +22,16 @@ enum GatewayResponse {
     /// `length` bytes that are read while the response is sent.
     static func stream(
         _ status: HTTPResponseStatus,
-        headers: HTTPHeaders,
+        headers: ResponseHeaders,
         _ body: any ResponseStream,
         length: UInt64
     ) -> GatewayResponse {
         .whole(HTTPResponse(status, headers: headers, body: .stream(length: length, body)))
     }
 
-    static func empty(_ status: HTTPResponseStatus, headers: HTTPHeaders = [:]) -> GatewayResponse {
+    static func empty(_ status: HTTPResponseStatus, headers: ResponseHeaders = [:])
+        -> GatewayResponse
+    {
         .whole(HTTPResponse(status, headers: headers))
     }
 }

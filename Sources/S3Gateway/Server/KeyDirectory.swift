@@ -44,9 +44,9 @@ package final class KeyDirectory: Credentials {
     private let readKeys: @Sendable () async throws(ClusterError) -> [AccessKey]
     private let environment: Environment
     private let state = Mutex(State())
-    /// The root user's secrets if they differ from those of ``fixed``, and the previous one's last
-    /// use.
-    private let rotation = Mutex<(secrets: [SecretKey], used: MonotonicInstant?)>(([], nil))
+    /// The root user's credential if it differs from that of ``fixed``, and the last use of its
+    /// previous secret.
+    private let rotation = Mutex<(root: Credential?, used: MonotonicInstant?)>((nil, nil))
 
     /// The settings' keys and users, `fixed`, take precedence over the cluster's.
     ///
@@ -94,7 +94,17 @@ package final class KeyDirectory: Credentials {
     /// Replaces the root user's secret; a second one is its previous secret.
     package func setRootSecrets(_ secrets: [SecretKey]) {
         precondition((1...2).contains(secrets.count), "At most two secrets are valid.")
-        self.rotation.withLock { $0 = (secrets, $0.secrets == secrets ? $0.used : nil) }
+        let root = Credential(
+            secret: secrets[0],
+            owner: self.root,
+            previousSecret: secrets.dropFirst().first
+        )
+        self.rotation.withLock { rotation in
+            let isSame =
+                rotation.root?.secret == root.secret
+                && rotation.root?.previousSecret == root.previousSecret
+            rotation = (root, isSame ? rotation.used : nil)
+        }
     }
 
     package func recordUseOfPreviousSecret() {
@@ -108,11 +118,7 @@ package final class KeyDirectory: Credentials {
 
     private func rotated(_ credential: Credential) -> Credential {
         guard credential.owner.isRoot else { return credential }
-        let secrets = self.rotation.withLock { $0.secrets }
-        guard let secret = secrets.first else { return credential }
-        var rotated = Credential(secret: secret, owner: credential.owner)
-        rotated.previousSecret = secrets.count > 1 ? secrets[1] : nil
-        return rotated
+        return self.rotation.withLock { $0.root } ?? credential
     }
 
     // MARK: Cache

@@ -1,4 +1,4 @@
-import NIOHTTP1
+import HTTPServer
 import Runtime
 import S3Protocol
 import StoreModel
@@ -19,7 +19,7 @@ struct ResponseIdentity {
     }
 
     /// Adds the headers that all responses have.
-    func addHeaders(to headers: inout HTTPHeaders, server: String, date: String) {
+    func addHeaders(to headers: inout ResponseHeaders, server: String, date: String) {
         headers.add(name: "x-amz-request-id", value: self.requestID)
         headers.add(name: "x-amz-id-2", value: self.hostID)
         headers.add(name: "Date", value: date)

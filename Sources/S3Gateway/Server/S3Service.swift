@@ -27,13 +27,16 @@ package final class S3Service: HTTPResponder {
     private let dates = DateHeader()
     private let overload: OverloadLog
     private let logger: Logger
+    private let requestLog: (any RequestLog)?
 
+    /// Without a `requestLog` the lines of requests go to the logger.
     package init(
         store: any ObjectStore,
         credentials: any Credentials,
         settings: S3Settings,
         environment: Environment,
-        logger: Logger
+        logger: Logger,
+        requestLog: (any RequestLog)? = nil
     ) {
         self.settings = settings
         self.environment = environment
@@ -66,6 +69,7 @@ package final class S3Service: HTTPResponder {
         self.slots = RequestSlots(count: settings.requestsMax)
         self.overload = OverloadLog(requestsMax: settings.requestsMax, logger: logger)
         self.logger = logger
+        self.requestLog = requestLog
     }
 
     private var now: CalendarTime { self.environment.time.calendarTime }
@@ -92,11 +96,12 @@ package final class S3Service: HTTPResponder {
                 await self.refuse(exchange, error, identity, record)
             }
         }
-        let fields = record.current
-        self.shedder.record(fields, from: started)
         let duration = self.environment.time.now.elapsed(since: started)
-        self.instruments.count(fields, duration: duration)
-        self.log(fields, identity, exchange.client, head, duration: duration)
+        record.update { fields in
+            self.shedder.record(fields, from: started)
+            self.instruments.count(fields, duration: duration)
+            self.log(fields, identity, exchange.client, head, duration: duration)
+        }
     }
 
     /// Answers a request if its user has a free slot.
@@ -246,8 +251,7 @@ package final class S3Service: HTTPResponder {
             if self.settings.hasEncryptedDisks {
                 DiskEncryption.report(in: &response, to: operation)
             }
-            let cors = await self.buckets.corsHeaders(request)
-            if !cors.isEmpty { response.headers.add(contentsOf: cors) }
+            response.headers.add(contentsOf: await self.buckets.corsHeaders(request))
             await self.send(response, on: request.exchange, request.record)
         }
     }
@@ -328,7 +332,7 @@ package final class S3Service: HTTPResponder {
         _ error: S3Error,
         _ identity: ResponseIdentity,
         _ record: RequestRecord,
-        _ headers: HTTPHeaders = [:]
+        _ headers: ResponseHeaders = [:]
     ) async {
         record.update {
             $0.error = error.code.rawValue
@@ -376,13 +380,23 @@ package final class S3Service: HTTPResponder {
         _ head: HTTPRequestHead? = nil,
         duration: Duration = .zero
     ) {
-        let line = RequestLine(
-            fields: fields,
-            requestID: identity.requestID,
-            milliseconds: duration.wholeMicroseconds / 1_000,
-            remote: client.text,
-            userAgent: head?.headers.first(name: "user-agent")
-        )
-        self.logger.info("request", metadata: ["request": .stringConvertible(line)])
+        func write(to line: inout some LogFields) {
+            fields.write(
+                to: &line,
+                requestID: identity.requestID,
+                milliseconds: duration.wholeMicroseconds / 1_000,
+                remote: client.text,
+                userAgent: head?.headers.first(name: "user-agent")
+            )
+        }
+        if let log = self.requestLog {
+            var line = log.beginLine()
+            write(to: &line)
+            log.write(line)
+        } else if self.logger.logLevel <= .info {
+            var metadata = Logger.Metadata()
+            write(to: &metadata)
+            self.logger.info("request", metadata: metadata)
+        }
     }
 }

@@ -79,7 +79,8 @@ enum BucketDocuments {
     }
 
     /// Headers of the response to a write.
-    static func headers(afterSetting kind: BucketDocument.Kind, _ kept: [UInt8]) -> HTTPHeaders {
+    static func headers(afterSetting kind: BucketDocument.Kind, _ kept: [UInt8]) -> ResponseHeaders
+    {
         guard kind == .lifecycle, let rules = try? LifecycleRules(decoding: kept) else {
             return [:]
         }

@@ -1,3 +1,4 @@
+import HTTPServer
 import NIOHTTP1
 import ObjectStore
 import S3Protocol
@@ -114,7 +115,7 @@ struct CORSRules: Hashable, Sendable {
         origin: String,
         method: String,
         headers: [String] = []
-    ) -> HTTPHeaders? {
+    ) -> ResponseHeaders? {
         for rule in self.rules where rule.methods.contains(method) {
             guard
                 let pattern = rule.origins.first(where: { $0.matches(origin) }),
@@ -123,7 +124,7 @@ struct CORSRules: Hashable, Sendable {
                 })
             else { continue }
             let isOpen = pattern.text == "*"
-            var response: HTTPHeaders = [
+            var response: ResponseHeaders = [
                 "Access-Control-Allow-Origin": isOpen ? "*" : origin,
                 "Access-Control-Allow-Methods": rule.methods.joined(separator: ", "),
                 "Vary":
@@ -194,11 +195,11 @@ extension BucketOperations {
     /// The CORS headers of a response; none for requests that are not from a page.
     ///
     /// If the rules cannot be read there are none either: the browser then withholds the response.
-    func corsHeaders(_ request: GatewayRequest) async -> HTTPHeaders {
+    func corsHeaders(_ request: GatewayRequest) async -> ResponseHeaders {
         guard request.method != .OPTIONS, let origin = request.headers.first("origin"),
             request.resource.bucket != nil,
             let rules = try? await self.corsRules(request)
-        else { return [:] }
+        else { return ResponseHeaders() }
         // Some clients name the method in the request itself.
         let method = request.headers.first("access-control-request-method")
         return rules.responseHeaders(origin: origin, method: method ?? request.method.rawValue)

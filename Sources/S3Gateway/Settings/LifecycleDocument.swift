@@ -1,4 +1,4 @@
-import NIOHTTP1
+import HTTPServer
 import S3Protocol
 import StoreModel
 
@@ -56,7 +56,7 @@ enum LifecycleDocument {
         }
     }
 
-    static func headers(_ rules: LifecycleRules) -> HTTPHeaders {
+    static func headers(_ rules: LifecycleRules) -> ResponseHeaders {
         [
             Self.sizeHeader:
                 rules.variesByStorageClass ? Self.sizes.varying : Self.sizes.same
@@ -370,7 +370,7 @@ extension LifecycleRule.Noncurrent {
     }
 }
 
-extension HTTPHeaders {
+extension ResponseHeaders {
     /// Adds `x-amz-expiration`: when the object expires, and by which rule.
     mutating func addExpiry(_ expiry: LifecycleExpiry?) {
         guard let expiry, let time = CalendarTime(shown: expiry.time) else { return }

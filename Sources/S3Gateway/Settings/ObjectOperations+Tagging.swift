@@ -1,3 +1,4 @@
+import HTTPServer
 import NIOHTTP1
 import ObjectStore
 import S3Protocol
@@ -27,8 +28,8 @@ extension ObjectOperations {
     }
 
     /// The version that was read or changed.
-    private static func headers(_ summary: ObjectSummary) -> HTTPHeaders {
-        var headers = HTTPHeaders()
+    private static func headers(_ summary: ObjectSummary) -> ResponseHeaders {
+        var headers = ResponseHeaders()
         headers.addVersion(summary.name)
         return headers
     }

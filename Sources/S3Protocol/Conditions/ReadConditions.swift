@@ -36,8 +36,8 @@ package struct ReadConditions: Hashable, Sendable {
     private init(_ headers: [HeaderField], prefix: String) {
         self.prefix = prefix
         // Most requests have no condition, and need none of the names.
-        let start = prefix.isEmpty ? "if-" : prefix
-        let isConditional = headers.contains { $0.name.hasPrefix(start) }
+        let start: HeaderField.Prefix = prefix.isEmpty ? .condition : .amazon
+        let isConditional = headers.indices.contains { headers[$0].prefix == start }
         func value(_ name: String) -> String? { isConditional ? headers.first(prefix + name) : nil }
         self.ifMatch = value("if-match").map(EntityTags.init(parsing:))
         self.ifNoneMatch = value("if-none-match").map(EntityTags.init(parsing:))

@@ -76,15 +76,16 @@ package enum RequestResource: Hashable, Sendable {
     }
 
     private static func bucket(in host: String?, _ domains: [String]) -> String? {
-        guard var host = host?.inLowerCase else { return nil }
-        if let colon = host.lastIndex(of: ":"), !host.hasSuffix("]") {
-            host = String(host[..<colon])
+        host?.inLowerCase.withBytes { host in
+            let end = host.lastIndex { $0 == UInt8(ascii: ":") || $0 == UInt8(ascii: "]") }
+            let name = end.map { host[$0] == UInt8(ascii: ":") ? host[0..<$0] : host } ?? host
+            var bucketBytes: Int?
+            for domain in domains where domain.withBytes({ name.hasSuffix($0) }) {
+                let dot = name.count - domain.utf8.count - 1
+                if dot < 0 { return nil }
+                if name[dot] == UInt8(ascii: ".") { bucketBytes = min(dot, bucketBytes ?? dot) }
+            }
+            return bucketBytes.map { name[0..<$0].string }
         }
-        if domains.contains(host) { return nil }
-        var longest = ""
-        for domain in domains where domain.utf8.count > longest.utf8.count {
-            if host.hasSuffix(domain), host.hasSuffix(".\(domain)") { longest = domain }
-        }
-        return longest.isEmpty ? nil : String(host.dropLast(longest.utf8.count + 1))
     }
 }

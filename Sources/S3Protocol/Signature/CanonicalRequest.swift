@@ -2,7 +2,7 @@ import Cryptography
 import StoreModel
 
 /// The parts of a request that signatures cover.
-package struct SignableRequest: Sendable {
+package final class SignableRequest: Sendable {
     package let method: String
     package let target: RequestTarget
     /// All headers, including `host`.

@@ -1,3 +1,5 @@
+import StoreModel
+
 /// Credential scope: the day and the region in which a signature is valid.
 package struct CredentialScope: Hashable, Sendable, CustomStringConvertible {
     package static let service = "s3"

@@ -2,7 +2,7 @@ import StoreModel
 
 extension SignatureClaim {
     /// Parses `AWS4-HMAC-SHA256 Credential=…, SignedHeaders=…, Signature=…`.
-    init(header text: String, _ request: SignableRequest) throws(S3Error) {
+    convenience init(header text: String, _ request: SignableRequest) throws(S3Error) {
         let header: AuthorizationHeader
         switch AuthorizationHeader.parse(text) {
         case .success(let parsed): header = parsed
@@ -34,20 +34,17 @@ extension SignatureClaim {
         let payload = try request.headers.first(PayloadHash.header).map { text throws(S3Error) in
             try PayloadHash(parsing: text)
         }
-        self.accessKey = pair.accessKey
-        self.scope = pair.scope
-        self.payload = payload ?? .unsigned
-        self.signedPayload = payload
-        self.isPresigned = false
-        self.signature = digest
-        self.signedHeaders = header.signedHeaders
-        self.time = time
-        self.signedAt = signedAt
-        self.expires = nil
+        self.init(
+            pair,
+            payload: (payload ?? .unsigned, payload),
+            signature: digest,
+            signedHeaders: header.signedHeaders,
+            time: (time, signedAt)
+        )
     }
 
     /// Parses the parameters of a presigned request.
-    init(query request: SignableRequest) throws(S3Error) {
+    convenience init(query request: SignableRequest) throws(S3Error) {
         let target = request.target
         for name in Self.parameters where target.query.count(where: { $0.name == name }) != 1 {
             throw Self.wrong(
@@ -90,22 +87,22 @@ extension SignatureClaim {
         guard
             let digest = Hexadecimal.bytes(target["X-Amz-Signature"] ?? ""), digest.count == 32
         else { throw Self.wrong("X-Amz-Signature is no SHA-256 in hexadecimal digits.") }
-        self.accessKey = pair.accessKey
-        self.scope = pair.scope
-        let names = target["X-Amz-SignedHeaders"] ?? ""
-        self.signedHeaders = names.withBytes { AuthorizationHeader.names($0) }
-        let payload = try Self.presignedPayload(request, self.signedHeaders)
-        self.payload = payload.said
-        self.signedPayload = payload.signed
-        self.isPresigned = true
-        self.signature = digest
-        self.time = time
-        self.signedAt = signedAt
-        self.expires = expires
+        let names = (target["X-Amz-SignedHeaders"] ?? "").withBytes {
+            AuthorizationHeader.names($0)
+        }
+        let payload = try Self.presignedPayload(request, names)
+        self.init(
+            pair,
+            payload: (payload.said, payload.signed),
+            signature: digest,
+            signedHeaders: names,
+            time: (time, signedAt),
+            expires: expires
+        )
     }
 
     /// Parses the signature fields of a form.
-    init(formCredential: String, time: String, signature: String) throws(S3Error) {
+    convenience init(formCredential: String, time: String, signature: String) throws(S3Error) {
         guard let pair = CredentialField.parse(formCredential),
             pair.service == CredentialScope.service
         else {
@@ -131,16 +128,13 @@ extension SignatureClaim {
                 signature
             )
         }
-        self.accessKey = pair.accessKey
-        self.scope = pair.scope
-        self.payload = .unsigned
-        self.signedPayload = .unsigned
-        self.isPresigned = false
-        self.signature = digest
-        self.signedHeaders = []
-        self.time = time
-        self.signedAt = signedAt
-        self.expires = nil
+        self.init(
+            pair,
+            payload: (.unsigned, .unsigned),
+            signature: digest,
+            signedHeaders: [],
+            time: (time, signedAt)
+        )
     }
 
     private static let parameters = [

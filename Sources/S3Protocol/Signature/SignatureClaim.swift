@@ -4,7 +4,7 @@ import StoreModel
 ///
 /// Only AWS4-HMAC-SHA256 is supported, in the `Authorization` header or in the query.
 /// Source: AWS, "Signature Version 4"; docs/reference/s3.md, "Signatures".
-package struct SignatureClaim: Sendable {
+package final class SignatureClaim: Sendable {
     /// Largest clock skew of a client, in seconds (15 minutes).
     static let skewSeconds: Int64 = 15 * 60
     /// Longest validity of a presigned request, in seconds (a week).
@@ -20,8 +20,6 @@ package struct SignatureClaim: Sendable {
     package let payload: PayloadHash
     /// The payload hash that is signed; nil if the request has none, as of curl 7.88 and older.
     let signedPayload: PayloadHash?
-    /// Whether the signature is in the query.
-    package let isPresigned: Bool
     let signature: [UInt8]
     let signedHeaders: [String]
     /// The unparsed time.
@@ -29,6 +27,26 @@ package struct SignatureClaim: Sendable {
     let signedAt: CalendarTime
     /// Seconds after ``signedAt``; nil for a header.
     let expires: Int64?
+
+    init(
+        _ credential: CredentialField,
+        payload: (declared: PayloadHash, signed: PayloadHash?),
+        signature: [UInt8],
+        signedHeaders: [String],
+        time: (text: String, parsed: CalendarTime),
+        expires: Int64? = nil
+    ) {
+        self.accessKey = credential.accessKey
+        self.scope = credential.scope
+        (self.payload, self.signedPayload) = payload
+        self.signature = signature
+        self.signedHeaders = signedHeaders
+        (self.time, self.signedAt) = time
+        self.expires = expires
+    }
+
+    /// Whether the signature is in the query.
+    package var isPresigned: Bool { self.expires != nil }
 
     /// Parses the signature of a request.
     ///
@@ -225,8 +243,10 @@ package struct SignatureClaim: Sendable {
             )
         }
         var bare: [String] = []
-        for header in request.headers where self.needsSignature(header.name) {
-            if !self.covers(header.name) { bare.append(header.name) }
+        let headers = request.headers
+        for index in headers.indices
+        where self.needsSignature(headers[index]) && !self.covers(headers[index].name) {
+            bare.append(headers[index].name)
         }
         guard !bare.isEmpty || !self.covers("host") else { return }
         throw S3Error(
@@ -237,9 +257,12 @@ package struct SignatureClaim: Sendable {
     }
 
     /// Whether the signature covers a header, or need not.
+    @inline(__always)
     private func covers(_ name: String) -> Bool {
         // The payload hash only describes the body, which is compared with it.
-        self.signedHeaders.contains { $0.utf8.count == name.utf8.count && $0 == name }
+        self.signedHeaders.indices.contains {
+            self.signedHeaders[$0].utf8.count == name.utf8.count && self.signedHeaders[$0] == name
+        }
             || self.isPresigned && name == PayloadHash.header
     }
 
@@ -248,8 +271,9 @@ package struct SignatureClaim: Sendable {
     /// Required for this server's own headers in presigned requests, to which a holder of the URL
     /// could add them. Elsewhere optional, since `triolet bench` of release 0.1.0 does not sign
     /// them.
-    private func needsSignature(_ name: String) -> Bool {
-        name == "host" || name.hasPrefix("x-amz-")
-            || self.isPresigned && name.hasPrefix("x-triolet-")
+    @inline(__always)
+    private func needsSignature(_ header: HeaderField) -> Bool {
+        header.prefix == .amazon || header.name == "host"
+            || self.isPresigned && header.name.hasPrefix("x-triolet-")
     }
 }

@@ -1,3 +1,5 @@
+import StoreModel
+
 /// Time in UTC with a resolution of one second, in the formats of S3 and HTTP.
 ///
 /// Years 1 to 9999 of the Gregorian calendar; no leap seconds.

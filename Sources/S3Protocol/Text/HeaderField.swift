@@ -1,5 +1,13 @@
 /// A header of a request or a response.
 package struct HeaderField: Hashable, Sendable {
+    /// The prefixes of names that each request is searched for.
+    package enum Prefix: Sendable {
+        /// `x-amz-`
+        case amazon
+        /// `if-`
+        case condition
+    }
+
     /// In lower case.
     package let name: String
     package let value: String
@@ -7,12 +15,15 @@ package struct HeaderField: Hashable, Sendable {
     ///
     /// Nil unless the name is ASCII: other strings can be equal with different lengths.
     fileprivate let nameBytes: Int?
+    /// Compared in place of the name, for the same reason.
+    package let prefix: Prefix?
 
     package init(_ name: String, _ value: String) {
         let name = name.inLowerCase
         self.name = name
         self.value = value
         self.nameBytes = name.withBytes { text in text.contains { $0 > 0x7F } ? nil : text.count }
+        self.prefix = name.hasPrefix("x-amz-") ? .amazon : name.hasPrefix("if-") ? .condition : nil
     }
 }
 

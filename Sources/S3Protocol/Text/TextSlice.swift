@@ -1,3 +1,5 @@
+import StoreModel
+
 /// A slice of the UTF-8 bytes of a string, for parsers that run for every request.
 ///
 /// Unlike a `Substring` it has no reference count, and compares bytes instead of characters.
@@ -37,6 +39,15 @@ struct TextSlice {
 
     func firstIndex(where isWanted: (UInt8) -> Bool) -> Int? {
         (0..<self.count).first { isWanted(self[$0]) }
+    }
+
+    func lastIndex(where isWanted: (UInt8) -> Bool) -> Int? {
+        (0..<self.count).last { isWanted(self[$0]) }
+    }
+
+    func hasSuffix(_ other: TextSlice) -> Bool {
+        let start = self.count - other.count
+        return start >= 0 && (0..<other.count).allSatisfy { self[start + $0] == other[$0] }
     }
 
     func contains(where isWanted: (UInt8) -> Bool) -> Bool {
@@ -100,24 +111,6 @@ extension String {
     }
 }
 
-/// Appending text at once; `+= text.utf8` creates and releases an iterator each time.
 extension [UInt8] {
     mutating func append(text: TextSlice) { unsafe self.append(contentsOf: text.bytes) }
-
-    package mutating func append(text: String) { text.withBytes { self.append(text: $0) } }
-
-    package mutating func append(literal: StaticString) {
-        unsafe self.append(
-            contentsOf: UnsafeBufferPointer(
-                start: literal.utf8Start,
-                count: literal.utf8CodeUnitCount
-            )
-        )
-    }
-
-    /// Appends decimal digits.
-    package mutating func append(number: UInt64) {
-        if number >= 10 { self.append(number: number / 10) }
-        self.append(0x30 + UInt8(number % 10))
-    }
 }

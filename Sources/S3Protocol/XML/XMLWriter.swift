@@ -1,3 +1,5 @@
+import StoreModel
+
 /// XML writer.
 ///
 /// Element names are trusted; text is escaped.

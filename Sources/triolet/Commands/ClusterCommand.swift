@@ -1,6 +1,7 @@
 import ArgumentParser
 import FoundationEssentials
 import Glibc
+import S3Protocol
 
 /// Runs several nodes on this machine, for evaluation and tests.
 struct ClusterCommand: AsyncParsableCommand {
@@ -106,7 +107,7 @@ struct ClusterCommand: AsyncParsableCommand {
                 let process = cluster.process(number)
                 if self.json {
                     Terminal.print(
-                        "{\"node\":\"n\(number)\",\"state\":\(LogRecord.quoted(state.text)),"
+                        "{\"node\":\"n\(number)\",\"state\":\(JSONLine.quoted(state.text)),"
                             + "\"pid\":\(process?.id ?? 0),\"s3\":\"\(cluster.plan.s3(number))\","
                             + "\"admin\":\"\(cluster.plan.admin(number))\"}"
                     )

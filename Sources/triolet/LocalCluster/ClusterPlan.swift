@@ -1,4 +1,5 @@
 import FoundationEssentials
+import S3Protocol
 
 /// Number and ports of the nodes of a local cluster.
 ///
@@ -61,7 +62,7 @@ struct ClusterPlan: Codable, Hashable, Sendable {
     }
 
     /// A double-quoted YAML string; YAML has the escapes of JSON.
-    private static func quoted(_ text: String) -> String { LogRecord.quoted(text) }
+    private static func quoted(_ text: String) -> String { JSONLine.quoted(text) }
 }
 
 /// Paths in the directory of a local cluster.

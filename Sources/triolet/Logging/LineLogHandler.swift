@@ -54,13 +54,7 @@ extension NodeConfiguration.Log {
     ///
     /// Lines logged during a request have the field `request_id`, on every node that takes part.
     func bootstrap(node: String) {
-        let level = Logger.Level(rawValue: self.level) ?? .info
-        let format: LineLogHandler.Format =
-            switch self.format {
-            case "json": .json
-            case "console": .console
-            default: isatty(STDERR_FILENO) == 1 ? .console : .json
-            }
+        let (level, format) = (self.leastLevel, self.lineFormat)
         LoggingSystem.bootstrap(
             { label, provider in
                 LineLogHandler(
@@ -74,5 +68,18 @@ extension NodeConfiguration.Log {
             },
             metadataProvider: .request
         )
+    }
+
+    /// Nil unless requests are logged, and in JSON.
+    func requestLog(node: String) -> JSONRequestLog? {
+        guard self.leastLevel <= .info, self.lineFormat == .json else { return nil }
+        return JSONRequestLog(node: node, output: .standardError)
+    }
+
+    private var leastLevel: Logger.Level { Logger.Level(rawValue: self.level) ?? .info }
+
+    private var lineFormat: LineLogHandler.Format {
+        LineLogHandler.Format(rawValue: self.format)
+            ?? (isatty(STDERR_FILENO) == 1 ? .console : .json)
     }
 }

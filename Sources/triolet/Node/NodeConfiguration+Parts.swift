@@ -98,7 +98,8 @@ extension NodeConfiguration {
                 credentials: keys,
                 settings: settings,
                 environment: environment,
-                logger: logger
+                logger: logger,
+                requestLog: self.log.requestLog(node: self.node.name)
             ),
             health: HealthChecks(
                 MinIOOptions.healthChecks,

@@ -1,3 +1,4 @@
+import HTTPServer
 import NIOHTTP1
 import ObjectStore
 import S3Protocol
@@ -74,7 +75,7 @@ enum ObjectReadTarget {
             range.upperBound <= object.size,
             "outside of the object of \(object.size) B: \(range)"
         )
-        let shown = response.headers.first(name: "content-range")
+        let shown = response.headers.fields.first { $0.name == "Content-Range" }?.value
         switch response.status {
         case .partialContent:
             try require(!range.isEmpty, "a partial response without content")
