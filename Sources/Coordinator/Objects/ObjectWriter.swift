@@ -83,7 +83,7 @@ final class ObjectWriter: Sendable {
             guard cached != nil, error.code == .bucketNotFound else { throw error }
         }
         room?.end(isStored: false)
-        return try await self.putAgain(put, request)
+        return try await self.putAgain(put, request, key)
     }
 
     /// Reserves room in the quotas.
@@ -129,16 +129,17 @@ final class ObjectWriter: Sendable {
     ///   the client has to send it again.
     private func putAgain(
         _ put: PutChange,
-        _ request: PutRequest
+        _ request: PutRequest,
+        _ key: IdempotencyKey?
     ) async throws(ClusterError) -> ObjectSummary {
         guard case .inline = put.version.content else {
             _ = try await self.metadata.writableBucket(request.name.bucket)
             throw ClusterError(.busy, "the bucket was deleted and created again")
         }
         let (target, promised) = try await self.metadata.prepare(request.name)
-        let amount = QuotaLedger.Amount(bytes: put.version.size, objects: 1)
-        let room = try self.metadata.quotaLedger.reserve(amount, at: target)
+        let (room, retry) = try await self.reserve(for: request, key, at: target)
         defer { room?.end(isStored: false) }
+        if let retry, put.version.etag != retry.etag { throw retry.refusal }
         let committed = try await self.manifests.commit(
             put,
             at: target,
