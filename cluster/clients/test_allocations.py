@@ -10,8 +10,8 @@ import pytest
 from cluster import QUIET, content, started, wait_until
 from fast import FastClient
 
-# 74.5 and 698 on an idle machine. Timers add some on a slow one.
-ALLOCATIONS_MAX, RELEASES_MAX = 80, 760
+# 75 and 700; 76 and 770 if no two requests share a turn of an event loop.
+ALLOCATIONS_MAX, RELEASES_MAX = 80, 800
 CLIENTS, REQUESTS = 16, 800
 ROUNDS = 5
 KEY = "photos/2026/cat.jpg"
