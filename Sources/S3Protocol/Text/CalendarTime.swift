@@ -103,6 +103,12 @@ extension CalendarTime {
     /// An example: `2013-05-24T00:00:00.000Z`.
     package var iso8601: String { Self.text { self.writeISO8601(into: &$0) } }
 
+    /// Appends a time in milliseconds since 1970, in the format of ``iso8601``.
+    package static func writeISO8601(sinceEpoch milliseconds: Int64, into bytes: inout [UInt8]) {
+        let (seconds, rest) = milliseconds.quotientAndRemainder(dividingBy: 1_000)
+        CalendarTime(seconds: seconds).writeISO8601(milliseconds: max(0, Int(rest)), into: &bytes)
+    }
+
     /// Appends ``iso8601`` as bytes.
     package func writeISO8601(milliseconds: Int = 0, into bytes: inout [UInt8]) {
         let fields = self.fields

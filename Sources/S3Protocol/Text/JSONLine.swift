@@ -9,13 +9,9 @@ package struct JSONLine: Sendable {
 
     /// Begins the object with the field `ts`: a time since 1970, written in RFC 3339 and UTC.
     package init(milliseconds: Int64) {
-        let (seconds, rest) = milliseconds.quotientAndRemainder(dividingBy: 1_000)
         self.bytes.reserveCapacity(Self.usualBytes)
         self.bytes.append(literal: #"{"ts":""#)
-        CalendarTime(seconds: seconds).writeISO8601(
-            milliseconds: max(0, Int(rest)),
-            into: &self.bytes
-        )
+        CalendarTime.writeISO8601(sinceEpoch: milliseconds, into: &self.bytes)
         self.bytes.append(UInt8(ascii: "\""))
     }
 

@@ -88,8 +88,7 @@ struct LogRecord {
 
     private var timestamp: String {
         var bytes: [UInt8] = []
-        let (seconds, rest) = self.milliseconds.quotientAndRemainder(dividingBy: 1_000)
-        CalendarTime(seconds: seconds).writeISO8601(milliseconds: max(0, Int(rest)), into: &bytes)
+        CalendarTime.writeISO8601(sinceEpoch: self.milliseconds, into: &bytes)
         return String(decoding: bytes, as: UTF8.self)
     }
 
