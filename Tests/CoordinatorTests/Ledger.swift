@@ -54,9 +54,6 @@ final class Ledger: Sendable {
     /// Frames between machines.
     var frames: Int { self.entries.reduce(0) { $0 + $1.frames } }
 
-    /// Bytes of requests without their stored blocks.
-    var headBytes: Int { self.entries.reduce(0) { $0 + $1.headBytes } }
-
     fileprivate func note(_ message: PeerMessage, isRemote: Bool) -> Int {
         let request = (try? PeerRequest(message)).map { Self.name($0) } ?? "unknown"
         let bytes = message.body.readableBytes
