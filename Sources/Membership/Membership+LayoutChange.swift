@@ -36,6 +36,7 @@ extension Membership {
     package func changeLayout(
         _ change: MembershipChange
     ) async throws(ClusterError) -> LayoutRecord {
+        var isChosen = false
         for _ in 0..<Self.stepsMax {
             guard let layout = self.metadata.layouts.layout else {
                 throw ClusterError(.notReady, "\(change)")
@@ -49,7 +50,9 @@ extension Membership {
                 continue
             }
             if change.isDone(in: layout.record) {
-                try await self.replicate(layout, "\(change)")
+                // An outdated layout may lack the node to remove only because it was added later.
+                let isInForce = try await self.replicate(layout, "\(change)")
+                guard isInForce || isChosen else { continue }
                 return layout.record
             }
             let joint: LayoutRecord
@@ -57,6 +60,7 @@ extension Membership {
                 joint = try change.joint(after: layout.record)
             } catch { throw ClusterError(.internalError, "\(change)", cause: error) }
             let next = try await self.choose(joint, after: layout)
+            isChosen = next == joint
             #if INJECTED_BUGS
             await self.migrateTooEarly(next, before: layout)
             #endif
@@ -80,12 +84,13 @@ extension Membership {
     ///
     /// This node may be the one that leaves, and the only one that knows the new layout. The others
     /// could learn it only from a majority of the old replicas, of which this node is one.
-    private func replicate(_ layout: Layout, _ operation: String) async throws(ClusterError) {
+    ///
+    /// - Returns: false if a newer layout has replaced it.
+    private func replicate(_ layout: Layout, _ operation: String) async throws(ClusterError) -> Bool
+    {
         for _ in 0..<Self.stepsMax {
-            let switched = await self.push(layout)
-            if layout.hasOldMajorities(switched) || self.metadata.layouts.epoch > layout.epoch {
-                return
-            }
+            if layout.hasOldMajorities(await self.push(layout)) { return true }
+            if self.metadata.layouts.epoch > layout.epoch { return false }
             guard !Task.isCancelled else { break }
             await self.environment.time.sleep(for: Self.layoutPause)
         }

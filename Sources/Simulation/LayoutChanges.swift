@@ -67,7 +67,8 @@ final class LayoutChanger: Sendable {
     private let plan: LayoutChanges
     private let cluster: Cluster
     private let history: History
-    private let completedCount = Mutex(0)
+    /// The epochs of the layouts that have completed the changes.
+    private let epochs = Mutex<[UInt64]>([])
     private let isReplacing = Mutex(false)
 
     init(_ plan: LayoutChanges, _ cluster: Cluster, _ history: History) {
@@ -77,7 +78,7 @@ final class LayoutChanger: Sendable {
     }
 
     /// Number of completed changes.
-    var completed: Int { self.completedCount.withLock { $0 } }
+    var completed: Int { self.epochs.withLock { $0.count } }
 
     /// Whether a machine has lost its disk and is not replaced yet.
     var lacksReplicas: Bool { self.isReplacing.withLock { $0 } }
@@ -185,14 +186,25 @@ final class LayoutChanger: Sendable {
             switch result {
             case .success(let layout)?:
                 self.cluster.log.record("\(change): done, epoch \(layout.epoch)")
-                self.completedCount.withLock { $0 += 1 }
-                return
+                return self.record(change, completedBy: layout.epoch)
             case .failure(let error)?: self.cluster.log.record("\(change): \(error)")
             case nil: self.cluster.log.record("\(change): \(member.name) crashed")
             }
             await self.sleep(200)
         }
         self.history.report(Violation(.noProgress, "\(change) does not complete"))
+    }
+
+    /// Records a completed change, which must have a newer layout than the one before it.
+    private func record(_ change: MembershipChange, completedBy epoch: UInt64) {
+        let previous = self.epochs.withLock { epochs in
+            defer { epochs.append(epoch) }
+            return epochs.last ?? 1
+        }
+        guard epoch <= previous else { return }
+        self.history.report(
+            Violation(.changeNotInForce, "\(change) is done in epoch \(epoch), after \(previous)")
+        )
     }
 }
 

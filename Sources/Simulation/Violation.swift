@@ -17,6 +17,8 @@ package struct Violation: Hashable, Sendable, CustomStringConvertible {
         case notIdempotent
         /// A node serves with a disk that was rolled back or emptied.
         case servesRolledBackDisk
+        /// A layout change was reported complete by a layout that is older than the change.
+        case changeNotInForce
         /// A body, a size or an ETag differs from what was stored.
         case wrongBytes
         /// A live version has too few replicas, or no reference that protects its chunks.
@@ -56,6 +58,7 @@ extension Violation.Kind {
         case .uploadClosedTwice: "an aborted upload becomes an object, or one becomes two"
         case .wrongPage: "a listing skips or repeats objects"
         case .servesRolledBackDisk: "a node with an old disk serves old data"
+        case .changeNotInForce: "an operator switches off a node that is still a member"
         case .wrongBytes: "a client reads wrong bytes"
         case .contentAtRisk: "an object loses its content, at once or with the next disk"
         case .notRepaired: "an object stays on too few nodes"

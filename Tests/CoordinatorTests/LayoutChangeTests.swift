@@ -125,6 +125,21 @@ struct LayoutChangeTests {
         }
     }
 
+    @Test("A node that has missed the addition of a member does not report it as removed")
+    func removeThroughOutdatedNode() throws {
+        try TestCluster.run { cluster in
+            let cluster = try await cluster.adding(cluster.simulator.machine("n4"))
+            await cluster.wait(.seconds(1))
+            let new = cluster.nodes[3].storage
+            Self.cutOff(0, cluster)
+            _ = try await cluster[1].membership.changeLayout(.add(new.description))
+            cluster.network.restoreLinks()
+            #expect(cluster.nodes[0].storage.layouts.epoch == 1, "It has an outdated layout.")
+            let layout = try await cluster[0].membership.changeLayout(.remove(new.id))
+            #expect(layout.epoch == 5 && !Layout(layout).members.contains(new.id))
+        }
+    }
+
     @Test("A node that is added again after its removal has none of its old rows")
     func comesBack() throws {
         try TestCluster.run(4) { cluster in
