@@ -24,7 +24,8 @@ extension Inspection {
             chunks.formUnion(archive.pages.map { $0.segment.chunk(0) })
             for version in record.holders + archive.versions {
                 guard case .manifest(let manifest, _, _, _) = version.content else { continue }
-                let segments = await self.segments(of: version.content)
+                let segments =
+                    await self.segments(of: version.content) + self.lentSegments(to: manifest)
                 holders[manifest, default: []].append(.version(register, version.id))
                 for segment in segments {
                     chunks.formUnion((0..<segment.count).map { segment.chunk($0) })
@@ -33,6 +34,23 @@ extension Inspection {
         }
         return await self.wrongReferences(holders) + self.leakedChunks(chunks.sorted())
             + self.remainingGarbage() + self.leakedParts() + self.leakedObjects()
+    }
+
+    /// The segments of all manifests that one borrows from, directly or not.
+    ///
+    /// A lender keeps all its chunks, also if a copy of a range lists only some.
+    private func lentSegments(to manifest: ManifestID) async -> [SegmentRun] {
+        var segments: [SegmentRun] = []
+        var seen: Set = [manifest]
+        var pending = await self.record(of: manifest)?.borrows ?? []
+        while let lender = pending.popLast() {
+            guard seen.insert(lender).inserted, let record = await self.record(of: lender) else {
+                continue
+            }
+            segments += record.segments
+            pending += record.borrows
+        }
+        return segments
     }
 
     /// Objects of deleted buckets.

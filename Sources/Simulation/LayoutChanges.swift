@@ -96,6 +96,7 @@ final class LayoutChanger: Sendable {
             await self.simulator.sleep(nanoseconds: UInt64(pause) * 1_000)
             guard self.simulator.nanoseconds < end else { return }
             await self.change(self.simulator.draw { $0.pick(self.plan.kinds) })
+            self.scrapStranded()
         }
     }
 
@@ -130,6 +131,22 @@ final class LayoutChanger: Sendable {
     /// Removes a machine that has left, including its disk: no data may depend on it.
     private func scrap(_ member: Member) {
         guard self.simulator.draw({ $0.chance(permille: self.plan.scrapPermille) }) else { return }
+        self.switchOff(member)
+    }
+
+    /// Scraps former members that know no present one.
+    ///
+    /// They learn layouts from replies only, and would never serve again.
+    private func scrapStranded() {
+        let present = Set(self.cluster.members.filter(\.isMember).compactMap(\.id))
+        for member in self.cluster.members where !member.isMember {
+            guard let known = member.node?.layouts.layout?.members, present.isDisjoint(with: known)
+            else { continue }
+            self.switchOff(member)
+        }
+    }
+
+    private func switchOff(_ member: Member) {
         member.scrap()
         _ = member.crash(self.cluster.network)
         member.wipe()
