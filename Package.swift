@@ -438,7 +438,7 @@ let package = Package(
                 "CChecksum", "CZlib", "Content", "Cryptography", "HTTPServer", "ObjectStore",
                 "Runtime", "S3Gateway", "S3Protocol", "StoreModel",
             ],
-            using: [nioCore, nioPosix, nioHTTP1, nioSSL, logging, lifecycle]
+            using: [nioCore, nioPosix, nioHTTP1, nioSSL, nioEmbedded, logging, lifecycle]
         ),
         tests(
             "AdminAPITests",

@@ -252,6 +252,12 @@ extension ConnectionHandler {
         self.context = nil
     }
 
+    func channelActive(context: ChannelHandlerContext) {
+        // The serving task may begin before the channel is registered, which ignores a read.
+        if self.state.isReading { context.read() }
+        context.fireChannelActive()
+    }
+
     func channelInactive(context: ChannelHandlerContext) {
         self.finish(.closed)
         self.failWriter(.closed)
@@ -270,7 +276,6 @@ extension ConnectionHandler {
         let (beginsHeader, readsSocket) = self.state.readCompleted()
         if beginsHeader { self.readTimer?.set(in: self.state.limits.headerTimeout) }
         if readsSocket { context.read() }
-        context.fireChannelReadComplete()
     }
 
     func channelWritabilityChanged(context: ChannelHandlerContext) {

@@ -76,7 +76,8 @@ struct HTTPConnectionState {
     private var wait = Wait.none
     /// Whether bytes of an incomplete head have arrived.
     private var hasPartialHead = false
-    private var isReading = false
+    /// Whether a read of the socket has been requested and is not over.
+    private(set) var isReading = false
     /// Whether the current socket read has produced a part.
     private var hasReadPart = false
     private var rate = BodyRate()
