@@ -135,7 +135,7 @@ package struct HTTPChannel: Sendable {
     ///
     /// Graceful shutdown closes it after the request in progress, cancellation at once.
     func serve(_ connection: HTTPConnection) async {
-        let executor = EventLoopExecutor(connection.channel.eventLoop)
+        let executor = EventLoopExecutor.of(connection.channel.eventLoop)
         await withTaskExecutorPreference(executor) {
             await withTaskCancellationHandler {
                 await withGracefulShutdownHandler {

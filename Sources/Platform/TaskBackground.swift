@@ -14,7 +14,7 @@ package final class TaskBackground: Background {
 
         mutating func executor(of loop: any EventLoop) -> EventLoopExecutor {
             if let executor = self.executors[ObjectIdentifier(loop)] { return executor }
-            let executor = EventLoopExecutor(loop)
+            let executor = EventLoopExecutor.of(loop)
             self.executors[ObjectIdentifier(loop)] = executor
             return executor
         }
