@@ -90,9 +90,8 @@ package final class HedgeTimer: Sendable {
     private func take(until now: MonotonicInstant) -> [Wait] {
         self.state.withLock { state in
             var due: [Wait] = []
-            while let wait = state.waits.first, wait.due <= now {
-                due.append(wait)
-                state.waits.removeFirst()
+            while !state.waits.isEmpty, state.waits[state.waits.startIndex].due <= now {
+                due.append(state.waits.removeFirst())
             }
             return due
         }

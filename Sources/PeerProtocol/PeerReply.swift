@@ -135,11 +135,11 @@ extension PeerReply {
     /// Reads a reply.
     ///
     /// Throws the reason if the bytes are no reply.
-    package init(_ message: PeerMessage) throws(RecordError) {
+    package init(_ message: borrowing PeerMessage) throws(RecordError) {
         guard let kind = MessageKind(rawValue: message.kind) else {
             throw .unknownTag(message.kind)
         }
-        var reader = ByteReader(Array(message.head.readableBytesView))
+        var reader = message.headReader
         switch kind {
         case .done: self = .done(try reader.read())
         case .registerReply: self = .register(try RegisterReply(from: &reader))
@@ -212,5 +212,12 @@ extension PeerReply {
         guard kind == .blocks || message.body.readableBytes == 0 else {
             throw .trailingBytes(message.body.readableBytes)
         }
+    }
+}
+
+extension PeerMessage {
+    /// A reader of a copy of the head.
+    var headReader: ByteReader {
+        ByteReader(unsafe self.head.withUnsafeReadableBytes { unsafe Array($0) })
     }
 }

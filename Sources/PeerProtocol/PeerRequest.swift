@@ -178,11 +178,11 @@ extension PeerRequest {
     /// Reads a request.
     ///
     /// Throws the reason if the bytes are no request.
-    package init(_ message: PeerMessage) throws(RecordError) {
+    package init(_ message: borrowing PeerMessage) throws(RecordError) {
         guard let kind = MessageKind(rawValue: message.kind) else {
             throw .unknownTag(message.kind)
         }
-        var reader = ByteReader(Array(message.head.readableBytesView))
+        var reader = message.headReader
         switch kind {
         case .register:
             self = .register(

@@ -139,9 +139,10 @@ final class ClientConnection: ConnectionEnd {
         guard self.streams[stream]?.reply == nil, !connection.isSending(stream) else {
             throw .unexpectedKind(.reply)
         }
-        let reply = IncomingStream(try IncomingMessage(stream: stream, payload: payload))
-        self.instruments.received(reply.message.prefix)
-        if reply.message.isComplete { return self.finish(stream, reply) }
+        let message = try IncomingMessage(stream: stream, payload: payload)
+        self.instruments.received(message.prefix)
+        if message.isComplete { return self.finish(stream, message.whole, reservedBytes: 0) }
+        let reply = IncomingStream(message)
         self.streams[stream]?.reply = reply
         guard reply.bytesToReserve > 0 else { return }
         let bound = NIOLoopBound((self, connection), eventLoop: connection.loop)
@@ -161,14 +162,16 @@ final class ClientConnection: ConnectionEnd {
             throw .unknownStream(kind: .data, stream: stream)
         }
         guard let reply = self.streams[stream]?.reply, reply.message.isComplete else { return }
-        self.finish(stream, reply)
+        self.finish(stream, reply.message.whole, reservedBytes: reply.reservedBytes)
     }
 
-    private func finish(_ stream: UInt64, _ reply: IncomingStream) {
+    private func finish(_ stream: UInt64, _ reply: consuming PeerMessage, reservedBytes: Int) {
         guard let state = self.streams.removeValue(forKey: stream) else { return }
-        self.budget.release(reply.reservedBytes)
-        self.owner?.didEnd(state.call, .success(reply.whole))
-        self.owner?.hasRoom(self)
+        self.budget.release(reservedBytes)
+        if let owner = self.owner {
+            owner.didEnd(state.call, .success(reply))
+            owner.hasRoom(self)
+        }
         self.closeIfLeft()
     }
 

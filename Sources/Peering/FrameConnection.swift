@@ -25,6 +25,8 @@ final class FrameConnection: ChannelInboundHandler {
 
     /// Size of the reads from the socket, in bytes.
     static let readBytes = 256 << 10
+    /// Messages up to this size share a buffer, which is written when it has as many bytes.
+    private static let batchBytes = 8 << 10
 
     let channel: any Channel
     /// Where the tasks of its requests run.
@@ -37,6 +39,8 @@ final class FrameConnection: ChannelInboundHandler {
     private let logger: Logger
     private var decoder = FrameDecoder()
     private var outbox = Outbox()
+    /// Frames of short messages, which precede all of ``outbox``: one write serves them all.
+    private var batch = ByteBuffer()
     private var context: ChannelHandlerContext?
     /// Bytes written to the channel since its last flush.
     private var unflushedBytes = 0
@@ -52,7 +56,7 @@ final class FrameConnection: ChannelInboundHandler {
         logger: Logger
     ) {
         self.channel = channel
-        self.executor = EventLoopExecutor(channel.eventLoop)
+        self.executor = EventLoopExecutor.of(channel.eventLoop)
         self.end = end
         self.tickInterval = TimeAmount(tickInterval)
         self.instruments = instruments
@@ -72,7 +76,7 @@ final class FrameConnection: ChannelInboundHandler {
 
     // MARK: Sending
 
-    /// Sends a message with the next flush; one of a single frame skips an empty queue.
+    /// Sends a message with the next flush; a short one skips an empty queue.
     ///
     /// - Returns: whether it was queued: only then ``ConnectionEnd/didSend(_:on:)`` follows.
     @discardableResult
@@ -80,10 +84,13 @@ final class FrameConnection: ChannelInboundHandler {
         self.instruments.sent(message.prefix)
         self.schedulePump()
         if self.outbox.isEmpty, !self.isClosed, let context = self.context,
-            context.channel.isWritable, let frame = message.singleFrame
+            context.channel.isWritable
         {
-            self.write(frame, to: context)
-            return false
+            if self.batch.readableBytes == 0 { self.batch.clear() }
+            if message.writeSingleFrame(bytesMax: Self.batchBytes, into: &self.batch) {
+                if self.batch.readableBytes >= Self.batchBytes { self.writeBatch(to: context) }
+                return false
+            }
         }
         self.outbox.add(message)
         return true
@@ -110,6 +117,7 @@ final class FrameConnection: ChannelInboundHandler {
     /// Closes once all queued frames have been sent.
     func closeWhenSent() {
         guard !self.isClosed, let context = self.context else { return }
+        self.writeBatch(to: context)
         self.pump()
         let bound = NIOLoopBound(context, eventLoop: context.eventLoop)
         context.writeAndFlush(self.wrapOutboundOut(ByteBuffer())).whenComplete { _ in
@@ -144,15 +152,23 @@ final class FrameConnection: ChannelInboundHandler {
         self.isPumping = true
         defer { self.isPumping = false }
         while !self.isClosed {
+            self.writeBatch(to: context)
             while context.channel.isWritable, let (frame, finished) = self.outbox.next() {
                 for buffer in frame { self.write(buffer, to: context) }
                 if let finished { self.end.didSend(finished, on: self) }
+                self.writeBatch(to: context)
             }
             guard self.unflushedBytes > 0 else { return }
             self.instruments.sent(bytes: self.unflushedBytes)
             self.unflushedBytes = 0
             context.flush()
         }
+    }
+
+    private func writeBatch(to context: ChannelHandlerContext) {
+        let bytes = self.batch.readableBytes
+        guard bytes > 0, let frames = self.batch.readSlice(length: bytes) else { return }
+        self.write(frames, to: context)
     }
 
     private func write(_ buffer: ByteBuffer, to context: ChannelHandlerContext) {
@@ -186,10 +202,7 @@ final class FrameConnection: ChannelInboundHandler {
         } catch { self.close(because: "\(error)") }
     }
 
-    func channelReadComplete(context: ChannelHandlerContext) {
-        self.pump()
-        context.fireChannelReadComplete()
-    }
+    func channelReadComplete(context: ChannelHandlerContext) { self.pump() }
 
     func channelWritabilityChanged(context: ChannelHandlerContext) {
         if context.channel.isWritable { self.pump() }

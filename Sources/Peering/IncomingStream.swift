@@ -36,12 +36,16 @@ struct IncomingStream {
         try self.message.receive(piece)
     }
 
+}
+
+extension IncomingMessage {
+    /// - Precondition: it is complete.
     var whole: PeerMessage {
         PeerMessage(
-            kind: self.message.prefix.kind,
-            epoch: self.message.prefix.epoch,
-            head: self.message.head,
-            body: self.message.body
+            kind: self.prefix.kind,
+            epoch: self.prefix.epoch,
+            head: self.head,
+            body: self.body
         )
     }
 }

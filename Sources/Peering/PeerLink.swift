@@ -15,9 +15,14 @@ final class PeerLink: ClientConnection.Owner, @unchecked Sendable {
         case handler(@Sendable (CallResult) -> Void)
     }
 
-    private struct Call: Sendable {
+    private final class Call: Sendable {
         let pending: PendingCall
         let receiver: Receiver
+
+        init(pending: PendingCall, receiver: Receiver) {
+            self.pending = pending
+            self.receiver = receiver
+        }
     }
 
     let node: NodeID

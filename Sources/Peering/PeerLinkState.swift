@@ -99,8 +99,8 @@ struct PeerLinkState<Call, Connection: AnyObject> {
     }
 
     mutating func sent(_ id: CallID, on connection: Connection, stream: UInt64) {
+        guard var entry = self.entries.removeValue(forKey: id) else { return }
         // Not changed in place: for a generic entry that allocates three times.
-        guard var entry = self.entries[id] else { return }
         entry.stream = (connection, stream)
         entry.connectBy = nil
         self.entries[id] = entry

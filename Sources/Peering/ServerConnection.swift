@@ -137,7 +137,7 @@ final class ServerConnection: ConnectionEnd {
     private func received(_ incoming: IncomingStream, on connection: FrameConnection) {
         let stream = incoming.message.stream
         self.streams[stream] = .waiting(
-            incoming.whole,
+            incoming.message.whole,
             incoming.context,
             reservedBytes: incoming.reservedBytes
         )

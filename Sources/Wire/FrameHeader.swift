@@ -111,20 +111,19 @@ package struct FrameHeader: Hashable, Sendable {
             .write(into: &buffer)
     }
 
-    /// Writes the header into the first ``byteCount`` bytes of a buffer, whose other bytes are the
-    /// payload.
-    static func fill(_ frame: inout ByteBuffer, _ kind: FrameKind, stream: UInt64) {
-        let payloadBytes = frame.readableBytes - Self.byteCount
+    /// Writes the header into ``byteCount`` bytes at `start`; all after them are the payload.
+    static func fill(_ frame: inout ByteBuffer, at start: Int, _ kind: FrameKind, stream: UInt64) {
+        let payloadBytes = frame.writerIndex - start - Self.byteCount
         precondition(
             kind.payloadBytes.contains(payloadBytes) && kind.hasStream == (stream != 0),
             "The sender checks what the receiver checks."
         )
         var checksum = Self.headerChecksum(kind, stream: stream, payloadBytes: payloadBytes)
         unsafe frame.withUnsafeReadableBytes { bytes in
-            let payload = unsafe bytes[Self.byteCount...]
+            let payload = unsafe bytes[(bytes.count - payloadBytes)...]
             unsafe checksum.update(UnsafeRawBufferPointer(rebasing: payload))
         }
-        frame.moveWriterIndex(to: frame.readerIndex)
+        frame.moveWriterIndex(to: start)
         FrameHeader(
             kind: kind,
             stream: stream,

@@ -18,17 +18,20 @@ package struct IncomingMessage: Sendable {
     /// Copies the bytes that it keeps, so that the receive buffer can be freed.
     package init(stream: UInt64, payload: ByteBuffer) throws(FrameError) {
         var payload = payload
-        self.stream = stream
-        self.prefix = try MessagePrefix(from: &payload)
-        guard payload.readableBytes == self.prefix.firstPartBytes else {
-            throw .wrongFirstPart(
-                announced: self.prefix.firstPartBytes,
-                found: payload.readableBytes
-            )
+        let prefix = try MessagePrefix(from: &payload)
+        guard payload.readableBytes == prefix.firstPartBytes else {
+            throw .wrongFirstPart(announced: prefix.firstPartBytes, found: payload.readableBytes)
         }
-        self.head = ByteBuffer(bytes: payload.readableBytesView)
-        self.received = payload.readableBytes
-        self.allowed = min(FrameLimit.windowBytes, self.prefix.contentBytes)
+        let head = unsafe payload.withUnsafeReadableBytes { unsafe ByteBuffer(bytes: $0) }
+        self.init(stream: stream, prefix: prefix, head: head)
+    }
+
+    private init(stream: UInt64, prefix: MessagePrefix, head: ByteBuffer) {
+        self.stream = stream
+        self.prefix = prefix
+        self.received = head.readableBytes
+        self.head = head
+        self.allowed = min(FrameLimit.windowBytes, prefix.contentBytes)
     }
 
     package var isComplete: Bool { self.received == self.prefix.contentBytes }

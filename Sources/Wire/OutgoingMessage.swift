@@ -76,13 +76,15 @@ package struct OutgoingMessage: Sendable {
         return [header, payload]
     }
 
-    /// The whole message as one frame; nil if it needs more.
-    package var singleFrame: ByteBuffer? {
-        guard !self.isStarted, self.prefix.contentBytes == self.prefix.firstPartBytes else {
-            return nil
-        }
-        var message = self
-        return message.firstFrame()
+    /// Appends the whole message as one frame, if it has at most `bytesMax` of content.
+    ///
+    /// - Returns: false, with nothing appended, if it is longer or needs more frames.
+    package func writeSingleFrame(bytesMax: Int, into frames: inout ByteBuffer) -> Bool {
+        guard !self.isStarted, self.prefix.contentBytes == self.prefix.firstPartBytes,
+            self.prefix.contentBytes <= bytesMax
+        else { return false }
+        self.writeFirstFrame(with: self.head, into: &frames)
+        return true
     }
 
     private mutating func firstFrame() -> ByteBuffer {
@@ -92,12 +94,18 @@ package struct OutgoingMessage: Sendable {
         let idBytes = self.requestID == nil ? 0 : FrameKind.requestIDBytes
         let bytes = FrameHeader.byteCount + idBytes + MessagePrefix.byteCount + part.readableBytes
         var frame = ByteBufferAllocator().buffer(capacity: bytes)
-        frame.writeRepeatingByte(0, count: FrameHeader.byteCount)
-        if let requestID = self.requestID { frame.writeInteger(requestID) }
-        self.prefix.encode(into: &frame)
-        frame.writeImmutableBuffer(part)
-        FrameHeader.fill(&frame, self.kind, stream: self.stream)
+        self.writeFirstFrame(with: part, into: &frame)
         return frame
+    }
+
+    private func writeFirstFrame(with part: ByteBuffer, into frames: inout ByteBuffer) {
+        let start = frames.writerIndex
+        frames.writeRepeatingByte(0, count: FrameHeader.byteCount)
+        if let requestID = self.requestID { frames.writeInteger(requestID) }
+        self.prefix.encode(into: &frames)
+        frames.setBuffer(part, at: frames.writerIndex)
+        frames.moveWriterIndex(forwardBy: part.readableBytes)
+        FrameHeader.fill(&frames, at: start, self.kind, stream: self.stream)
     }
 
     private static func take(_ bytes: Int, from buffer: inout ByteBuffer) -> ByteBuffer {
