@@ -11,7 +11,10 @@ import Runtime
     private let families: [OpaquePointer]
     private let cache: OpaquePointer
     private let cacheCapacity: Int
+    private let admission = CacheAdmission()
     private let reading: OpaquePointer
+    /// Options of a read that adds no block to the cache.
+    private let uncachedReading: OpaquePointer
     private let writing: OpaquePointer
     private let durableWriting: OpaquePointer
 
@@ -25,7 +28,7 @@ import Runtime
 
     /// Opens the database in the directory `path`.
     init(path: String, settings: RocksSettings, access: Access = .write) throws(EngineError) {
-        let cache: OpaquePointer = unsafe rocksdb_cache_create_lru(settings.blockCacheBytes)
+        let cache = unsafe Self.blockCache(bytes: settings.blockCacheBytes)
         let options = unsafe RocksOptions(settings, cache: cache)
         defer { options.destroy() }
         if access == .salvage { options.skipDamage() }
@@ -39,9 +42,19 @@ import Runtime
         unsafe self.cache = cache
         self.cacheCapacity = settings.blockCacheBytes
         unsafe self.reading = rocksdb_readoptions_create()
+        unsafe self.uncachedReading = rocksdb_readoptions_create()
+        unsafe rocksdb_readoptions_set_fill_cache(self.uncachedReading, 0)
         unsafe self.writing = rocksdb_writeoptions_create()
         unsafe self.durableWriting = rocksdb_writeoptions_create()
         unsafe rocksdb_writeoptions_set_sync(self.durableWriting, 1)
+    }
+
+    private static func blockCache(bytes: Int) -> OpaquePointer {
+        let options = unsafe rocksdb_lru_cache_options_create()
+        defer { unsafe rocksdb_lru_cache_options_destroy(options) }
+        unsafe rocksdb_lru_cache_options_set_capacity(options, bytes)
+        unsafe crocksreads_recycle_blocks(UnsafeMutableRawPointer(options))
+        return unsafe rocksdb_cache_create_lru_opts(options)
     }
 
     /// - Precondition: no call is in flight, and none follows.
@@ -50,25 +63,33 @@ import Runtime
         unsafe rocksdb_close(self.database)
         unsafe rocksdb_cache_destroy(self.cache)
         unsafe rocksdb_readoptions_destroy(self.reading)
+        unsafe rocksdb_readoptions_destroy(self.uncachedReading)
         unsafe rocksdb_writeoptions_destroy(self.writing)
         unsafe rocksdb_writeoptions_destroy(self.durableWriting)
     }
 
     /// The value, if RocksDB's memory and the page cache suffice to find it.
     func tryGet(_ family: ColumnFamily, _ key: [UInt8]) throws(EngineError) -> RowLookup {
+        let fillsCache = self.admission.admits {
+            unsafe rocksdb_cache_get_usage(self.cache) > self.cacheCapacity / 10 * 9
+        }
         crocksreads_begin()
-        let result = Result { () throws(EngineError) in try self.get(family, key) }
+        let result = Result { () throws(EngineError) in
+            try self.get(family, key, fillsCache: fillsCache)
+        }
         guard crocksreads_end() else { return .wouldBlock }
         return .known(try result.get())
     }
 
     /// Copies the value once, out of the cache's own memory.
-    func get(_ family: ColumnFamily, _ key: [UInt8]) throws(EngineError) -> [UInt8]? {
+    func get(_ family: ColumnFamily, _ key: [UInt8], fillsCache: Bool = true) throws(EngineError)
+        -> [UInt8]?
+    {
         var message: UnsafeMutablePointer<CChar>?
         let slice = unsafe key.withUnsafeCharacters { key, count in
             unsafe rocksdb_get_pinned_cf(
                 self.database,
-                self.reading,
+                fillsCache ? self.reading : self.uncachedReading,
                 self.families[Int(family.rawValue)],
                 key,
                 count,

@@ -40,7 +40,8 @@ import Runtime
         let table = unsafe rocksdb_block_based_options_create()
         defer { unsafe rocksdb_block_based_options_destroy(table) }
         unsafe rocksdb_block_based_options_set_block_cache(table, self.cache)
-        unsafe rocksdb_block_based_options_set_block_size(table, 4 << 10)
+        // A lookup that misses the cache copies, verifies and decompresses a whole block.
+        unsafe rocksdb_block_based_options_set_block_size(table, 2 << 10)
         // Prefix compression of the index: a third of the size, so that more of it is cached.
         unsafe rocksdb_block_based_options_set_index_block_restart_interval(table, 16)
         unsafe rocksdb_block_based_options_set_cache_index_and_filter_blocks(table, 1)

@@ -68,7 +68,7 @@ string value() {
 // As in RocksOptions.swift.
 Options options() {
     BlockBasedTableOptions table;
-    table.block_size = 4 << 10;
+    table.block_size = 2 << 10;
     table.index_block_restart_interval = 16;
     table.index_type = BlockBasedTableOptions::kTwoLevelIndexSearch;
     table.partition_filters = true;
