@@ -107,7 +107,12 @@ package struct RemoveGarbageChange: RegisterChange {
 extension ObjectRecord {
     /// The record in a register's value; an empty one if there is none.
     package init(_ value: RegisterValue?) throws(RecordError) {
-        if let body = value?.body {
+        try self.init(body: value?.body)
+    }
+
+    /// The record in the body of a register value; an empty one for nil.
+    package init(body: [UInt8]?) throws(RecordError) {
+        if let body {
             try self.init(decoding: body)
         } else {
             self.init(versions: [], garbage: [], modified: HybridTime(microseconds: 0))

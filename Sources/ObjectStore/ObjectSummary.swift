@@ -33,7 +33,7 @@ package struct BucketSummary: Hashable, Sendable {
 package struct ObjectSummary: Hashable, Sendable {
     package let version: VersionID
     /// The version's id in the S3 API; nil in a bucket that never kept versions.
-    package var name: VersionName?
+    package let name: VersionName?
     /// Without quotes.
     package let etag: String
     package let size: UInt64
@@ -48,7 +48,7 @@ package struct ObjectSummary: Hashable, Sendable {
     /// Only the owner in listings.
     package let access: AccessList
     /// When the rules of the bucket remove it if it stays the current version; nil in listings.
-    package var expiry: LifecycleExpiry?
+    package let expiry: LifecycleExpiry?
 
     package init(
         version: VersionID,

@@ -189,10 +189,17 @@ package struct AcceptorRow: Hashable, Sendable, BinaryRecord {
     }
 
     package init(from reader: inout ByteReader) throws(RecordError) {
-        self.promised = try Ballot(from: &reader)
-        self.accepted = try Ballot(from: &reader)
-        guard self.promised >= self.accepted else { throw .invalid("accepted above promised") }
-        self.value = self.accepted == .zero ? nil : try RegisterValue(from: &reader)
+        let promised = try Ballot(from: &reader)
+        let accepted = try Ballot(from: &reader)
+        guard promised >= accepted else { throw .invalid("accepted above promised") }
+        let value = accepted == .zero ? nil : try RegisterValue(from: &reader)
+        self.init(promised: promised, accepted: accepted, value: value)
+    }
+
+    private init(promised: Ballot, accepted: Ballot, value: RegisterValue?) {
+        self.promised = promised
+        self.accepted = accepted
+        self.value = value
     }
 
     package func encode(into writer: inout ByteWriter) {

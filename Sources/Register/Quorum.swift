@@ -84,8 +84,11 @@ package struct Quorum: Hashable, Sendable {
         byReplies replies: [(replica: Int, reply: RegisterReply)],
         where counts: (RegisterReply) -> Bool
     ) -> Bool {
-        let isMet = zip(self.sets, self.needed).allSatisfy { set, needed in
-            replies.count { set[$0.replica] && counts($0.reply) } >= needed
+        let isMet = self.sets.indices.allSatisfy { set in
+            let counted = replies.indices.count {
+                self.sets[set][replies[$0].replica] && counts(replies[$0].reply)
+            }
+            return counted >= self.needed[set]
         }
         assert(
             isMet == self.isMet(by: replies.filter { counts($0.reply) }.map(\.replica)),

@@ -117,7 +117,7 @@ extension RegisterProposer {
             about: key,
             of: group,
             RoundOptions(stragglerTimeout: stragglerTimeout, quorumFirst: quorumFirst)
-        ) { ReadTally($0, of: group).isAgreed }
+        ) { ReadTally.agreedIndex(in: $0, of: group) != nil }
         return ReadTally(replies, of: group)
     }
 

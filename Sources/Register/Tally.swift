@@ -155,20 +155,21 @@ struct ReadTally {
     ///
     /// "No row" is a state of its own, different from a tombstone.
     var agreed: RegisterState? {
-        guard let index = self.agreedIndex,
+        guard let index = Self.agreedIndex(in: self.replies, of: self.group),
             case .row(let accepted, let value) = self.replies[index].reply
         else { return nil }
         assert(self.isQuorum, "The replicas that agree are among those that have replied.")
         return RegisterState(ballot: accepted, value: value)
     }
 
-    /// Whether there is an ``agreed`` state, without copying it.
-    var isAgreed: Bool { self.agreedIndex != nil }
-
-    private var agreedIndex: Int? {
-        self.replies.indices.first { index in
-            guard let ballot = self.replies[index].reply.rowBallot else { return false }
-            return self.group.quorum.isMet(byReplies: self.replies) { $0.rowBallot == ballot }
+    /// The index of a reply whose ballot a majority shows; nil if there is no ``agreed`` state.
+    static func agreedIndex(
+        in replies: [(replica: Int, reply: RegisterReply)],
+        of group: ReplicaGroup
+    ) -> Int? {
+        replies.indices.first { index in
+            guard let ballot = replies[index].reply.rowBallot else { return false }
+            return group.quorum.isMet(byReplies: replies) { $0.rowBallot == ballot }
         }
     }
 

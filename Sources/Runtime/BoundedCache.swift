@@ -6,17 +6,12 @@
 ///
 /// - Complexity: O(1) amortized for all functions but ``removeAll(where:)``.
 package struct BoundedCache<Key: Hashable & Sendable, Value: Sendable>: Sendable {
-    private struct Entry {
-        let key: Key
-        let value: Value
-        let cost: Int
-        let inserted: MonotonicInstant?
-    }
-
     /// A place for an entry, linked with its neighbours in the order of use.
+    ///
+    /// Key and value have arrays of their own: reading a part of a generic struct copies all of it.
     private struct Slot {
-        /// Nil if the slot is free.
-        var entry: Entry?
+        var cost = 0
+        var inserted: MonotonicInstant?
         var older: Int?
         var newer: Int?
     }
@@ -30,6 +25,9 @@ package struct BoundedCache<Key: Hashable & Sendable, Value: Sendable>: Sendable
 
     private var indices: [Key: Int] = [:]
     private var slots: [Slot] = []
+    /// By the index of the slot; nil if it is free.
+    private var keys: [Key?] = []
+    private var values: [Value?] = []
     private var free: [Int] = []
     private var oldest: Int?
     private var newest: Int?
@@ -45,7 +43,7 @@ package struct BoundedCache<Key: Hashable & Sendable, Value: Sendable>: Sendable
     package var count: Int { self.indices.count }
 
     /// The key of the entry that was used least recently; nil if the cache is empty.
-    package var leastRecentlyUsedKey: Key? { self.oldest.flatMap { self.slots[$0].entry?.key } }
+    package var leastRecentlyUsedKey: Key? { self.oldest.flatMap { self.keys[$0] } }
 
     /// Replaces the key's entry, and evicts others until this one fits.
     ///
@@ -66,10 +64,15 @@ package struct BoundedCache<Key: Hashable & Sendable, Value: Sendable>: Sendable
         {
             self.removeSlot(oldest)
         }
-        let entry = Entry(key: key, value: value, cost: cost, inserted: now)
         let index = self.free.popLast() ?? self.slots.count
-        if index == self.slots.count { self.slots.append(Slot()) }
-        self.slots[index].entry = entry
+        if index == self.slots.count {
+            self.slots.append(Slot())
+            self.keys.append(nil)
+            self.values.append(nil)
+        }
+        self.slots[index] = Slot(cost: cost, inserted: now)
+        self.keys[index] = key
+        self.values[index] = value
         self.indices[key] = index
         self.cost += cost
         self.link(index)
@@ -79,8 +82,8 @@ package struct BoundedCache<Key: Hashable & Sendable, Value: Sendable>: Sendable
     ///
     /// - Returns: nil if there is none, or if it is too old; then it is removed.
     package mutating func value(for key: Key, at now: MonotonicInstant? = nil) -> Value? {
-        guard let index = self.indices[key], let entry = self.slots[index].entry else { return nil }
-        guard self.isFresh(entry, at: now) else {
+        guard let index = self.indices[key] else { return nil }
+        guard self.isFresh(index, at: now) else {
             self.removeSlot(index)
             return nil
         }
@@ -88,7 +91,7 @@ package struct BoundedCache<Key: Hashable & Sendable, Value: Sendable>: Sendable
             self.unlink(index)
             self.link(index)
         }
-        return entry.value
+        return self.values[index]
     }
 
     /// Removes the key's entry and returns its value, for values that are used once.
@@ -96,8 +99,9 @@ package struct BoundedCache<Key: Hashable & Sendable, Value: Sendable>: Sendable
     /// - Returns: nil if there is none, or if it is too old.
     package mutating func take(_ key: Key, at now: MonotonicInstant? = nil) -> Value? {
         guard let index = self.indices[key] else { return nil }
-        let entry = self.removeSlot(index)
-        return self.isFresh(entry, at: now) ? entry.value : nil
+        let isFresh = self.isFresh(index, at: now)
+        let value = self.removeSlot(index)
+        return isFresh ? value : nil
     }
 
     package mutating func remove(_ key: Key) {
@@ -113,31 +117,30 @@ package struct BoundedCache<Key: Hashable & Sendable, Value: Sendable>: Sendable
     /// - Complexity: O(count).
     package mutating func removeAll(where isStale: (Key, Value) -> Bool) {
         var next = self.oldest
-        while let index = next, let entry = self.slots[index].entry {
+        while let index = next, let key = self.keys[index], let value = self.values[index] {
             next = self.slots[index].newer
-            if isStale(entry.key, entry.value) { self.removeSlot(index) }
+            if isStale(key, value) { self.removeSlot(index) }
         }
     }
 
-    private func isFresh(_ entry: Entry, at now: MonotonicInstant?) -> Bool {
+    private func isFresh(_ index: Int, at now: MonotonicInstant?) -> Bool {
         guard let ageMax = self.ageMax else { return true }
-        guard let now, let inserted = entry.inserted else {
+        guard let now, let inserted = self.slots[index].inserted else {
             preconditionFailure("A cache with a maximum age needs the time.")
         }
         return now.elapsed(since: inserted) <= ageMax
     }
 
     @discardableResult
-    private mutating func removeSlot(_ index: Int) -> Entry {
-        guard let entry = self.slots[index].entry else {
+    private mutating func removeSlot(_ index: Int) -> Value {
+        guard let key = self.keys[index].take(), let value = self.values[index].take() else {
             preconditionFailure("Slot \(index) is free.")
         }
         self.unlink(index)
-        self.slots[index].entry = nil
         self.free.append(index)
-        self.indices[entry.key] = nil
-        self.cost -= entry.cost
-        return entry
+        self.indices[key] = nil
+        self.cost -= self.slots[index].cost
+        return value
     }
 
     /// Makes a slot the newest.

@@ -16,8 +16,7 @@ package struct BucketName: Hashable, Comparable, Sendable, BinaryRecord, CustomS
             let first = bytes.first, let last = bytes.last,
             isAlphanumeric(first), isAlphanumeric(last),
             bytes.allSatisfy({ isAlphanumeric($0) || $0 == 0x2E || $0 == 0x2D }),
-            !zip(bytes, bytes.dropFirst()).contains(where: { $0 == 0x2E && $1 == 0x2E }),
-            !Self.isAddress(text)
+            !bytes.contains(0x2E) || Self.hasValidDots(text)
         else { return nil }
         self.text = text
     }
@@ -29,10 +28,11 @@ package struct BucketName: Hashable, Comparable, Sendable, BinaryRecord, CustomS
         self = name
     }
 
-    private static func isAddress(_ text: String) -> Bool {
-        text.utf8.count { $0 == 0x2E } == 3
-            && text.split(separator: ".", omittingEmptySubsequences: false)
-                .allSatisfy { UInt8($0) != nil }
+    /// Whether no label between the dots is empty, and the labels are not an IPv4 address.
+    private static func hasValidDots(_ text: String) -> Bool {
+        let labels = text.utf8.split(separator: 0x2E, omittingEmptySubsequences: false)
+        let isAddress = labels.count == 4 && labels.allSatisfy { UInt8(Substring($0)) != nil }
+        return !isAddress && !labels.contains(where: \.isEmpty)
     }
 
     package func encode(into writer: inout ByteWriter) { writer.writeString(self.text) }

@@ -139,6 +139,7 @@ package struct ByteReader: Sendable {
         let count = Int(try self.read(UInt32.self))
         guard count <= limit else { throw .tooMany(count: count, limit: limit) }
         guard count <= self.left else { throw .truncated(needed: count, left: self.left) }
+        if count == 0 { return [] }
         var elements: [Element] = []
         elements.reserveCapacity(count)
         let start = self.offset

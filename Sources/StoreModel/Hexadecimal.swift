@@ -49,7 +49,8 @@ package enum Hexadecimal {
         return bytes
     }
 
-    private static func bytes(_ digits: UnsafeBufferPointer<UInt8>) -> [UInt8]? {
+    /// The same for the bytes of a text.
+    package static func bytes(_ digits: UnsafeBufferPointer<UInt8>) -> [UInt8]? {
         guard digits.count.isMultiple(of: 2) else { return nil }
         var bytes: [UInt8] = []
         bytes.reserveCapacity(digits.count / 2)

@@ -86,7 +86,7 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
     /// Never decreases, whatever the clocks of the coordinators show.
     package var modified: HybridTime
     /// Incremented when a rename from this key is cancelled.
-    package var fence: UInt64 = 0
+    package var fence: UInt64
     /// A rename from or to this key that has not finished.
     package var pending: PendingRename?
     /// The pages of older versions; nil if ``versions`` are all.
@@ -96,43 +96,61 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
         versions: [Version],
         uploads: [Upload] = [],
         garbage: [Garbage],
-        modified: HybridTime
+        modified: HybridTime,
+        fence: UInt64 = 0,
+        pending: PendingRename? = nil,
+        archive: ArchiveRoot? = nil
     ) {
         self.versions = versions
         self.uploads = uploads
         self.garbage = garbage
         self.modified = modified
+        self.fence = fence
+        self.pending = pending
+        self.archive = archive
     }
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         let version: UInt8 = try reader.read()
+        let versions: [Version]
+        var rename: (fence: UInt64, pending: PendingRename?) = (0, nil)
+        var archive: ArchiveRoot?
         switch version {
         case 1, Self.renamingVersion:
-            self.versions = try reader.readList(limit: Limit.versions) {
-                reader throws(RecordError) in
-                try Version(from: &reader)
+            versions = try reader.readList(limit: Limit.versions) {
+                reader throws(RecordError) in try Version(from: &reader)
             }
         case Self.archiveVersion:
-            (self.fence, self.pending) = try Self.rename(from: &reader)
-            let archive = try ArchiveRoot(from: &reader)
-            let versions = try reader.readNumberedVersions(limit: Limit.versions)
-            guard versions.first?.sequence ?? 0 <= archive.last else {
+            rename = try Self.rename(from: &reader)
+            let root = try ArchiveRoot(from: &reader)
+            versions = try reader.readNumberedVersions(limit: Limit.versions)
+            guard versions.first?.sequence ?? 0 <= root.last else {
                 throw .invalid("last sequence number")
             }
-            (self.archive, self.versions) = (archive, versions)
+            archive = root
         default: throw .unsupportedVersion(version)
         }
-        guard self.versions.count(where: \.isNull) <= 1 else { throw .invalid("null versions") }
-        self.uploads = try reader.readList(limit: Limit.uploads) {
+        guard versions.count(where: \.isNull) <= 1 else { throw .invalid("null versions") }
+        let uploads = try reader.readList(limit: Limit.uploads) {
             reader throws(RecordError) in try Upload(from: &reader)
         }
-        self.garbage = try reader.readList(limit: Limit.garbage) {
+        let garbage = try reader.readList(limit: Limit.garbage) {
             reader throws(RecordError) in try Garbage(from: &reader)
         }
-        self.modified = try HybridTime(from: &reader)
-        guard version == Self.renamingVersion else { return }
-        (self.fence, self.pending) = try Self.rename(from: &reader)
-        guard self.isRenaming else { throw .invalid("no rename") }
+        let modified = try HybridTime(from: &reader)
+        if version == Self.renamingVersion {
+            rename = try Self.rename(from: &reader)
+            guard rename.fence > 0 || rename.pending != nil else { throw .invalid("no rename") }
+        }
+        self.init(
+            versions: versions,
+            uploads: uploads,
+            garbage: garbage,
+            modified: modified,
+            fence: rename.fence,
+            pending: rename.pending,
+            archive: archive
+        )
     }
 
     /// The format version of a record with a rename.

@@ -59,20 +59,24 @@ package struct RegisterValue: Hashable, Sendable, BinaryRecord {
         guard version == 1 || version == 2 else { throw .unsupportedVersion(version) }
         let flags: UInt8 = try reader.read()
         guard flags < 8, flags & 1 == 0 || flags == 1 else { throw .unknownTag(flags) }
-        self.changeNumber = try reader.read()
-        guard self.changeNumber <= Self.highestChange else { throw .invalid("change number") }
-        self.recentOperations = try reader.readList(limit: Limit.recentOperations) {
+        let changeNumber: UInt64 = try reader.read()
+        guard changeNumber <= Self.highestChange else { throw .invalid("change number") }
+        let operations = try reader.readList(limit: Limit.recentOperations) {
             reader throws(RecordError) in try OperationID(from: &reader)
         }
         let body = try reader.readBytes(limit: Limit.registerValueBytes)
         guard flags & 1 == 0 || body.isEmpty else { throw .invalid("tombstone with a body") }
-        self.body = flags & 1 == 1 ? nil : body
-        self.hasGarbage = flags & 2 == 2
-        self.detachedList = flags & 4 == 4 ? try DetachedListName(from: &reader) : nil
-        self.recentRequests = version == 2 ? try RecentRequests(from: &reader) : RecentRequests()
-        guard version == 1 || !self.recentRequests.isEmpty else {
-            throw .invalid("no recent requests")
-        }
+        let list = flags & 4 == 4 ? try DetachedListName(from: &reader) : nil
+        let requests = version == 2 ? try RecentRequests(from: &reader) : RecentRequests()
+        guard version == 1 || !requests.isEmpty else { throw .invalid("no recent requests") }
+        self.init(
+            changeNumber: changeNumber,
+            recentOperations: operations,
+            body: flags & 1 == 1 ? nil : body,
+            hasGarbage: flags & 2 == 2,
+            detachedList: list,
+            recentRequests: requests
+        )
     }
 
     package func encode(into writer: inout ByteWriter) {

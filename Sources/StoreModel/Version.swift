@@ -137,37 +137,50 @@ package struct Version: Hashable, Sendable, BinaryRecord {
     }
 
     package init(from reader: inout ByteReader) throws(RecordError) {
-        self.id = try VersionID(from: &reader)
+        let id = try VersionID(from: &reader)
         let flags: UInt8 = try reader.read()
         guard flags < 4 else { throw .unknownTag(flags) }
-        self.isNull = flags & 1 != 0
-        self.isMarker = flags & 2 != 0
-        self.etag = try reader.readString(limit: Self.etagBytes)
-        self.size = try reader.read()
-        guard self.size <= Limit.assembledBytes else { throw .invalid("size of a version") }
-        self.storageClass = try StorageClass(from: &reader)
-        self.modified = try HybridTime(from: &reader)
-        self.metadata = try ObjectMetadata(from: &reader)
-        self.checksums = try reader.readList(limit: Limit.checksums) {
+        let etag = try reader.readString(limit: Self.etagBytes)
+        let size: UInt64 = try reader.read()
+        guard size <= Limit.assembledBytes else { throw .invalid("size of a version") }
+        let storageClass = try StorageClass(from: &reader)
+        let modified = try HybridTime(from: &reader)
+        let metadata = try ObjectMetadata(from: &reader)
+        let checksums = try reader.readList(limit: Limit.checksums) {
             reader throws(RecordError) in try Checksum(from: &reader)
         }
-        self.content = try VersionContent(from: &reader)
-        self.upload = try reader.readOptional {
+        let content = try VersionContent(from: &reader)
+        let upload = try reader.readOptional {
             reader throws(RecordError) in try UploadID(from: &reader)
         }
-        self.parts = try reader.readList(limit: Limit.partSizes) {
+        let parts = try reader.readList(limit: Limit.partSizes) {
             reader throws(RecordError) in try PartRun(from: &reader)
         }
-        guard self.parts.isEmpty || self.parts.bytes == self.size else {
-            throw .invalid("sizes of parts")
-        }
-        self.tags = try reader.readList(limit: Limit.objectTags) {
+        guard parts.isEmpty || parts.bytes == size else { throw .invalid("sizes of parts") }
+        let tags = try reader.readList(limit: Limit.objectTags) {
             reader throws(RecordError) in try Tag(from: &reader)
         }
-        self.access = try AccessList(from: &reader)
-        guard !self.isMarker || self.content == .inline([]) else {
+        let access = try AccessList(from: &reader)
+        let isMarker = flags & 2 != 0
+        guard !isMarker || content == .inline([]) else {
             throw .invalid("delete marker with content")
         }
+        self.init(
+            id: id,
+            etag: etag,
+            size: size,
+            storageClass: storageClass,
+            modified: modified,
+            metadata: metadata,
+            checksums: checksums,
+            content: content,
+            upload: upload,
+            parts: parts,
+            tags: tags,
+            access: access,
+            isNull: flags & 1 != 0
+        )
+        self.isMarker = isMarker
     }
 
     package func encode(into writer: inout ByteWriter) {

@@ -15,7 +15,10 @@ extension MemoryStore {
         }
         guard object.isMarker else {
             let isNameless = (self.settings[name.bucket]?.versioning ?? .never) == .never
-            object.summary.name = isNameless ? nil : object.name
+            object.summary = object.summary.with(
+                name: isNameless ? nil : object.name,
+                expiry: object.summary.expiry
+            )
             return object
         }
         var error = ClusterError(
@@ -168,6 +171,26 @@ extension ObjectSummary {
             parts: self.parts,
             tags: tags ?? self.tags,
             access: access ?? self.access
+        )
+    }
+}
+
+extension ObjectSummary {
+    /// The same version, as another request sees it.
+    func with(name: VersionName?, expiry: LifecycleExpiry?) -> ObjectSummary {
+        ObjectSummary(
+            version: self.version,
+            name: name,
+            etag: self.etag,
+            size: self.size,
+            storageClass: self.storageClass,
+            modified: self.modified,
+            metadata: self.metadata,
+            checksums: self.checksums,
+            parts: self.parts,
+            tags: self.tags,
+            access: self.access,
+            expiry: expiry
         )
     }
 }

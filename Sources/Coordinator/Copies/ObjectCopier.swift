@@ -132,7 +132,7 @@ final class ObjectCopier: Sendable {
         var (source, version) = found
         var versionID = self.metadata.newVersion()
         for attempt in 1...Self.sourceAttempts {
-            try request.sourceCheck(ObjectSummary(version, in: source.bucket))
+            try request.sourceCheck(version.summary(in: source.bucket))
             guard version.size <= request.sizeMax else {
                 throw ClusterError(
                     .entityTooLarge,
@@ -273,7 +273,7 @@ final class ObjectCopier: Sendable {
             return self.result(repeating: first, stored.version, at: plan.target, mode)
         }
         var result = CopyResult(
-            summary: ObjectSummary(current: stored.version, at: plan.target, self.lifecycleDay),
+            summary: stored.version.summary(asCurrentOf: plan.target, self.lifecycleDay),
             mode: mode,
             chunksPulled: chunksPulled,
             bytesMoved: bytesMoved
@@ -290,7 +290,7 @@ final class ObjectCopier: Sendable {
         _ mode: CopyRequest.Mode
     ) -> CopyResult {
         self.writer.idempotency.countRepetition(.copy)
-        let summary = ObjectSummary(current: version, at: target, self.lifecycleDay)
+        let summary = version.summary(asCurrentOf: target, self.lifecycleDay)
         var result = CopyResult(summary: summary, mode: mode, chunksPulled: 0, bytesMoved: 0)
         if case .stored(let source) = first.effect { result.source = source }
         return result

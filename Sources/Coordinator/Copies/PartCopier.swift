@@ -86,7 +86,7 @@ final class PartCopier: Sendable {
                 request: request,
                 source: source,
                 version: version,
-                range: try Self.range(request, ObjectSummary(version, in: source.bucket)),
+                range: try Self.range(request, version.summary(in: source.bucket)),
                 target: target,
                 upload: upload,
                 progress: progress,
@@ -160,7 +160,7 @@ final class PartCopier: Sendable {
         } catch { throw error.afterWrite }
         return CopyPartResult(
             part: PartSummary(plan.request.number, stored),
-            source: ObjectSummary(plan.version, in: plan.source.bucket),
+            source: plan.version.summary(in: plan.source.bucket),
             mode: part.source == nil ? .independent : .reference,
             chunksPulled: part.chunksPulled,
             bytesMoved: part.bytesMoved

@@ -46,7 +46,7 @@ final class ObjectLister: Sendable {
             case .row(.object(_, let key), let body):
                 do throws(RecordError) {
                     let version = try Version(decoding: body)
-                    entries.append(.object(key, ObjectSummary(version, in: bucket)))
+                    entries.append(.object(key, version.summary(in: bucket)))
                 } catch { throw ClusterError(.internalError, "damaged: \(key)", cause: error) }
             case .row: continue
             }

@@ -29,9 +29,9 @@ final class ObjectReader: ObjectHandle, ChunkedContent {
 
     var summary: ObjectSummary {
         guard let day = self.lifecycleDay else {
-            return ObjectSummary(self.version, in: self.target.bucket)
+            return self.version.summary(in: self.target.bucket)
         }
-        return ObjectSummary(current: self.version, at: self.target, day)
+        return self.version.summary(asCurrentOf: self.target, day)
     }
 
     func read(_ range: Range<UInt64>) -> any BodyReader {

@@ -49,7 +49,7 @@ final class ObjectRenamer: Sendable {
                 after: error
             )
             let version = try self.version(repeating: first.request, request)
-            return ObjectSummary(version, in: first.location.bucket)
+            return version.summary(in: first.location.bucket)
         }
     }
 
@@ -84,14 +84,14 @@ final class ObjectRenamer: Sendable {
     private func execute(_ request: RenameRequest) async throws(ClusterError) -> ObjectSummary {
         for attempt in 1...Self.attemptsMax {
             let plan = try await self.plan(request)
-            let summary = ObjectSummary(current: plan.version, at: plan.source, self.lifecycleDay)
+            let summary = plan.version.summary(asCurrentOf: plan.source, self.lifecycleDay)
             try request.sourceCheck(summary)
             if request.source == request.target {
                 if let refusal = request.targetCheck(summary) { throw ClusterError(refusal) }
                 return summary
             }
             if let renamed = try await self.rename(plan) {
-                return ObjectSummary(current: renamed, at: plan.target, self.lifecycleDay)
+                return renamed.summary(asCurrentOf: plan.target, self.lifecycleDay)
             }
             if attempt > 1 { await self.metadata.proposer.replicas.pause(upTo: .milliseconds(50)) }
         }
@@ -204,7 +204,7 @@ final class ObjectRenamer: Sendable {
                     isAllowed: bucket.settings.versioning == .never,
                     now: self.metadata.ballots.now()
                 ) { version in
-                    plan.request.targetCheck(version.map { ObjectSummary($0, in: bucket) })
+                    plan.request.targetCheck(version.map { $0.summary(in: bucket) })
                 }
             }
             switch outcome {

@@ -107,7 +107,7 @@ final class ObjectWriter: Sendable {
     private func summary(of committed: CommittedVersion, at target: ObjectLocation) -> ObjectSummary
     {
         if committed.firstTry != nil { self.idempotency.countRepetition(.put) }
-        return ObjectSummary(current: committed.version, at: target, self.lifecycleDay)
+        return committed.version.summary(asCurrentOf: target, self.lifecycleDay)
     }
 
     /// Where a put writes without revalidating the cached bucket; nil if it has to.
@@ -229,7 +229,7 @@ final class ObjectWriter: Sendable {
             $0 == .full ? .tooManyVersions : nil
         }
         switch outcome {
-        case .edited(let edited): return ObjectSummary(edited, in: target.bucket)
+        case .edited(let edited): return edited.summary(in: target.bucket)
         case .replaced: throw ClusterError(.busy, "the object was replaced")
         case .full: throw ClusterError(.tooManyVersions)
         case .absent: throw ClusterError(version == nil ? .objectNotFound : .versionNotFound)

@@ -14,24 +14,18 @@ extension VersionArchive {
         _ name: VersionName?,
         of target: ObjectLocation
     ) async throws(ClusterError) -> Version {
-        let found: Version?
-        if let name {
-            found = try await self.read(target) { record, pages in pages.version(name, of: record) }
-        } else {
+        guard let name else {
             // The newest version is never archived.
-            found = try await self.metadata.record(target).newest
+            var record = try await self.metadata.record(target)
+            guard !record.versions.isEmpty else { throw ClusterError(.objectNotFound) }
+            let newest = record.versions.remove(at: 0)
+            try newest.checkReadable(isNamed: false)
+            return newest
         }
-        guard let found else {
-            throw ClusterError(name == nil ? .objectNotFound : .versionNotFound)
-        }
-        if case .inline(let bytes) = found.content, UInt64(bytes.count) != found.size {
-            throw ClusterError(
-                .internalError,
-                facts: ["size": "\(found.size)", "inline": "\(bytes.count)"]
-            )
-        }
-        guard found.isMarker else { return found }
-        throw ClusterError(found: found, isNamed: name != nil)
+        let found = try await self.read(target) { record, pages in pages.version(name, of: record) }
+        guard let found else { throw ClusterError(.versionNotFound) }
+        try found.checkReadable(isNamed: true)
+        return found
     }
 
     /// Finds a version and its bucket: in one round trip if the bucket is cached.
@@ -44,33 +38,37 @@ extension VersionArchive {
         _ name: ObjectName,
         _ version: VersionName?
     ) async throws(ClusterError) -> (ObjectLocation, Version) {
-        @Sendable func find(in bucket: BucketRecord) async -> Result<Version, ClusterError> {
+        guard let cached = self.metadata.freshCachedBucket(of: name.bucket) else {
+            return try await self.findRevalidating(name, version)
+        }
+        var target = ObjectLocation(name: name, bucket: cached)
+        do throws(ClusterError) {
+            return (target, try await self.version(version, of: target))
+        } catch {
+            // Without a quorum revalidation would time out as well.
+            if error.code == .quorumUnavailable { throw error }
+            let bucket = try await self.metadata.bucketRecord(name.bucket)
+            if bucket.isSameGeneration(as: target.bucket) { throw error }
+            target = ObjectLocation(name: name, bucket: bucket)
+        }
+        return (target, try await self.version(version, of: target))
+    }
+
+    /// Reads the version while the bucket is read again.
+    private func findRevalidating(_ name: ObjectName, _ version: VersionName?)
+        async throws(ClusterError) -> (ObjectLocation, Version)
+    {
+        let (bucket, result) = try await self.metadata.withCachedBucket(
+            in: name.bucket,
+            revalidate: self.metadata.bucketRecord
+        ) { bucket -> Result<Version, ClusterError> in
             await outcome { () throws(ClusterError) in
                 try await self.version(version, of: ObjectLocation(name: name, bucket: bucket))
             }
         }
-        let bucket: BucketRecord
-        var result: Result<Version, ClusterError>?
-        if let cached = self.metadata.freshCachedBucket(of: name.bucket) {
-            let target = ObjectLocation(name: name, bucket: cached)
-            do throws(ClusterError) {
-                return (target, try await self.version(version, of: target))
-            } catch {
-                // Without a quorum revalidation would time out as well.
-                if error.code == .quorumUnavailable { throw error }
-                bucket = try await self.metadata.bucketRecord(name.bucket)
-                if bucket.isSameGeneration(as: cached) { result = .failure(error) }
-            }
-        } else {
-            (bucket, result) = try await self.metadata.withCachedBucket(
-                in: name.bucket,
-                revalidate: self.metadata.bucketRecord,
-                find
-            )
-        }
         let target = ObjectLocation(name: name, bucket: bucket)
         if let result { return (target, try result.get()) }
-        return (target, try await find(in: bucket).get())
+        return (target, try await self.version(version, of: target))
     }
 }
 
@@ -84,33 +82,42 @@ extension ClusterError {
     }
 }
 
-extension ObjectSummary {
-    /// What clients see of a version.
-    init(_ version: Version, in bucket: BucketRecord, expiry: LifecycleExpiry? = nil) {
-        self.init(
-            version: version.id,
-            name: version.name(in: bucket),
-            etag: version.etag,
-            size: version.size,
-            storageClass: version.storageClass,
-            modified: version.modified,
-            metadata: version.metadata,
-            checksums: version.checksums,
-            parts: version.parts,
-            tags: version.tags,
-            access: version.access,
+extension Version {
+    /// What clients see of the version.
+    func summary(in bucket: BucketRecord, expiry: LifecycleExpiry? = nil) -> ObjectSummary {
+        ObjectSummary(
+            version: self.id,
+            name: self.name(in: bucket),
+            etag: self.etag,
+            size: self.size,
+            storageClass: self.storageClass,
+            modified: self.modified,
+            metadata: self.metadata,
+            checksums: self.checksums,
+            parts: self.parts,
+            tags: self.tags,
+            access: self.access,
             expiry: expiry
         )
     }
 
     /// What clients see of the current version of a key: with its expiry by the lifecycle rules.
-    init(current version: Version, at target: ObjectLocation, _ day: LifecycleDay) {
-        let expiry = target.bucket.settings.lifecycle?.expiry(of: version, target.name.key, day)
-        self.init(version, in: target.bucket, expiry: expiry)
+    func summary(asCurrentOf target: ObjectLocation, _ day: LifecycleDay) -> ObjectSummary {
+        let expiry = target.bucket.settings.lifecycle?.expiry(of: self, target.name.key, day)
+        return self.summary(in: target.bucket, expiry: expiry)
     }
-}
 
-extension Version {
+    /// Throws for a delete marker, and for inline content of the wrong size.
+    fileprivate func checkReadable(isNamed: Bool) throws(ClusterError) {
+        if case .inline(let bytes) = self.content, UInt64(bytes.count) != self.size {
+            throw ClusterError(
+                .internalError,
+                facts: ["size": "\(self.size)", "inline": "\(bytes.count)"]
+            )
+        }
+        if self.isMarker { throw ClusterError(found: self, isNamed: isNamed) }
+    }
+
     /// The version id that clients see; nil in a bucket that never kept versions.
     func name(in bucket: BucketRecord) -> VersionName? {
         self.isNull && bucket.settings.versioning == .never ? nil : self.name

@@ -68,7 +68,7 @@ final class UploadCompleter: Sendable {
         } catch {
             let first = try await self.idempotency.firstTry(of: key, at: name, after: error)
             self.idempotency.countRepetition(.completeUpload)
-            return .completed(ObjectSummary(first.version, in: first.location.bucket))
+            return .completed(first.version.summary(in: first.location.bucket))
         }
         throw ClusterError(.busy, facts: ["attempts": "\(Self.attemptsMax)"])
     }
@@ -144,7 +144,7 @@ final class UploadCompleter: Sendable {
         do throws(ClusterError) {
             let stored = try await self.commit(change, upload, assembly, plan)
             room?.end(isStored: true)
-            return .completed(ObjectSummary(current: stored, at: plan.target, self.lifecycleDay))
+            return .completed(stored.summary(asCurrentOf: plan.target, self.lifecycleDay))
         } catch {
             guard error.code == .uploadNotFound || error.cause is UploadRegisters.Preempted else {
                 throw error
@@ -214,7 +214,7 @@ final class UploadCompleter: Sendable {
             $0.upload == request.upload.id && $0.etag == etag
         }
         guard let object else { throw ClusterError(.uploadNotFound) }
-        return ObjectSummary(object, in: plan.target.bucket)
+        return object.summary(in: plan.target.bucket)
     }
 
     /// Seals the list of parts with a reference for the version, and makes that the newest one.

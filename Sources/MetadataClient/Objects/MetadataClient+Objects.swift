@@ -20,7 +20,7 @@ extension MetadataClient {
     {
         let state = try await self.state(target)
         do throws(RecordError) {
-            return try ObjectRecord(state.value)
+            return try ObjectRecord(body: state.value?.body)
         } catch { throw ClusterError(.internalError, cause: error) }
     }
 

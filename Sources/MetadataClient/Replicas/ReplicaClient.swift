@@ -10,9 +10,23 @@ struct ReplicaRequest: Sendable {
     let whole: RegisterRequest
     /// The request without what replicas may have: it names the detached segment list instead of
     /// carrying it, or the ballot of ``ownRow``.
-    var short: RegisterRequest?
+    let short: RegisterRequest?
     /// The own replica's reply to a read, if it was read before the others.
-    var ownRow: RegisterReply?
+    let ownRow: RegisterReply?
+
+    init(
+        _ whole: RegisterRequest,
+        about key: RegisterKey,
+        under epoch: UInt64,
+        short: RegisterRequest? = nil,
+        ownRow: RegisterReply? = nil
+    ) {
+        self.key = key
+        self.epoch = epoch
+        self.whole = whole
+        self.short = short
+        self.ownRow = ownRow
+    }
 
     /// What a replica gets first.
     var first: RegisterRequest { self.short ?? self.whole }
@@ -68,7 +82,7 @@ final class ReplicaClient: Sendable {
         under epoch: UInt64
     ) -> ReplicaRequest {
         let short = self.detachedLists.shortened(request, about: key)
-        return ReplicaRequest(key: key, epoch: epoch, whole: request, short: short)
+        return ReplicaRequest(request, about: key, under: epoch, short: short)
     }
 
     /// A read for a group; conditional if the own replica has a row, which it reads now.
@@ -76,15 +90,15 @@ final class ReplicaClient: Sendable {
     /// Others that have the same ballot then send no value, as in the digest reads of Cassandra.
     /// Source: docs/protocol/registers.md, "Reads".
     func read(_ key: RegisterKey, of group: ReplicaGroup) -> ReplicaRequest {
-        var request = ReplicaRequest(key: key, epoch: group.epoch, whole: .read)
-        guard group.members.contains(self.own), self.clusterFormat >= .archives else {
-            return request
+        var ownRow: RegisterReply?
+        var short: RegisterRequest?
+        if group.members.contains(self.own), self.clusterFormat >= .archives {
+            ownRow = self.tryOwnReply(to: ReplicaRequest(.read, about: key, under: group.epoch))
         }
-        request.ownRow = self.tryOwnReply(to: request)
-        if case .row(let accepted, _)? = request.ownRow, accepted != .zero {
-            request.short = .readIfChanged(accepted)
+        if case .row(let accepted, _)? = ownRow, accepted != .zero {
+            short = .readIfChanged(accepted)
         }
-        return request
+        return ReplicaRequest(.read, about: key, under: group.epoch, short: short, ownRow: ownRow)
     }
 
     /// The own replica's reply; nil if that needs ``reply(to:from:after:)``.
@@ -122,8 +136,7 @@ final class ReplicaClient: Sendable {
             }
             self.health.heard(node)
             self.detachedLists.remove(key)
-            var whole = request
-            whole.short = nil
+            let whole = ReplicaRequest(request.whole, about: key, under: request.epoch)
             return self.received(try await self.call(node, whole), to: whole, from: node)
         } catch {
             self.instruments.failed(key, on: node, error)

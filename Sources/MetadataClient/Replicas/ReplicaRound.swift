@@ -31,12 +31,12 @@ struct ReplicaRound {
     private let began: MonotonicInstant
     /// In order of arrival.
     private(set) var replies: [(replica: Int, reply: RegisterReply)] = []
-    /// Replicas that have got the request at the beginning.
-    private var first: ArraySlice<Int> = []
+    /// All replicas, in the order in which they get the request.
+    private var order: [Int] = []
+    /// Number of those that have got it; the others do only if these do not decide the round.
+    private var requestedCount = 0
     /// Number of requested replicas that have neither replied nor failed.
     private var pendingCount = 0
-    /// Replicas that get the request only if the others do not decide the round.
-    private var waiting: ArraySlice<Int> = []
     /// How much later than the first replicas the others got the request, because the first ones
     /// disagreed.
     private var headStart = Duration.zero
@@ -49,16 +49,18 @@ struct ReplicaRound {
         self.began = now
     }
 
+    private var hasWaiting: Bool { self.requestedCount < self.order.count }
+
     /// Requests the first `count` replicas of `order`; the others may follow.
-    mutating func begin(_ order: [Int], first count: Int) -> [Action] {
-        self.first = order.prefix(count)
-        self.pendingCount = self.first.count
-        self.waiting = order.dropFirst(count)
-        self.replies.reserveCapacity(order.count)
+    mutating func begin(_ order: consuming [Int], first count: Int) -> [Action] {
+        self.order = order
+        self.requestedCount = min(count, self.order.count)
+        self.pendingCount = self.requestedCount
+        self.replies.reserveCapacity(self.order.count)
         var actions: [Action] = []
-        actions.reserveCapacity(self.first.count + 1)
-        for replica in self.first { actions.append(.request(replica)) }
-        if !self.waiting.isEmpty { actions.append(.startHedgeTimer) }
+        actions.reserveCapacity(self.requestedCount + 1)
+        for index in 0..<self.requestedCount { actions.append(.request(self.order[index])) }
+        if self.hasWaiting { actions.append(.startHedgeTimer) }
         return actions
     }
 
@@ -79,7 +81,8 @@ struct ReplicaRound {
         case .stragglerTimeoutElapsed: return nil
         case .hedgeDelayElapsed:
             let replied = self.replies.map(\.replica)
-            self.requestOthers(than: self.first.filter { !replied.contains($0) }, &actions)
+            let requested = self.order.prefix(self.requestedCount)
+            self.requestOthers(than: requested.filter { !replied.contains($0) }, &actions)
         case .reply(let replica, let reply?):
             self.pendingCount -= 1
             self.replies.append((replica, reply))
@@ -88,7 +91,7 @@ struct ReplicaRound {
             self.pendingCount -= 1
             self.requestOthers(than: [replica], &actions)
         }
-        if self.pendingCount == 0, !self.waiting.isEmpty {
+        if self.pendingCount == 0, self.hasWaiting {
             self.headStart = now().elapsed(since: self.began)
             self.requestOthers(than: [], &actions)
         }
@@ -105,10 +108,10 @@ struct ReplicaRound {
 
     /// Requests the waiting replicas, if there are any, because of some slow ones.
     private mutating func requestOthers(than slow: [Int], _ actions: inout [Action]) {
-        guard !self.waiting.isEmpty else { return }
+        guard self.hasWaiting else { return }
         actions += slow.map { .markSlow($0) }
-        actions += self.waiting.map { .request($0) }
-        self.pendingCount += self.waiting.count
-        self.waiting = []
+        actions += self.order[self.requestedCount...].map { .request($0) }
+        self.pendingCount += self.order.count - self.requestedCount
+        self.requestedCount = self.order.count
     }
 }

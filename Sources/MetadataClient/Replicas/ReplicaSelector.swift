@@ -30,17 +30,16 @@ final class ReplicaSelector: Sendable {
         if group.isJoint { return (Array(members.indices), members.count) }
         var order: [Int] = []
         order.reserveCapacity(members.count)
-        var slow: [Int] = []
+        var fastCount = 0
         for index in members.indices {
-            if members[index] == self.own {
-                order.insert(index, at: 0)
-            } else if self.isSlow(members[index]) {
-                slow.append(index)
+            let isOwn = members[index] == self.own
+            if isOwn || !self.isSlow(members[index]) {
+                order.insert(index, at: isOwn ? 0 : fastCount)
+                fastCount += 1
             } else {
                 order.append(index)
             }
         }
-        order += slow
         return (order, group.quorum.least)
     }
 
