@@ -28,26 +28,23 @@ struct ExchangeState {
     /// No request yet.
     init() {}
 
-    init(_ head: HTTPRequestHead) {
-        self.isHead = head.method == .HEAD
+    init(_ head: borrowing HTTPRequestHead) {
+        self.isHead = head.method.isHead
         self.version = head.version == .http1_0 ? .http1_0 : .http1_1
         let framing = RequestFraming(head)
         self.hasUnclearLength = framing.hasUnclearLength
         self.isDelimited = !self.hasUnclearLength && !framing.lacksLength
         // After an upgrade the decoder reads no further request.
-        self.keepsAlive =
-            head.isKeepAlive && head.method != .CONNECT && !framing.hasUpgrade && self.isDelimited
+        let isUpgrade = head.method.isConnect || framing.hasUpgrade
+        self.keepsAlive = head.isKeepAlive && !isUpgrade && self.isDelimited
         self.requestEnded = false
-        if framing.coding != nil {
-            self.remainingBytes = nil
-        } else {
-            self.remainingBytes = framing.length.flatMap { UInt64($0.withoutEndSpace) } ?? 0
-        }
+        self.remainingBytes = framing.hasCoding ? nil : framing.length
         // For an empty body too: botocore takes a response without a preceding 100 for a rejection,
         // and then misreads the next response on the same connection.
-        self.expectsContinue =
-            framing.hasExpectation && head.version != .http1_0
-            && head.headers[canonicalForm: "expect"].contains { $0.lowercased() == "100-continue" }
+        if framing.hasExpectation, self.version != .http1_0 {
+            let expected = head.headers[canonicalForm: "expect"]
+            self.expectsContinue = expected.contains { $0.lowercased() == "100-continue" }
+        }
     }
 
     mutating func didReceive(_ bytes: Int) {
@@ -67,24 +64,32 @@ extension HTTPRequestHead {
 
 /// The framing headers of a request, found in one pass.
 private struct RequestFraming {
-    private let method: HTTPMethod
+    /// Whether requests of the method have content.
+    private let carriesContent: Bool
     private let version: HTTPVersion
-    /// The first `Content-Length`.
-    private(set) var length: String?
-    /// The first `Transfer-Encoding`.
-    private(set) var coding: String?
+    private var hasLength = false
+    /// The first `Content-Length`; 0 without a valid one.
+    private(set) var length: UInt64 = 0
     private var codingCount = 0
+    /// Whether the last `Transfer-Encoding` is `chunked`.
+    private var isChunked = false
     private(set) var hasUpgrade = false
     private(set) var hasExpectation = false
 
-    init(_ head: HTTPRequestHead) {
-        self.method = head.method
+    init(_ head: borrowing HTTPRequestHead) {
+        self.carriesContent =
+            switch head.method {
+            case .GET, .HEAD, .DELETE, .OPTIONS, .TRACE: false
+            default: true
+            }
         self.version = head.version
         for (name, value) in head.headers {
             switch FramingHeader(name) {
-            case .contentLength: self.length = self.length ?? value
+            case .contentLength:
+                if !self.hasLength { self.length = UInt64(value.withoutEndSpace) ?? 0 }
+                self.hasLength = true
             case .transferEncoding:
-                self.coding = self.coding ?? value
+                self.isChunked = value.withoutEndSpace.lowercased() == "chunked"
                 self.codingCount += 1
             case .upgrade: self.hasUpgrade = true
             case .expect: self.hasExpectation = true
@@ -93,10 +98,11 @@ private struct RequestFraming {
         }
     }
 
+    var hasCoding: Bool { self.codingCount > 0 }
+
     var hasUnclearLength: Bool {
-        guard let coding = self.coding else { return false }
-        return self.codingCount > 1 || coding.withoutEndSpace.lowercased() != "chunked"
-            || self.version == .http1_0 || self.length != nil
+        guard self.hasCoding else { return false }
+        return self.codingCount > 1 || !self.isChunked || self.version == .http1_0 || self.hasLength
     }
 
     /// Whether the request has neither `Content-Length` nor `Transfer-Encoding`, although its
@@ -105,12 +111,7 @@ private struct RequestFraming {
     /// By the standard such a request has no body, but some clients send one: what follows the head
     /// must not be read as the next request.
     /// Source: RFC 9110, section 8.6; RFC 9112, section 6.3.
-    var lacksLength: Bool {
-        switch self.method {
-        case .GET, .HEAD, .DELETE, .OPTIONS, .TRACE: false
-        default: self.length == nil && self.coding == nil
-        }
-    }
+    var lacksLength: Bool { self.carriesContent && !self.hasLength && !self.hasCoding }
 }
 
 extension String {
@@ -118,9 +119,12 @@ extension String {
     ///
     /// Source: RFC 9112, section 5.1.
     package var withoutEndSpace: String {
-        guard let last = self.utf8.last, last == 0x20 || last == 0x09 else { return self }
+        guard self.hasEndSpace else { return self }
         var value = self[...]
         while let last = value.utf8.last, last == 0x20 || last == 0x09 { value.removeLast() }
         return String(value)
     }
+
+    /// Whether ``withoutEndSpace`` differs.
+    package var hasEndSpace: Bool { self.utf8.last == 0x20 || self.utf8.last == 0x09 }
 }

@@ -6,7 +6,7 @@ import Synchronization
 ///
 /// A response is either sent at once (``send(_:)``), or begun, continued and ended. One that cannot
 /// be ended is aborted by ``reset()``, so that no client takes a partial response for complete.
-package struct HTTPExchange: Sendable {
+package final class HTTPExchange: Sendable {
     /// Nil if the client's bytes were not a request.
     package let head: HTTPRequestHead?
     /// See ``NIOHTTP1/HTTPRequestHead/hasUnclearLength``.
@@ -23,11 +23,11 @@ package struct HTTPExchange: Sendable {
     package var scheme: String { self.isSecure ? "https" : "http" }
 
     init(head: HTTPRequestHead?, _ state: ExchangeState, connection: HTTPConnection) {
-        self.head = head
-        self.hasUnclearLength = state.hasUnclearLength
         self.client =
             head.flatMap { connection.proxies?.client(in: $0.headers) }
             ?? connection.origin.withLock { $0.address }
+        self.head = head
+        self.hasUnclearLength = state.hasUnclearLength
         self.isHead = state.isHead
         self.connection = connection
     }

@@ -34,7 +34,11 @@ struct ResponseEncoder {
     ) -> ByteBuffer {
         self.text.removeAll(keepingCapacity: true)
         self.text.append(literal: version == .http1_0 ? "HTTP/1.0 " : "HTTP/1.1 ")
-        self.text.append(text: status == .ok ? "200 OK" : "\(status.code) \(status.reasonPhrase)")
+        if case .ok = status {
+            self.text.append(literal: "200 OK")
+        } else {
+            self.text.append(text: "\(status.code) \(status.reasonPhrase)")
+        }
         self.text.append(literal: "\r\n")
         self.text += headers.lines
         let length = headers.contentLength ?? length

@@ -26,15 +26,35 @@ struct HeaderBytesTests {
     }
 
     @Test("Fields of an Authorization header may have any order, and spaces around them")
-    func authorization() throws {
-        let header = try AuthorizationHeader.parse(
+    func authorization() {
+        let text =
             " AWS4-HMAC-SHA256  Signature= ab ,,SignedHeaders=X-B;;host;x-b, "
-                + "Credential=k=/20130524/r/s3/aws4_request"
-        ).get()
-        #expect(header.signature == "ab")
-        #expect(header.signedHeaders == ["host", "x-b"])
-        #expect(header.credential?.accessKey == "k=")
-        #expect(header.credential?.scope == CredentialScope(date: "20130524", region: "r"))
+            + "Credential=k=/20130524/r/s3/aws4_request"
+        text.withBytes { text in
+            let header = try? AuthorizationHeader(text)
+            #expect(header?.signature.string == "ab")
+            #expect(header?.signedHeaders.string == "X-B;;host;x-b")
+            let credential = header.flatMap { CredentialField($0.credential) }
+            #expect(credential?.accessKey == "k=")
+            #expect(credential?.scope == CredentialScope(date: "20130524", region: "r"))
+        }
+    }
+
+    @Test(
+        "Names of signed headers are in lower case, sorted and distinct, however they were sent",
+        arguments: [
+            "host;x-b", "x-b;host", "Host;x-b", "host;x-b;", ";host;x-b", "host;;x-b",
+            "host;x-b;x-b",
+        ]
+    )
+    func signedHeaders(_ text: String) {
+        let names = text.withBytes { SignedHeaders(parsing: $0) }
+        #expect(names.text == "host;x-b" && names.count == 2)
+        #expect(
+            ["host", "x-b", "x", "b", "hos", "host;x-b", ""].filter(names.contains) == [
+                "host", "x-b",
+            ]
+        )
     }
 
     @Test(
@@ -47,8 +67,10 @@ struct HeaderBytesTests {
         ]
     )
     func incomplete(_ fields: String) {
-        #expect(throws: AuthorizationHeader.Problem.incomplete) {
-            try AuthorizationHeader.parse("AWS4-HMAC-SHA256 \(fields)").get()
+        "AWS4-HMAC-SHA256 \(fields)".withBytes { text in
+            _ = #expect(throws: AuthorizationHeader.Problem.incomplete) {
+                try AuthorizationHeader(text)
+            }
         }
     }
 

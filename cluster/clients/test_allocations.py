@@ -1,5 +1,7 @@
 """A signed HEAD makes few heap allocations and releases at the node that receives it."""
 
+import os
+import signal
 import struct
 import subprocess
 import time
@@ -10,8 +12,8 @@ import pytest
 from cluster import QUIET, content, started, wait_until
 from fast import FastClient
 
-# 75 and 700; 76 and 770 if no two requests share a turn of an event loop.
-ALLOCATIONS_MAX, RELEASES_MAX = 80, 800
+# Measured: 71 and 496.
+ALLOCATIONS_MAX, RELEASES_MAX = 80, 500
 CLIENTS, REQUESTS = 16, 800
 ROUNDS = 5
 KEY = "photos/2026/cat.jpg"
@@ -64,8 +66,11 @@ def test_allocations_and_releases_of_a_head(quiet_cluster, tmp_path):
 
     def heads():
         for _ in range(REQUESTS // CLIENTS):
+            # The node finds all requests at once, as under load.
+            os.kill(cluster.pid(1), signal.SIGSTOP)
             for client in clients:
                 client.socket.sendall(head)
+            os.kill(cluster.pid(1), signal.SIGCONT)
             for client in clients:
                 client.answer(has_body=False)
 

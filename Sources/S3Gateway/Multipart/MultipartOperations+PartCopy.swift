@@ -30,7 +30,7 @@ extension MultipartOperations {
                 }
             }
             request.record.update {
-                $0.copyMode = copied.mode.rawValue
+                $0.copyMode = copied.mode
                 $0.chunksPulled = copied.chunksPulled
                 $0.bytesMoved = copied.bytesMoved
                 $0.bytesReferenced = copied.mode == .reference ? copied.part.size : 0

@@ -125,7 +125,7 @@ final class CopyOperations: StoreClient {
 
     private static func record(_ copied: CopyResult, _ record: RequestRecord) {
         record.update {
-            $0.copyMode = copied.mode.rawValue
+            $0.copyMode = copied.mode
             $0.chunksPulled = copied.chunksPulled
             $0.bytesMoved = copied.bytesMoved
             $0.bytesReferenced = copied.mode == .reference ? copied.summary.size : 0

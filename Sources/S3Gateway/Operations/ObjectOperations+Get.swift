@@ -54,10 +54,10 @@ extension ObjectOperations {
             at: request.now,
             parts: parts
         )
-        if response.status == .notModified {
+        if case .notModified = response.status {
             return .empty(.notModified, headers: response.headers)
         }
-        if request.method == .HEAD || response.range.isEmpty {
+        if request.method.isHead || response.range.isEmpty {
             response.headers.contentLength = response.bytes
             return .empty(response.status, headers: response.headers)
         }

@@ -25,8 +25,8 @@ struct ObjectResponse {
     ///   for parameters.
     init(
         _ summary: ObjectSummary,
-        _ target: RequestTarget,
-        _ request: [HeaderField],
+        _ target: borrowing RequestTarget,
+        _ request: borrowing [HeaderField],
         at now: CalendarTime,
         parts: PartList? = nil
     ) throws(S3Error) {
@@ -44,8 +44,10 @@ struct ObjectResponse {
             self.range = 0..<0
             return
         }
-        let part =
-            target.contains("partNumber") ? try ObjectPart(target, request, summary, parts) : nil
+        var part: ObjectPart?
+        if target.contains("partNumber") {
+            part = try ObjectPart(copy target, copy request, summary, parts)
+        }
         let range =
             if let part {
                 part.range

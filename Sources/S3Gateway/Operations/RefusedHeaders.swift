@@ -10,6 +10,9 @@ enum RefusedHeaders {
     /// - Throws: `NotImplemented`.
     static func check(_ headers: [HeaderField], hasEncryptedDisks: Bool) throws(S3Error) {
         for index in headers.indices where headers[index].prefix == .amazon {
+            // Fast path: these belong to the signature.
+            let name = headers[index].name
+            if name == "x-amz-date" || name == "x-amz-content-sha256" { continue }
             let header = headers[index]
             guard let what = Self.missing(header) else { continue }
             let named = "\(what) (the header \(header.name))"
@@ -33,8 +36,6 @@ enum RefusedHeaders {
     /// The unsupported feature that the header requests; nil if there is none.
     private static func missing(_ header: HeaderField) -> String? {
         let name = header.name
-        // Fast path: these belong to the signature.
-        guard name != "x-amz-date", name != "x-amz-content-sha256" else { return nil }
         if name.hasPrefix(Self.ofCustomer) || name.hasPrefix(Self.ofCustomerOfSource) {
             return "Encryption by the server with a key of the client, SSE-C"
         }

@@ -24,7 +24,9 @@ extension [HeaderField] {
     init(_ headers: HTTPHeaders) {
         self.init()
         self.reserveCapacity(headers.capacity)
-        for (name, value) in headers { self.append(HeaderField(name, value.withoutEndSpace)) }
+        for (name, value) in headers {
+            self.append(HeaderField(name, value.hasEndSpace ? value.withoutEndSpace : value))
+        }
     }
 
     /// The headers without empty ones that count as absent.

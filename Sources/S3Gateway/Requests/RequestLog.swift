@@ -1,4 +1,5 @@
 import Logging
+import ObjectStore
 package import S3Protocol
 
 /// Access log in JSON: takes the line of each request.
@@ -48,11 +49,11 @@ extension RequestRecord.Fields {
         line.add("cause", untrusted: self.cause)
         if let chunks = self.chunksPulled { line.add("chunks_pulled", number: UInt64(chunks)) }
         line.add("code", number: UInt64(self.status))
-        line.add("copy_mode", untrusted: self.copyMode)
+        line.add("copy_mode", untrusted: self.copyMode?.rawValue)
         line.add("duration_ms", number: milliseconds)
         line.add("error", untrusted: self.error)
         line.add("key", untrusted: self.key)
-        line.add("op", text: self.operation)
+        line.add("op", text: S3Operation.name(of: self.operation))
         line.add("remote", untrusted: remote)
         line.add("request_id", text: requestID)
         line.add("source", untrusted: self.source)

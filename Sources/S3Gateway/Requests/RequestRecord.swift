@@ -6,8 +6,8 @@ import Synchronization
 /// Accumulates what the log and the metrics need to know of one request.
 final class RequestRecord: Sendable {
     struct Fields {
-        /// The S3 operation; `Unknown` until it is parsed.
-        var operation = "Unknown"
+        /// Nil until it is parsed.
+        var operation: S3Operation?
         var accessKey: String?
         var bucket: String?
         var key: String?
@@ -19,7 +19,7 @@ final class RequestRecord: Sendable {
         var error: String?
         /// The internal failure behind the error, for operators.
         var cause: String?
-        var copyMode: String?
+        var copyMode: CopyRequest.Mode?
         var chunksPulled: Int?
         var bytesMoved: UInt64?
         /// Bytes copied by reference, without moving them.

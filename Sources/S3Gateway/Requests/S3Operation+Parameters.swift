@@ -1,3 +1,4 @@
+import HTTPServer
 import NIOHTTP1
 import S3Protocol
 
@@ -25,10 +26,9 @@ extension S3Operation {
         case (.listObjectsV2, "marker"):
             try Self.checkEmpty(item, "unsupported with REST.GET.BUCKET in list-type=2")
         default:
-            let isRead = method == .GET || method == .HEAD
             guard
                 Subresource.all.contains(name) || name == "annotationName"
-                    || value.isEmpty && !isRead
+                    || value.isEmpty && !method.isRead
             else { return }
             throw .notImplemented("The parameter \(name) of \(self.rawValue)")
         }

@@ -1,3 +1,4 @@
+import HTTPServer
 import NIOHTTP1
 import S3Protocol
 
@@ -88,12 +89,12 @@ enum S3Operation: String, CaseIterable {
 
     /// Routes a request.
     init(
-        _ method: HTTPMethod,
-        _ target: RequestTarget,
-        _ resource: RequestResource,
-        headers: [HeaderField]
+        _ method: borrowing HTTPMethod,
+        _ target: borrowing RequestTarget,
+        _ resource: borrowing RequestResource,
+        headers: borrowing [HeaderField]
     ) throws(S3Error) {
-        if method == .OPTIONS {
+        if method.isOptions {
             self = .preflight
             return
         }
@@ -116,6 +117,9 @@ enum S3Operation: String, CaseIterable {
         }
         self = operation
     }
+
+    /// The name in logs and metrics, also of a request that was not parsed.
+    static func name(of operation: S3Operation?) -> String { operation?.rawValue ?? "Unknown" }
 
     /// The parameter that selects the operation; nil if there is none.
     private static func subresource(of target: RequestTarget) throws(S3Error) -> String? {

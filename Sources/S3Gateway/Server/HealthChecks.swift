@@ -48,7 +48,7 @@ package final class HealthChecks: Sendable {
 
     /// The response to a health check; nil for any other request.
     func response(to head: HTTPRequestHead) async -> HTTPResponse? {
-        guard head.method == .GET || head.method == .HEAD,
+        guard head.method.isRead,
             !head.headers.contains(name: "authorization"),
             let kind = self.kinds[String(head.uri.prefix { $0 != "?" })],
             !head.uri.contains("X-Amz-")

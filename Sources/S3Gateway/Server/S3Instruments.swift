@@ -1,4 +1,5 @@
 import Metrics
+import ObjectStore
 import StoreModel
 import Synchronization
 
@@ -19,7 +20,7 @@ final class S3Instruments: Sendable {
     private static let kindsMax = 1_024
 
     private struct Kind: Hashable {
-        let operation: String
+        let operation: S3Operation?
         let status: Int
     }
 
@@ -30,7 +31,7 @@ final class S3Instruments: Sendable {
         let sent: Counter
 
         init(_ kind: Kind) {
-            let operation = [("op", kind.operation)]
+            let operation = [("op", S3Operation.name(of: kind.operation))]
             self.requests = Counter(
                 label: "s3_requests_total",
                 dimensions: operation + [("code", "\(kind.status)")]
@@ -89,15 +90,15 @@ final class S3Instruments: Sendable {
         let series = self.series(Kind(operation: fields.operation, status: fields.status))
         series.requests.increment()
         series.duration.record(duration: duration)
-        series.received.increment(by: Int64(clamping: fields.bytesIn))
-        series.sent.increment(by: Int64(clamping: fields.bytesOut))
+        if fields.bytesIn > 0 { series.received.increment(by: Int64(clamping: fields.bytesIn)) }
+        if fields.bytesOut > 0 { series.sent.increment(by: Int64(clamping: fields.bytesOut)) }
         if fields.status == 403 || fields.status == 503, let code = fields.error {
             Counter(label: "s3_refused_total", dimensions: [("error", code)]).increment()
         }
         switch fields.operation {
-        case S3Operation.copyObject.rawValue:
+        case .copyObject:
             self.countCopy("object", fields, duration: duration)
-        case S3Operation.uploadPartCopy.rawValue:
+        case .uploadPartCopy:
             self.countCopy("part", fields, duration: duration)
         default: break
         }
@@ -119,7 +120,7 @@ final class S3Instruments: Sendable {
     ) {
         let isDone = fields.status == 200 && fields.error == nil
         let result = fields.isCancelled ? "cancelled" : isDone ? "ok" : "error"
-        let copy = CopyKind(kind: kind, mode: fields.copyMode ?? "none", result: result)
+        let copy = CopyKind(kind: kind, mode: fields.copyMode?.rawValue ?? "none", result: result)
         let series = self.copySeries.withLock { all in
             if let series = all[copy] { return series }
             let series = CopySeries(copy)

@@ -174,11 +174,11 @@ package final class S3Service: HTTPResponder {
         }
         let target = try RequestTarget(parsing: head.uri)
         let received = self.now
-        var sender = Principal.anonymous(.unsigned)
-        var receivedBody: ReceivedBody?
         // Browsers send OPTIONS without credentials.
-        if head.method != .OPTIONS {
-            (sender, receivedBody) = try await self.authenticator.authenticate(
+        let (sender, receivedBody): (Principal, ReceivedBody?) =
+            head.method.isOptions
+            ? (.anonymous(.unsigned), nil)
+            : try await self.authenticator.authenticate(
                 SignableRequest(
                     method: head.method.rawValue,
                     target: target,
@@ -189,7 +189,6 @@ package final class S3Service: HTTPResponder {
                 self.environment.time,
                 at: received
             )
-        }
         if receivedBody != nil { record.recordContentBegin() }
         if case .user(let verified, _) = sender {
             record.update { $0.accessKey = verified.accessKey }
@@ -227,7 +226,7 @@ package final class S3Service: HTTPResponder {
             headers: request.headers
         )
         request.record.update {
-            $0.operation = operation.rawValue
+            $0.operation = operation
             $0.isShort = operation.isShort
         }
         let request = try await self.accessControl.authorize(request, operation)

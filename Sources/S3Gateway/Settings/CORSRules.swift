@@ -196,7 +196,7 @@ extension BucketOperations {
     ///
     /// If the rules cannot be read there are none either: the browser then withholds the response.
     func corsHeaders(_ request: GatewayRequest) async -> ResponseHeaders {
-        guard request.method != .OPTIONS, let origin = request.headers.first("origin"),
+        guard !request.method.isOptions, let origin = request.headers.first("origin"),
             request.resource.bucket != nil,
             let rules = try? await self.corsRules(request)
         else { return ResponseHeaders() }

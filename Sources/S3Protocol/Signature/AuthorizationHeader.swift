@@ -1,4 +1,4 @@
-/// The `Authorization` header of Signature Version 4, parsed from its bytes.
+/// The `Authorization` header of Signature Version 4, as slices of its text.
 ///
 ///     AWS4-HMAC-SHA256 Credential=…, SignedHeaders=…, Signature=…
 struct AuthorizationHeader {
@@ -8,27 +8,21 @@ struct AuthorizationHeader {
         case incomplete
     }
 
-    /// Nil if it is malformed.
-    let credential: CredentialField?
-    /// In lower case, sorted and distinct.
-    let signedHeaders: [String]
-    let signature: String
+    let credential: TextSlice
+    let signedHeaders: TextSlice
+    let signature: TextSlice
 
-    static func parse(_ text: String) -> Result<AuthorizationHeader, Problem> {
-        text.withBytes { Self.parse(bytes: $0) }
-    }
-
-    private static func parse(bytes: TextSlice) -> Result<AuthorizationHeader, Problem> {
-        var rest = bytes
+    init(_ text: TextSlice) throws(Problem) {
+        var rest = text
         guard rest.removeField(before: " ")?.equals("AWS4-HMAC-SHA256") == true, !rest.isEmpty
-        else { return .failure(.otherAlgorithm) }
+        else { throw .otherAlgorithm }
         var credential: TextSlice?
         var headers: TextSlice?
         var signature: TextSlice?
         while let part = rest.removeField(before: ",") {
             var value = part.trimmed
             guard let name = value.removeField(before: "="), !value.isEmpty else {
-                return .failure(.incomplete)
+                throw .incomplete
             }
             if name.equals("Credential"), credential == nil {
                 credential = value.trimmed
@@ -37,27 +31,11 @@ struct AuthorizationHeader {
             } else if name.equals("Signature"), signature == nil {
                 signature = value.trimmed
             } else {
-                return .failure(.incomplete)
+                throw .incomplete
             }
         }
-        guard let credential, let headers, let signature else { return .failure(.incomplete) }
-        return .success(
-            AuthorizationHeader(
-                credential: CredentialField(credential),
-                signedHeaders: Self.names(headers),
-                signature: signature.string
-            )
-        )
-    }
-
-    /// Parses `host;x-amz-date`; the names are in lower case, sorted and distinct.
-    static func names(_ text: TextSlice) -> [String] {
-        var rest = text
-        var names: [String] = []
-        names.reserveCapacity((0..<text.count).count { text[$0] == UInt8(ascii: ";") } + 1)
-        while let name = rest.removeField(before: ";") { names.append(name.string.inLowerCase) }
-        let isSorted = names.indices.dropFirst().allSatisfy { names[$0 - 1] < names[$0] }
-        return isSorted ? names : Set(names).sorted()
+        guard let credential, let headers, let signature else { throw .incomplete }
+        (self.credential, self.signedHeaders, self.signature) = (credential, headers, signature)
     }
 }
 
@@ -69,7 +47,7 @@ struct CredentialField {
 
     static func parse(_ text: String) -> CredentialField? { text.withBytes { CredentialField($0) } }
 
-    fileprivate init?(_ text: TextSlice) {
+    init?(_ text: TextSlice) {
         var rest = text
         let accessKey = rest.removePrefix(before: "/")
         let date = rest.removePrefix(before: "/")

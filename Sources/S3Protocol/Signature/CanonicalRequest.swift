@@ -44,12 +44,10 @@ package final class SignableRequest: Sendable {
 struct CanonicalRequest {
     private(set) var bytes: [UInt8] = []
 
-    /// `signedHeaders` are in lower case, sorted and distinct.
-    ///
     /// `sentTarget` replaces the canonical form of path and query.
     init(
         _ request: SignableRequest,
-        signedHeaders: [String],
+        signedHeaders: SignedHeaders,
         payload: PayloadHash,
         sentTarget: String? = nil
     ) {
@@ -69,12 +67,9 @@ struct CanonicalRequest {
             }
         }
         self.add("\n")
-        for name in signedHeaders { self.add(name, request.headers) }
+        signedHeaders.forEachName { self.add($0, request.headers) }
         self.add("\n")
-        for (index, name) in signedHeaders.enumerated() {
-            if index > 0 { self.add(";") }
-            self.bytes.append(text: name)
-        }
+        self.bytes.append(text: signedHeaders.text)
         self.add("\n")
         payload.write(into: &self.bytes)
     }
@@ -89,14 +84,14 @@ struct CanonicalRequest {
     }
 
     /// Adds a line with all values of a header.
-    private mutating func add(_ name: String, _ headers: [HeaderField]) {
+    private mutating func add(_ name: TextSlice, _ headers: [HeaderField]) {
         self.bytes.append(text: name)
         self.add(":")
-        var start = 0
-        while let index = headers.firstIndex(named: name, from: start) {
-            if start > 0 { self.add(",") }
+        var isFirst = true
+        for index in headers.indices where headers[index].hasName(name) {
+            if !isFirst { self.add(",") }
             headers[index].value.withBytes { self.add(trimming: $0) }
-            start = index + 1
+            isFirst = false
         }
         self.add("\n")
     }

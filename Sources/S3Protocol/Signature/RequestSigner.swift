@@ -26,7 +26,7 @@ package struct RequestSigner: Sendable {
         headers.append(HeaderField("x-amz-date", time.basic))
         headers.append(HeaderField("x-amz-content-sha256", payload.text))
         let scope = self.scope(at: time)
-        let names = Set(headers.map(\.name)).sorted()
+        let names = SignedHeaders(headers.map(\.name))
         let canonical = CanonicalRequest(
             SignableRequest(method: method, target: target, headers: headers),
             signedHeaders: names,
@@ -38,7 +38,7 @@ package struct RequestSigner: Sendable {
             HeaderField(
                 "authorization",
                 "AWS4-HMAC-SHA256 Credential=\(self.accessKey)/\(scope), "
-                    + "SignedHeaders=\(names.joined(separator: ";")), "
+                    + "SignedHeaders=\(names.text), "
                     + "Signature=\(Hexadecimal.text(signature))"
             )
         )
@@ -59,14 +59,14 @@ package struct RequestSigner: Sendable {
         at time: CalendarTime
     ) -> RequestTarget {
         let scope = self.scope(at: time)
-        let names = Set(headers.map(\.name)).sorted()
+        let names = SignedHeaders(headers.map(\.name))
         var query = target.query
         for (name, value) in [
             ("X-Amz-Algorithm", "AWS4-HMAC-SHA256"),
             ("X-Amz-Credential", "\(self.accessKey)/\(scope)"),
             ("X-Amz-Date", time.basic),
             ("X-Amz-Expires", String(expires)),
-            ("X-Amz-SignedHeaders", names.joined(separator: ";")),
+            ("X-Amz-SignedHeaders", names.text),
         ] {
             query.append(RequestTarget.Item(name: name, value: value))
         }

@@ -2,15 +2,13 @@ import StoreModel
 
 extension SignatureClaim {
     /// Parses `AWS4-HMAC-SHA256 Credential=…, SignedHeaders=…, Signature=…`.
-    convenience init(header text: String, _ request: SignableRequest) throws(S3Error) {
+    convenience init(header text: TextSlice, _ request: SignableRequest) throws(S3Error) {
         let header: AuthorizationHeader
-        switch AuthorizationHeader.parse(text) {
-        case .success(let parsed): header = parsed
-        case .failure(.otherAlgorithm): throw Self.unsupported
-        case .failure(.incomplete):
+        do throws(AuthorizationHeader.Problem) { header = try AuthorizationHeader(text) } catch {
+            if error == .otherAlgorithm { throw Self.unsupported }
             throw Self.malformed("it needs Credential, SignedHeaders and Signature once each.")
         }
-        guard let pair = header.credential else {
+        guard let pair = CredentialField(header.credential) else {
             throw Self.malformed(
                 "the Credential is mal-formed; expecting "
                     + "\"<YOUR-AKID>/YYYYMMDD/REGION/SERVICE/aws4_request\"."
@@ -21,7 +19,7 @@ extension SignatureClaim {
                 "incorrect service \"\(pair.service)\". This endpoint belongs to \"s3\"."
             )
         }
-        guard let digest = Hexadecimal.bytes(header.signature), digest.count == 32 else {
+        guard let digest = header.signature.hexadecimalBytes, digest.count == 32 else {
             throw Self.malformed("the Signature is no SHA-256 in hexadecimal digits.")
         }
         let (time, signedAt) = try Self.time(of: request)
@@ -38,7 +36,7 @@ extension SignatureClaim {
             pair,
             payload: (payload ?? .unsigned, payload),
             signature: digest,
-            signedHeaders: header.signedHeaders,
+            signedHeaders: SignedHeaders(parsing: header.signedHeaders),
             time: (time, signedAt)
         )
     }
@@ -87,9 +85,7 @@ extension SignatureClaim {
         guard
             let digest = Hexadecimal.bytes(target["X-Amz-Signature"] ?? ""), digest.count == 32
         else { throw Self.wrong("X-Amz-Signature is no SHA-256 in hexadecimal digits.") }
-        let names = (target["X-Amz-SignedHeaders"] ?? "").withBytes {
-            AuthorizationHeader.names($0)
-        }
+        let names = (target["X-Amz-SignedHeaders"] ?? "").withBytes { SignedHeaders(parsing: $0) }
         let payload = try Self.presignedPayload(request, names)
         self.init(
             pair,
@@ -132,7 +128,7 @@ extension SignatureClaim {
             pair,
             payload: (.unsigned, .unsigned),
             signature: digest,
-            signedHeaders: [],
+            signedHeaders: SignedHeaders([]),
             time: (time, signedAt)
         )
     }
@@ -147,7 +143,7 @@ extension SignatureClaim {
     /// A hash in an unsigned header is compared with the body, too.
     private static func presignedPayload(
         _ request: SignableRequest,
-        _ signedHeaders: [String]
+        _ signedHeaders: SignedHeaders
     ) throws(S3Error) -> (said: PayloadHash, signed: PayloadHash) {
         let header = request.headers.first(PayloadHash.header)
         let isSigned = signedHeaders.contains(PayloadHash.header)

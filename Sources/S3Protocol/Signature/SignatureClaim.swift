@@ -14,14 +14,13 @@ package final class SignatureClaim: Sendable {
     /// Each name is searched for among the headers, also for clients that are not authenticated.
     static let signedHeadersMax = 256
 
-    package let accessKey: String
-    package let scope: CredentialScope
+    private let credential: CredentialField
     /// The declared payload hash.
     package let payload: PayloadHash
     /// The payload hash that is signed; nil if the request has none, as of curl 7.88 and older.
     let signedPayload: PayloadHash?
     let signature: [UInt8]
-    let signedHeaders: [String]
+    let signedHeaders: SignedHeaders
     /// The unparsed time.
     let time: String
     let signedAt: CalendarTime
@@ -32,18 +31,20 @@ package final class SignatureClaim: Sendable {
         _ credential: CredentialField,
         payload: (declared: PayloadHash, signed: PayloadHash?),
         signature: [UInt8],
-        signedHeaders: [String],
+        signedHeaders: SignedHeaders,
         time: (text: String, parsed: CalendarTime),
         expires: Int64? = nil
     ) {
-        self.accessKey = credential.accessKey
-        self.scope = credential.scope
+        self.credential = credential
         (self.payload, self.signedPayload) = payload
         self.signature = signature
         self.signedHeaders = signedHeaders
         (self.time, self.signedAt) = time
         self.expires = expires
     }
+
+    package var accessKey: String { self.credential.accessKey }
+    package var scope: CredentialScope { self.credential.scope }
 
     /// Whether the signature is in the query.
     package var isPresigned: Bool { self.expires != nil }
@@ -73,7 +74,9 @@ package final class SignatureClaim: Sendable {
         if isOld { throw Self.unsupported }
         let claim: SignatureClaim
         if let authorization {
-            claim = try SignatureClaim(header: authorization, request)
+            claim = try authorization.withBytes { text in
+                Result { () throws(S3Error) in try SignatureClaim(header: text, request) }
+            }.get()
         } else if inQuery {
             claim = try SignatureClaim(query: request)
         } else {
@@ -248,11 +251,12 @@ package final class SignatureClaim: Sendable {
         where self.needsSignature(headers[index]) && !self.covers(headers[index].name) {
             bare.append(headers[index].name)
         }
-        guard !bare.isEmpty || !self.covers("host") else { return }
+        if !self.covers("host") { bare.insert("host", at: 0) }
+        guard !bare.isEmpty else { return }
         throw S3Error(
             .accessDenied,
             "There were headers present in the request which were not signed",
-            [.init("HeadersNotSigned", bare.isEmpty ? "host" : bare.joined(separator: ", "))]
+            [.init("HeadersNotSigned", bare.joined(separator: ", "))]
         )
     }
 
@@ -260,20 +264,18 @@ package final class SignatureClaim: Sendable {
     @inline(__always)
     private func covers(_ name: String) -> Bool {
         // The payload hash only describes the body, which is compared with it.
-        self.signedHeaders.indices.contains {
-            self.signedHeaders[$0].utf8.count == name.utf8.count && self.signedHeaders[$0] == name
-        }
+        self.signedHeaders.contains(name)
             || self.isPresigned && name == PayloadHash.header
     }
 
-    /// Whether a header has to be signed.
+    /// Whether a header other than `host` has to be signed.
     ///
     /// Required for this server's own headers in presigned requests, to which a holder of the URL
     /// could add them. Elsewhere optional, since `triolet bench` of release 0.1.0 does not sign
     /// them.
     @inline(__always)
     private func needsSignature(_ header: HeaderField) -> Bool {
-        header.prefix == .amazon || header.name == "host"
+        header.prefix == .amazon
             || self.isPresigned && header.name.hasPrefix("x-triolet-")
     }
 }

@@ -3,19 +3,25 @@
 /// Created only by ``SignatureClaim/verify(_:with:at:)`` and ``FormClaim/verify(with:)``, and
 /// required by every operation.
 package final class VerifiedSignature: Sendable {
-    package let accessKey: String
+    private let claim: SignatureClaim
+    private let key: SigningKey
+    private let body: PayloadHash?
+
+    package var accessKey: String { self.claim.accessKey }
     /// The declared payload hash; the body is compared with it later.
-    package let payload: PayloadHash
+    package var payload: PayloadHash { self.body ?? self.claim.payload }
     /// The payload hash that the signature covers.
-    package let signedPayload: PayloadHash
+    package var signedPayload: PayloadHash { self.body ?? self.claim.signedPayload ?? .unsigned }
     /// Whether the signature does not cover the body, although there may be one: curl up to 7.88
     /// signs `-T FILE` like this.
-    package let excludesBody: Bool
+    package var excludesBody: Bool { self.body == nil && self.claim.mayCoverBody }
     /// Whether the signature is in the query, which may then have headers, too.
-    package let isPresigned: Bool
-    package let signedAt: CalendarTime
+    package var isPresigned: Bool { self.claim.isPresigned }
+    package var signedAt: CalendarTime { self.claim.signedAt }
     /// The start of the chunks' signature chain.
-    package let chain: ChunkSignatures
+    package var chain: ChunkSignatures {
+        ChunkSignatures(key: self.key, time: self.claim.time, seed: self.claim.signature)
+    }
 
     /// Verifies the signature.
     ///
@@ -27,13 +33,9 @@ package final class VerifiedSignature: Sendable {
         body: PayloadHash? = nil
     ) throws(SignatureMismatch) {
         guard key.isSignature(claim.signature, of: textToSign) else { throw SignatureMismatch() }
-        self.accessKey = claim.accessKey
-        self.payload = body ?? claim.payload
-        self.signedPayload = body ?? claim.signedPayload ?? .unsigned
-        self.excludesBody = body == nil && claim.mayCoverBody
-        self.isPresigned = claim.isPresigned
-        self.signedAt = claim.signedAt
-        self.chain = ChunkSignatures(key: key, time: claim.time, seed: claim.signature)
+        self.claim = claim
+        self.key = key
+        self.body = body
     }
 }
 

@@ -77,7 +77,7 @@ extension CalendarTime {
     static let months = [
         "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec",
     ]
-    static let weekdays = ["Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"]
+    private static let weekdays: [StaticString] = ["Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"]
 
     /// The format of headers: Fri, 24 May 2013 00:00:00 GMT.
     ///
@@ -85,7 +85,7 @@ extension CalendarTime {
     package var httpDate: String {
         Self.text { bytes in
             let fields = self.fields
-            bytes.append(text: Self.weekdays[fields.weekday])
+            bytes.append(literal: Self.weekdays[fields.weekday])
             bytes.append(literal: ", ")
             Self.add(fields.day, to: &bytes)
             bytes.append(UInt8(ascii: " "))

@@ -19,11 +19,17 @@ package struct HeaderField: Hashable, Sendable {
     package let prefix: Prefix?
 
     package init(_ name: String, _ value: String) {
-        let name = name.inLowerCase
-        self.name = name
-        self.value = value
+        let name = name.isLowerCaseASCII ? name : name.inLowerCase
         self.nameBytes = name.withBytes { text in text.contains { $0 > 0x7F } ? nil : text.count }
         self.prefix = name.hasPrefix("x-amz-") ? .amazon : name.hasPrefix("if-") ? .condition : nil
+        self.name = name
+        self.value = value
+    }
+
+    /// Whether the header has an ASCII name; `name` in lower case.
+    @inline(__always)
+    func hasName(_ name: TextSlice) -> Bool {
+        self.nameBytes == name.count && self.name.withBytes { $0.equals(name) }
     }
 }
 
@@ -42,7 +48,7 @@ extension [HeaderField] {
         return count
     }
 
-    func firstIndex(named name: String, from start: Int = 0) -> Int? {
+    private func firstIndex(named name: String, from start: Int = 0) -> Int? {
         let nameBytes = name.utf8.count
         return (start..<self.count).first {
             (self[$0].nameBytes ?? nameBytes) == nameBytes && self[$0].name == name

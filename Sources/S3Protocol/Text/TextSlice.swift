@@ -16,6 +16,9 @@ struct TextSlice {
     /// A copy, which may outlive the slice.
     var string: String { unsafe String(decoding: self.bytes, as: UTF8.self) }
 
+    /// Whether it has only ASCII characters, and no capital letter.
+    var isLowerCaseASCII: Bool { !self.contains { (0x41...0x5A).contains($0) || $0 > 0x7F } }
+
     /// A copy with ASCII letters in lower case.
     fileprivate var lowercasedASCII: String {
         unsafe String(unsafeUninitializedCapacity: self.count) { text in
@@ -59,6 +62,16 @@ struct TextSlice {
             && (0..<self.count).allSatisfy { unsafe self[$0] == literal.utf8Start[$0] }
     }
 
+    func equals(_ other: TextSlice) -> Bool { self.count == other.count && self.hasSuffix(other) }
+
+    /// Whether it is before another text in the order of bytes.
+    func precedes(_ other: TextSlice) -> Bool {
+        unsafe self.bytes.lexicographicallyPrecedes(other.bytes)
+    }
+
+    /// The bytes that the text has as hexadecimal digits; nil if it is anything else.
+    var hexadecimalBytes: [UInt8]? { unsafe Hexadecimal.bytes(self.bytes) }
+
     /// Without leading and trailing spaces.
     var trimmed: TextSlice {
         var end = self.count
@@ -97,13 +110,13 @@ extension String {
 
     /// The same as `lowercased()`, which looks up each character in the tables of Unicode.
     package var inLowerCase: String {
-        self.withBytes { text in
-            guard text.contains(where: { (0x41...0x5A).contains($0) || $0 > 0x7F }) else {
-                return self
-            }
-            return text.contains { $0 > 0x7F } ? self.lowercased() : text.lowercasedASCII
+        if self.isLowerCaseASCII { return self }
+        return self.withBytes { text in
+            text.contains { $0 > 0x7F } ? self.lowercased() : text.lowercasedASCII
         }
     }
+
+    var isLowerCaseASCII: Bool { self.withBytes { $0.isLowerCaseASCII } }
 
     /// Whether a byte is below 0x20, or is 0x7F.
     package var hasControlCharacters: Bool {
