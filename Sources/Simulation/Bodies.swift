@@ -25,15 +25,19 @@ final class PiecewiseBody: BodySource {
     private let left: Mutex<ByteBuffer>
     private let simulator: Simulator
     private let pauseMicroseconds: Int
+    /// Pauses begin when this many bytes are left.
+    private let pausingBytes: Int
 
-    init(_ body: ByteBuffer, _ simulator: Simulator, pauseMicroseconds: Int) {
+    init(_ body: ByteBuffer, _ simulator: Simulator, pauseMicroseconds: Int, after bytes: Int = 0) {
         self.left = Mutex(body)
+        self.pausingBytes = body.readableBytes - bytes
         self.simulator = simulator
         self.pauseMicroseconds = pauseMicroseconds
     }
 
     func next() async throws -> ByteBuffer? {
-        if self.pauseMicroseconds > 0 {
+        if self.pauseMicroseconds > 0, self.left.withLock({ $0.readableBytes }) <= self.pausingBytes
+        {
             let pause = self.simulator.draw { $0.number(in: 0...self.pauseMicroseconds) }
             await self.simulator.sleep(nanoseconds: UInt64(pause) * 1_000)
         }

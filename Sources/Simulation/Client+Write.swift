@@ -99,7 +99,8 @@ extension Client {
         PiecewiseBody(
             body,
             self.simulator,
-            pauseMicroseconds: self.workload.bodyPauseMicroseconds
+            pauseMicroseconds: self.workload.bodyPauseMicroseconds,
+            after: self.workload.bodyBytesBeforePauses
         )
     }
 

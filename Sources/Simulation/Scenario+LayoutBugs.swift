@@ -1,4 +1,5 @@
 import Runtime
+import StoreModel
 
 extension Scenario {
     /// Exposes bugs of layout changes and of the migration of rows and chunks.
@@ -38,10 +39,15 @@ extension Scenario {
             self.migrateChunks(under: [])
             self.workload.keys = 8
         case .contentNotReplicated:
-            // Uploads take longer than layout changes.
+            // Uploads pause after their first chunk, while all its nodes are replaced. The coordinator,
+            // which is none of them, remains.
             self.migrateChunks(under: [])
-            self.workload.bodyPauseMicroseconds = 400_000
-            self.workload.largeBodies = 20
+            self.nodes = 5
+            self.layoutChanges?.kinds = [.swap]
+            self.workload.keys = 30
+            self.workload.bodyPauseMicroseconds = 800_000
+            self.workload.bodyBytesBeforePauses = Limit.chunkBytes
+            self.workload.largeBodies = 40
         default: return false
         }
         return true

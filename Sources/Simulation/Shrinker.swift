@@ -196,6 +196,7 @@ extension Scenario {
             "scenario.workload.reducedPermille = \(workload.reducedPermille)",
             "scenario.workload.affinityPermille = \(workload.affinityPermille)",
             "scenario.workload.bodyPauseMicroseconds = \(workload.bodyPauseMicroseconds)",
+            "scenario.workload.bodyBytesBeforePauses = \(workload.bodyBytesBeforePauses)",
             "scenario.workload.retryPermille = \(workload.retryPermille)",
             "scenario.workload.versions.clients = \(workload.versions.clients)",
             "scenario.hasLaggingNode = \(self.hasLaggingNode)",

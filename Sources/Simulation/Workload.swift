@@ -42,6 +42,8 @@ package struct Workload: Sendable {
     package var affinityPermille = 0
     /// Maximum pause between two pieces of a body, in microseconds.
     package var bodyPauseMicroseconds = 0
+    /// Bytes at the beginning of a body that arrive without pauses.
+    package var bodyBytesBeforePauses = 0
 
     /// Copies per 1,000 whose client disconnects after a timeout.
     package var copyTimeoutPermille = 0
