@@ -100,8 +100,7 @@ package final class Layout: Hashable, Sendable {
 
     /// The same for a node's id.
     func hasReplica(_ node: NodeID, of partition: PartitionID) -> Bool {
-        let nodes = self.record.nodes
-        let isNode = { (index: UInt16) in nodes[Int(index)].id == node }
+        let isNode = { (index: UInt16) in self.record.nodes[Int(index)].id == node }
         return self.record.sets[partition].contains(where: isNode)
             || self.record.old?[partition].contains(where: isNode) == true
     }

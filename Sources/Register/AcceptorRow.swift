@@ -21,7 +21,8 @@ package struct AcceptorRow: Hashable, Sendable, BinaryRecord {
     ///
     /// Zero if nothing was accepted.
     package private(set) var accepted: Ballot
-    package private(set) var value: RegisterValue?
+    /// Not `?`, whose implicit nil makes initializers copy the struct.
+    package private(set) var value: Optional<RegisterValue>
 
     /// The row of an absent register.
     package init() {

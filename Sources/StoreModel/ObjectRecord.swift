@@ -88,9 +88,11 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
     /// Incremented when a rename from this key is cancelled.
     package var fence: UInt64
     /// A rename from or to this key that has not finished.
-    package var pending: PendingRename?
+    ///
+    /// Not `?`, whose implicit nil makes initializers copy the struct.
+    package var pending: Optional<PendingRename>
     /// The pages of older versions; nil if ``versions`` are all.
-    package var archive: ArchiveRoot?
+    package var archive: Optional<ArchiveRoot>
 
     package init(
         versions: [Version],

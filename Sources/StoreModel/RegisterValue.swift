@@ -15,7 +15,9 @@ package struct RegisterValue: Hashable, Sendable, BinaryRecord {
     /// Ids of the last changes, oldest first, at most ``Limit/recentOperations``.
     package var recentOperations: [OperationID]
     /// The encoded record; `nil` for a tombstone.
-    package var body: [UInt8]?
+    ///
+    /// Not `?`, whose implicit nil makes initializers copy the struct.
+    package var body: Optional<[UInt8]>
     /// The record has dropped references that are not released yet, or a pending rename.
     package var hasGarbage: Bool
     /// Names the detached segment list that is missing in ``body``; nil for a whole value.

@@ -67,6 +67,19 @@ struct MessageTests {
         #expect(whole.body == body)
     }
 
+    @Test("Short messages in one buffer have the frames that they have alone; others are left out")
+    func sharedBuffer() {
+        var (shared, alone) = (ByteBuffer(), ByteBuffer())
+        for (head, body, isShort) in [
+            (0, 0, true), (100, 0, true), (101, 0, false), (1, 1, false), (7, 0, true),
+        ] {
+            var (message, _, _) = self.message(head, body)
+            #expect(message.writeSingleFrame(bytesMax: 100, into: &shared) == isShort)
+            if isShort { for part in message.nextFrame() { alone.writeImmutableBuffer(part) } }
+        }
+        #expect(shared == alone)
+    }
+
     @Test("Lengths beyond the limits are refused")
     func lies() throws {
         func payload(_ head: UInt32, _ body: UInt32, rest: Int = 0) -> ByteBuffer {

@@ -12,10 +12,10 @@ import pytest
 from cluster import QUIET, content, started, wait_until
 from fast import FastClient
 
-# Measured: 71 and 496.
+# Measured: 71 and 487.
 ALLOCATIONS_MAX, RELEASES_MAX = 80, 500
 CLIENTS, REQUESTS = 16, 800
-ROUNDS = 5
+ROUNDS = 10
 KEY = "photos/2026/cat.jpg"
 HOOKS = (
     "_swift_release", "_swift_retain", "_ZL21_swift_retain_adapter",
@@ -49,7 +49,9 @@ def test_allocations_and_releases_of_a_head(quiet_cluster, tmp_path):
     time.sleep(0.5)
     cluster.kill(1)
     cluster.environment = QUIET | {
-        "LD_PRELOAD": str(library), "ALLOCATIONS_FILE": str(counter), "RELEASE_HOOK": release_hook(cluster.binary)
+        "LD_PRELOAD": str(library), "ALLOCATIONS_FILE": str(counter), "RELEASE_HOOK": release_hook(cluster.binary),
+        # Requests share less work on more event loops.
+        "NIO_SINGLETON_GROUP_LOOP_COUNT": "2",
     }
     cluster.serve(1)
     cluster.environment = QUIET

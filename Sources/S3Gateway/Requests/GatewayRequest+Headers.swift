@@ -25,6 +25,7 @@ extension [HeaderField] {
         self.init()
         self.reserveCapacity(headers.capacity)
         for (name, value) in headers {
+            // Moves the usual value instead of copying it.
             self.append(HeaderField(name, value.hasEndSpace ? value.withoutEndSpace : value))
         }
     }

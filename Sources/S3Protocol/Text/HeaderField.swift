@@ -19,6 +19,7 @@ package struct HeaderField: Hashable, Sendable {
     package let prefix: Prefix?
 
     package init(_ name: String, _ value: String) {
+        // Moves a name in lower case instead of copying it.
         let name = name.isLowerCaseASCII ? name : name.inLowerCase
         self.nameBytes = name.withBytes { text in text.contains { $0 > 0x7F } ? nil : text.count }
         self.prefix = name.hasPrefix("x-amz-") ? .amazon : name.hasPrefix("if-") ? .condition : nil
