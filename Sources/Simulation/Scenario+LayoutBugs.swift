@@ -39,8 +39,8 @@ extension Scenario {
             self.migrateChunks(under: [])
             self.workload.keys = 8
         case .contentNotReplicated:
-            // Uploads pause after their first chunk, while all its nodes are replaced. The coordinator,
-            // which is none of them, remains.
+            // Uploads pause after their first chunk, while all its nodes are replaced. The
+            // coordinator, which is none of them, remains.
             self.migrateChunks(under: [])
             self.nodes = 5
             self.layoutChanges?.kinds = [.swap]
