@@ -27,6 +27,8 @@ final class FrameConnection: ChannelInboundHandler {
     static let readBytes = 256 << 10
     /// Messages up to this size share a buffer, which is written when it has as many bytes.
     private static let batchBytes = 8 << 10
+    /// Initial capacity of each such buffer: a stalled socket keeps them all.
+    private static let usualBatchBytes = 1 << 10
 
     let channel: any Channel
     /// Where the tasks of its requests run.
@@ -86,7 +88,7 @@ final class FrameConnection: ChannelInboundHandler {
         if self.outbox.isEmpty, !self.isClosed, let context = self.context,
             context.channel.isWritable
         {
-            if self.batch.readableBytes == 0 { self.batch.clear() }
+            if self.batch.capacity == 0 { self.batch.reserveCapacity(Self.usualBatchBytes) }
             if message.writeSingleFrame(bytesMax: Self.batchBytes, into: &self.batch) {
                 if self.batch.readableBytes >= Self.batchBytes { self.writeBatch(to: context) }
                 return false
@@ -166,8 +168,9 @@ final class FrameConnection: ChannelInboundHandler {
     }
 
     private func writeBatch(to context: ChannelHandlerContext) {
-        let bytes = self.batch.readableBytes
-        guard bytes > 0, let frames = self.batch.readSlice(length: bytes) else { return }
+        guard self.batch.readableBytes > 0 else { return }
+        let frames = self.batch
+        self.batch = ByteBuffer()
         self.write(frames, to: context)
     }
 
