@@ -35,9 +35,12 @@ struct SignatureTests {
         #expect(signed.first("authorization")?.hasSuffix("Signature=\(signature)") == true)
     }
 
-    @Test("A signature covers at most 256 headers", arguments: [(256, true), (257, false)])
-    func signedHeaders(count: Int, isAccepted: Bool) throws {
-        let names = (1..<count).map { "a\($0)" } + ["host"]
+    @Test(
+        "A signature covers at most 256 headers, with 8 KiB of names",
+        arguments: [(256, 1, true), (257, 1, false), (2, 8_186, true), (2, 8_187, false)]
+    )
+    func signedHeaders(count: Int, letters: Int, isAccepted: Bool) throws {
+        let names = (1..<count).map { String(repeating: "a", count: letters) + "\($0)" } + ["host"]
         let target = RequestTarget(
             path: [0x2F],
             query: [

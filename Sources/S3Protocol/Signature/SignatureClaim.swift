@@ -13,6 +13,8 @@ package final class SignatureClaim: Sendable {
     ///
     /// Each name is searched for among the headers, also for clients that are not authenticated.
     static let signedHeadersMax = 256
+    /// Most bytes of these names, which are searched for each header: all that S3 allows a request.
+    static let signedHeadersBytesMax = 8 << 10
 
     private let credential: CredentialField
     /// The declared payload hash.
@@ -239,10 +241,13 @@ package final class SignatureClaim: Sendable {
     /// Throws if a header that changes the meaning of the request is not signed: an attacker could
     /// have added it.
     private func checkCoverage(of request: SignableRequest) throws(S3Error) {
-        guard self.signedHeaders.count <= Self.signedHeadersMax else {
+        guard self.signedHeaders.count <= Self.signedHeadersMax,
+            self.signedHeaders.text.utf8.count <= Self.signedHeadersBytesMax
+        else {
             throw S3Error(
                 .invalidRequest,
-                "A signature covers at most \(Self.signedHeadersMax) headers."
+                "A signature covers at most \(Self.signedHeadersMax) headers, "
+                    + "whose names have at most \(Self.signedHeadersBytesMax) bytes."
             )
         }
         var bare: [String] = []
