@@ -12,7 +12,7 @@ import pytest
 from cluster import QUIET, content, started, wait_until
 from fast import FastClient
 
-# Measured: 71 and 487.
+# Measured: 71 and 490.
 ALLOCATIONS_MAX, RELEASES_MAX = 80, 500
 CLIENTS, REQUESTS = 16, 800
 ROUNDS = 10
