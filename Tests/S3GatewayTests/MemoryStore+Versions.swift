@@ -15,10 +15,7 @@ extension MemoryStore {
         }
         guard object.isMarker else {
             let isNameless = (self.settings[name.bucket]?.versioning ?? .never) == .never
-            object.summary = object.summary.with(
-                name: isNameless ? nil : object.name,
-                expiry: object.summary.expiry
-            )
+            object.summary = object.summary.having(name: .some(isNameless ? nil : object.name))
             return object
         }
         var error = ClusterError(
@@ -157,11 +154,16 @@ extension MemoryStore {
 }
 
 extension ObjectSummary {
-    /// The summary with other tags or another ACL.
-    func having(tags: [Tag]? = nil, access: AccessList? = nil) -> ObjectSummary {
+    /// The summary with other values in the given fields; `.some(nil)` removes one.
+    func having(
+        name: VersionName?? = nil,
+        tags: [Tag]? = nil,
+        access: AccessList? = nil,
+        expiry: LifecycleExpiry?? = nil
+    ) -> ObjectSummary {
         ObjectSummary(
             version: self.version,
-            name: self.name,
+            name: name ?? self.name,
             etag: self.etag,
             size: self.size,
             storageClass: self.storageClass,
@@ -170,27 +172,8 @@ extension ObjectSummary {
             checksums: self.checksums,
             parts: self.parts,
             tags: tags ?? self.tags,
-            access: access ?? self.access
-        )
-    }
-}
-
-extension ObjectSummary {
-    /// The same version, as another request sees it.
-    func with(name: VersionName?, expiry: LifecycleExpiry?) -> ObjectSummary {
-        ObjectSummary(
-            version: self.version,
-            name: name,
-            etag: self.etag,
-            size: self.size,
-            storageClass: self.storageClass,
-            modified: self.modified,
-            metadata: self.metadata,
-            checksums: self.checksums,
-            parts: self.parts,
-            tags: self.tags,
-            access: self.access,
-            expiry: expiry
+            access: access ?? self.access,
+            expiry: expiry ?? self.expiry
         )
     }
 }

@@ -204,10 +204,7 @@ actor MemoryStore: ObjectStore {
     ) async throws(ClusterError) -> any ObjectHandle {
         if let code = self.faults.openFailure { throw ClusterError(code, "open") }
         var object = try self.find(name, version)
-        object.summary = object.summary.with(
-            name: object.summary.name,
-            expiry: self.expiry(of: object.summary, name)
-        )
+        object.summary = object.summary.having(expiry: .some(self.expiry(of: object.summary, name)))
         self.opens += 1
         let isGone = self.faults.overwritten > 0
         if isGone { self.faults.overwritten -= 1 }
@@ -365,7 +362,7 @@ actor MemoryStore: ObjectStore {
             if shown == .null { versions.removeAll { $0.name == .null } }
             versions.insert(Object(summary: summary, content: content, name: shown), at: 0)
         }
-        return summary.with(name: summary.name, expiry: self.expiry(of: summary, name))
+        return summary.having(expiry: .some(self.expiry(of: summary, name)))
     }
 
     private func expiry(of summary: ObjectSummary, _ name: ObjectName) -> LifecycleExpiry? {
