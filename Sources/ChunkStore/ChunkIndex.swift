@@ -72,14 +72,15 @@ struct ChunkIndex: Sendable {
         return page
     }
 
-    /// Inserts the row of a chunk, with a tombstone for the record that it replaces.
+    /// Inserts the row of a chunk, with the rows of its attachment and a tombstone for the record
+    /// that it replaces.
     func insert(
-        _ name: ChunkName,
+        _ record: PendingRecord,
         _ row: IndexRow,
         replacing old: IndexRow?
     ) async throws(ChunkStoreError) {
-        var batch = RowBatch()
-        batch.put(name, row)
+        var batch = record.attachment?.rows ?? RowBatch()
+        batch.put(record.name, row)
         if let old { batch.writeTombstone(old) }
         try await self.commit(batch, durable: old != nil)
     }
@@ -139,6 +140,6 @@ extension RowBatch {
 
     mutating func writeTombstone(_ row: IndexRow) {
         let key = ChunkKey.tombstone(row.place)
-        self.put(.node, key, Tombstone(bytes: row.recordBytes).sealed(under: key))
+        self.put(.node, key, Tombstone(bytes: UInt64(row.shape.length)).sealed(under: key))
     }
 }

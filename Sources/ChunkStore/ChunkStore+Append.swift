@@ -7,61 +7,53 @@ import Wire
 
 /// Appending records to the active volume.
 extension ChunkStore {
-    /// Longest chunk (256 KiB) that the leader of its group commit writes, with the others.
-    ///
-    /// Longer ones are written in parallel, and during the sync of earlier ones.
-    private static let coalescedBytesMax = 256 << 10
-
     /// Appends a record, syncs it, and inserts it into the index.
     ///
     /// `old` is the record that the new one replaces: a damaged one, or an intact one that
     /// compaction moves. A move of a chunk that is dropped meanwhile has no effect.
     func append(
-        _ name: ChunkName,
-        _ chunk: StoredChunk,
+        _ record: PendingRecord,
         replacing old: IndexRow?,
         _ cache: CacheUse,
         isMove: Bool = false
     ) async throws(ChunkStoreError) {
-        let (volume, offset) = try await self.allocate(RecordHeader.recordBytes(chunk.header))
+        let volume = try await self.allocate(for: record)
         defer { volume.users.leave() }
-        let row = IndexRow(
-            place: RecordPlace(volume: volume.number, offset: offset),
-            chunk: chunk.header
-        )
         do throws(ChunkStoreError) {
-            try await self.writeRecord(name, chunk, in: volume, at: offset, cache)
-            try await self.insert(name, row, in: volume, replacing: old, isMove: isMove)
+            try await self.write(record, to: volume, cache)
+            try await self.insert(record, in: volume, replacing: old, isMove: isMove)
         } catch {
-            await self.abandon(row, in: volume)
-            volume.endRecord(at: offset)
+            await self.abandon(record, in: volume)
+            volume.release(record)
             throw error
         }
-        volume.endRecord(at: offset)
+        volume.release(record)
         try await self.checkpointIfDue(volume)
     }
 
     /// Inserts the record into the index and the statistics.
     private func insert(
-        _ name: ChunkName,
-        _ row: IndexRow,
+        _ record: PendingRecord,
         in volume: Volume,
         replacing old: IndexRow?,
         isMove: Bool
     ) async throws(ChunkStoreError) {
+        guard let row = record.row(in: volume) else {
+            preconditionFailure("A record that is written has an offset.")
+        }
         guard let old else {
-            try await self.index.insert(name, row, replacing: nil)
+            try await self.index.insert(record, row, replacing: nil)
             return self.count(row, in: volume)
         }
         // A drop may have taken the old record meanwhile: each is erased once.
         try await self.dropping.run { () async throws(ChunkStoreError) in
-            let isThere = try await self.row(name) == old
+            let isThere = try await self.row(record.name) == old
             guard isThere || !isMove else { return try await self.discard(row, in: volume) }
-            try await self.index.insert(name, row, replacing: isThere ? old : nil)
+            try await self.index.insert(record, row, replacing: isThere ? old : nil)
             self.count(row, in: volume)
             guard isThere else { return }
             try await self.erase([old])
-            if !isMove { self.reportRepair(name, row) }
+            if !isMove { self.reportRepair(record.name, row) }
         }
     }
 
@@ -85,39 +77,22 @@ extension ChunkStore {
         }
     }
 
-    /// Writes header and blocks; the blocks are not copied.
-    private func writeRecord(
-        _ name: ChunkName,
-        _ chunk: StoredChunk,
-        in volume: Volume,
-        at offset: UInt64,
+    /// Writes a record durably.
+    private func write(
+        _ record: PendingRecord,
+        to volume: Volume,
         _ cache: CacheUse
     ) async throws(ChunkStoreError) {
-        let header = RecordHeader(
-            nonce: volume.nonce,
-            offset: offset,
-            name: name,
-            chunk: chunk.header
-        )
-        let buffers = [ByteBuffer(bytes: header.encoded), chunk.blocks]
-        guard chunk.blocks.readableBytes > Self.coalescedBytesMax else {
-            let padded = buffers + [RecordHeader.padding(chunk.header)]
-            return try await self.sync(volume, GroupCommit.Write(offset: offset, buffers: padded))
-        }
-        try await onDisk { () async throws(DiskError) in
-            try await volume.file.write(
-                buffers,
-                at: offset,
-                Self.cacheUse(cache, bytes: chunk.blocks.readableBytes)
-            )
-        }
+        if record.isCoalesced { return try await self.sync(volume, record) }
+        let cache = Self.cacheUse(cache, bytes: record.chunk.blocks.readableBytes)
+        if let error = await volume.write([record], cache) { throw ChunkStoreError(error) }
         try await self.sync(volume)
     }
 
     /// Shares a sync with all writers of the volume; its failure takes the store out of service.
-    func sync(_ volume: Volume, _ write: GroupCommit.Write? = nil) async throws(ChunkStoreError) {
+    func sync(_ volume: Volume, _ record: PendingRecord? = nil) async throws(ChunkStoreError) {
         do throws(GroupCommit.Failure) {
-            try await volume.sync.run(write)
+            try await volume.sync.run(record) { await volume.write($0, .kept) }
         } catch {
             switch error {
             case .write(let error): throw ChunkStoreError(error)
@@ -130,8 +105,9 @@ extension ChunkStore {
     ///
     /// An error here is ignored: the next recovery may then find the whole record, which is
     /// harmless, since it is what was to be written.
-    private func abandon(_ row: IndexRow, in volume: Volume) async {
-        try? await volume.file.punchHole(at: row.place.offset, count: row.recordBytes)
+    private func abandon(_ record: PendingRecord, in volume: Volume) async {
+        guard let row = record.row(in: volume) else { return }
+        try? await volume.file.erase(row.extent)
     }
 
     /// Writes a checkpoint every ``ChunkStoreSettings/checkpointBytes``.
@@ -151,20 +127,23 @@ extension ChunkStore {
     }
 
     /// Allocates space for a record, in a volume that the caller must leave.
-    private func allocate(_ bytes: Int) async throws(ChunkStoreError) -> (Volume, UInt64) {
-        let bytes = UInt64(bytes)
+    private func allocate(for record: PendingRecord) async throws(ChunkStoreError) -> Volume {
+        let bytes = UInt64(record.shape.recordBytes)
         precondition(bytes + UInt64(VolumeHeader.byteCount) <= self.settings.volumeBytes)
         return try await self.allocation.run { () async throws(ChunkStoreError) in
             try self.checkService()
             var active = self.state.withLock { state in
                 state.active.flatMap { state.volumes[$0] }
             }
-            if let volume = active, volume.end + bytes > self.settings.volumeBytes { active = nil }
+            if let volume = active, volume.reservedEnd + bytes > self.settings.volumeBytes {
+                active = nil
+            }
             let volume: Volume
             if let active { volume = active } else { volume = try await self.addVolume() }
-            try await self.preallocate(volume.end + bytes, in: volume)
+            try await self.preallocate(volume.reservedEnd + bytes, in: volume)
             volume.users.enter()
-            return (volume, volume.beginRecord(bytes: bytes))
+            volume.reserve(for: record)
+            return volume
         }
     }
 

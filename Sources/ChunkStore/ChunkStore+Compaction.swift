@@ -76,37 +76,31 @@ extension ChunkStore {
         var offset = 0
         while offset < window.readableBytes {
             let position = start + UInt64(offset)
-            guard let header = Self.header(in: window, at: offset, position, volume) else {
-                offset += RecordHeader.alignment
+            guard RecordHeader.mayBegin(in: window, at: offset),
+                let header = try? await RecordHeader(
+                    at: position,
+                    of: volume.file,
+                    size: volume.end,
+                    nonce: volume.nonce
+                )
+            else {
+                offset += RecordShape.sectorBytes
                 continue
             }
             let place = RecordPlace(volume: volume.number, offset: position)
             if let row = try await self.row(header.name), row.place == place {
                 try await self.move(header.name, from: row)
             }
-            offset += RecordHeader.recordBytes(header.chunk)
+            offset += header.shape.length
         }
         return start + UInt64(offset)
     }
 
-    private static func header(
-        in window: ByteBuffer,
-        at offset: Int,
-        _ position: UInt64,
-        _ volume: Volume
-    ) -> RecordHeader? {
-        let start = window.readerIndex + offset
-        guard window.getInteger(at: start, as: UInt32.self) == RecordHeader.magic else {
-            return nil
-        }
-        let count = min(RecordHeader.alignment, window.readableBytes - offset)
-        guard let page = window.getBytes(at: start, length: count) else { return nil }
-        return try? RecordHeader(page, nonce: volume.nonce, offset: position)
-    }
-
     /// Appends the chunk to the active volume and erases its old record; a damaged chunk stays.
+    ///
+    /// The new record needs no attachment: the move syncs the engine.
     private func move(_ name: ChunkName, from row: IndexRow) async throws(ChunkStoreError) {
-        let bytes = RecordHeader.recordBytes(row.chunk)
+        let bytes = row.chunk.storedBytes
         await self.budget.take(bytes)
         defer { self.budget.release(bytes) }
         await self.beginWriting(name)
@@ -116,6 +110,6 @@ extension ChunkStore {
             let slice = await self.slice(row, 0..<row.chunk.table.count, .passing),
             let chunk = try? StoredChunk(header: row.chunk, blocks: slice.blocks)
         else { return }
-        try await self.append(name, chunk, replacing: row, .passing, isMove: true)
+        try await self.append(PendingRecord(name, chunk), replacing: row, .passing, isMove: true)
     }
 }

@@ -10,7 +10,7 @@ extension ChunkStore {
     /// Drops the chunks of a manifest that are in none of the runs; durable on return.
     ///
     /// Waits for writes of the manifest's chunks in flight. Their space is free on return, but for
-    /// the rest of a 4 KiB page.
+    /// pages that they share with other chunks.
     ///
     /// Concurrent calls share their syncs (group commit).
     ///
@@ -133,10 +133,7 @@ extension ChunkStore {
     ) async throws(ChunkStoreError) {
         for extent in Self.joined(rows) {
             try await onDisk { () async throws(DiskError) in
-                try await volume.file.punchHole(
-                    at: extent.lowerBound,
-                    count: extent.upperBound - extent.lowerBound
-                )
+                try await volume.file.erase(extent)
             }
         }
         try await self.sync(volume)
@@ -148,8 +145,7 @@ extension ChunkStore {
     /// The extents of records; adjacent ones are joined.
     static func joined(_ rows: ArraySlice<IndexRow>) -> [Volume.Extent] {
         var extents: [Volume.Extent] = []
-        for row in rows {
-            let extent = row.place.offset..<(row.place.offset + row.recordBytes)
+        for extent in rows.map(\.extent) {
             if let last = extents.last, last.upperBound == extent.lowerBound {
                 extents[extents.count - 1] = last.lowerBound..<extent.upperBound
             } else {

@@ -14,6 +14,7 @@ extension ChunkStore {
     ///   - environment: clock, randomness, background tasks and workers.
     ///   - settings: sizes and bounds.
     ///   - logger: for operators; without one nothing is logged.
+    ///   - replay: gets the attachments of the records that the index lacks.
     ///   - onSync: called after each sync of a volume with the number of writers that it served.
     /// - Returns: the store, recovered.
     /// - Throws: ``ChunkStoreError`` if the directory cannot be used.
@@ -25,10 +26,11 @@ extension ChunkStore {
         environment: Environment,
         settings: ChunkStoreSettings = ChunkStoreSettings(),
         logger: Logger = Logger(label: "chunks") { _ in SwiftLogNoOpLogHandler() },
+        replay: @escaping RecordAttachment.Replay = { _, _ in },
         onSync: @escaping @Sendable (Int) -> Void = { _ in }
     ) async throws(ChunkStoreError) -> ChunkStore {
         let index = ChunkIndex(engine: engine)
-        var recovery = Recovery(disk: disk, index: index, logger: logger)
+        var recovery = Recovery(disk: disk, index: index, logger: logger, replay: replay)
         try await recovery.run()
         let state = State(recovery, settings, environment.background) { file in
             GroupCommit(file, onSync: onSync)
@@ -70,7 +72,7 @@ extension ChunkStore.State {
             self.nextNumber = number + 1
             // The last volume stays active while it has space for a small record.
             let hasSpace =
-                recovered.end + UInt64(RecordHeader.alignment) <= settings.volumeBytes
+                recovered.end + UInt64(RecordShape.pageBytes) <= settings.volumeBytes
             self.active = hasSpace ? number : nil
         }
     }

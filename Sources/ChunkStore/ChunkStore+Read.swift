@@ -64,7 +64,7 @@ extension ChunkStore {
         guard let volume = self.acquire(row.place.volume) else { return nil }
         defer { volume.users.leave() }
         let stored = row.chunk.storedRange(ofBlocks: blocks)
-        let start = RecordHeader.byteCount(row.chunk) + stored.lowerBound
+        let start = row.shape.headerBytes + stored.lowerBound
         let bytes = await self.read(
             stored.count,
             at: row.place.offset + UInt64(start),
@@ -120,7 +120,7 @@ extension ChunkStore {
     func isIntact(_ name: ChunkName, _ row: IndexRow) async -> Bool {
         guard let volume = self.acquire(row.place.volume) else { return false }
         defer { volume.users.leave() }
-        let bytes = RecordHeader.byteCount(row.chunk)
+        let bytes = row.shape.headerBytes
         guard
             let header = await self.read(bytes, at: row.place.offset, of: volume),
             let found = try? RecordHeader(
@@ -128,7 +128,7 @@ extension ChunkStore {
                 nonce: volume.nonce,
                 offset: row.place.offset
             ),
-            found.name == name, found.chunk == row.chunk
+            found.name == name, found.shape == row.shape
         else { return false }
         return await self.slice(row, 0..<row.chunk.table.count, .passing) != nil
     }

@@ -87,25 +87,32 @@ package final class ChunkStore: Sendable {
     /// Every block is verified first. Writing the same chunk again is harmless, and replaces a
     /// damaged copy. A write that overlaps a drop of its manifest may outlive it: drop again.
     /// `cache` applies to chunks of 1 MiB and more only.
+    ///
+    /// - Returns: whether the attachment is durable, too. Otherwise its rows are not committed: the
+    ///   chunk is intact already, or one of the two is too long.
+    @discardableResult
     package func write(
         _ name: ChunkName,
         _ chunk: StoredChunk,
-        _ cache: CacheUse = .kept
-    ) async throws(ChunkStoreError) {
+        _ cache: CacheUse = .kept,
+        attaching attachment: RecordAttachment? = nil
+    ) async throws(ChunkStoreError) -> Bool {
         try self.checkService()
         do throws(BlockError) {
             try await self.verify(chunk.whole)
         } catch {
             throw .refused(error)
         }
-        let bytes = RecordHeader.recordBytes(chunk.header)
+        let bytes = chunk.header.storedBytes
         await self.budget.take(bytes)
         defer { self.budget.release(bytes) }
         await self.beginWriting(name)
         defer { self.endWriting(name) }
         let existing = try await self.row(name)
-        if let existing, await self.isIntact(name, existing) { return }
-        try await self.append(name, chunk, replacing: existing, cache)
+        if let existing, await self.isIntact(name, existing) { return false }
+        let record = PendingRecord(name, chunk, attachment: attachment)
+        try await self.append(record, replacing: existing, cache)
+        return record.attachment != nil
     }
 
     /// Manifests that have chunks here, in order.

@@ -4,7 +4,7 @@ import StoreModel
 package struct ChunkStoreSettings: Hashable, Sendable {
     /// Smallest ``volumeBytes`` that fits the largest chunk, in bytes.
     package static let volumeBytesMin = UInt64(
-        VolumeHeader.byteCount + RecordHeader.recordBytesMax
+        VolumeHeader.byteCount + RecordShape.recordBytesMax
     )
 
     /// Largest volume file, in bytes, at least ``volumeBytesMin``.
@@ -28,11 +28,11 @@ package struct ChunkStoreSettings: Hashable, Sendable {
         waitingBytesMax: Int = 64 << 20,
         checkpointBytes: UInt64 = 64 << 20
     ) {
-        precondition(volumeBytes.isMultiple(of: UInt64(RecordHeader.alignment)))
-        precondition(preallocationBytes.isMultiple(of: UInt64(RecordHeader.alignment)))
+        precondition(volumeBytes.isMultiple(of: UInt64(RecordShape.pageBytes)))
+        precondition(preallocationBytes.isMultiple(of: UInt64(RecordShape.pageBytes)))
         precondition(preallocationBytes > 0 && checkpointBytes > 0)
         precondition(volumeBytes >= Self.volumeBytesMin, "The largest chunk must fit.")
-        precondition(waitingBytesMax >= RecordHeader.recordBytesMax, "The largest chunk must fit.")
+        precondition(waitingBytesMax >= RecordShape.recordBytesMax, "The largest chunk must fit.")
         self.volumeBytes = volumeBytes
         self.preallocationBytes = preallocationBytes
         self.reserveBytes = reserveBytes

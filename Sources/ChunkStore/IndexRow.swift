@@ -28,30 +28,41 @@ struct RecordPlace: Hashable, Comparable, Sendable, BinaryRecord {
 
 /// The index row of a chunk, in the column family `chunks` under the chunk's name; sealed.
 ///
-///     volume u32 | offset u64 | chunk header
+///     volume u32 | offset u64 | chunk header | of a packed record: bytes of the attachment u16
 ///
 /// It repeats the chunk header, so that reading some blocks takes one read of the volume.
 /// Format: docs/format/volumes.md, "Index".
 struct IndexRow: Hashable, Sendable, BinaryRecord {
     let place: RecordPlace
-    let chunk: ChunkHeader
+    let shape: RecordShape
 
-    init(place: RecordPlace, chunk: ChunkHeader) {
+    init(place: RecordPlace, shape: RecordShape) {
         self.place = place
-        self.chunk = chunk
+        self.shape = shape
     }
 
     init(from reader: inout ByteReader) throws(RecordError) {
         self.place = try RecordPlace(from: &reader)
-        self.chunk = try ChunkHeader(from: &reader)
+        self.shape = RecordShape(
+            chunk: try ChunkHeader(from: &reader),
+            attachmentBytes: reader.left > 0 ? try reader.readAttachmentBytes() : 0
+        )
     }
 
     func encode(into writer: inout ByteWriter) {
         self.place.encode(into: &writer)
         self.chunk.encode(into: &writer)
+        if self.shape.isPacked { writer.write(UInt16(self.shape.attachmentBytes)) }
     }
 
-    var recordBytes: UInt64 { UInt64(RecordHeader.recordBytes(self.chunk)) }
+    var chunk: ChunkHeader { self.shape.chunk }
+
+    /// See ``RecordShape/recordBytes``.
+    var recordBytes: UInt64 { UInt64(self.shape.recordBytes) }
+
+    var extent: Volume.Extent {
+        self.place.offset..<(self.place.offset + UInt64(self.shape.length))
+    }
 }
 
 /// Checkpoint of a volume, in the column family `node` under 0x80 and the volume's number; sealed.

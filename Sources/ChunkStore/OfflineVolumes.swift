@@ -47,14 +47,19 @@ package struct OfflineVolumes: Sendable {
     }
 
     private static func content(at offset: UInt64, of file: any DiskFile, nonce: UInt64)
-        async throws -> ByteBuffer
+        async throws -> ByteBuffer?
     {
-        let page = try await file.read(RecordHeader.alignment, at: offset)
-        let header = try RecordHeader(Array(page.readableBytesView), nonce: nonce, offset: offset)
-            .chunk
-        let start = offset + UInt64(RecordHeader.byteCount(header))
-        let blocks = try await file.read(header.storedBytes, at: start, .passing)
-        return try StoredChunk(header: header, blocks: blocks).content()
+        guard
+            let header = try await RecordHeader(
+                at: offset,
+                of: file,
+                size: file.size(),
+                nonce: nonce
+            )
+        else { return nil }
+        let start = offset + UInt64(header.shape.headerBytes)
+        let blocks = try await file.read(header.chunk.storedBytes, at: start, .passing)
+        return try StoredChunk(header: header.chunk, blocks: blocks).content()
     }
 
     private mutating func scan(_ file: any DiskFile, _ volume: UInt32) async {
@@ -62,33 +67,29 @@ package struct OfflineVolumes: Sendable {
             return
         }
         self.nonces[volume] = nonce
-        let pageBytes = UInt64(RecordHeader.alignment)
         var position = UInt64(VolumeHeader.byteCount)
-        while position + pageBytes <= size {
+        while position < size {
             let start = position
             let count = min(Self.windowBytes, Int(size - start))
+            let pageEnd = RecordShape.wholePages(start + 1)
             var window = try? await file.read(count, at: start, .passing)
             // Beside a bad sector, page by page.
-            if window == nil { window = try? await file.read(Int(pageBytes), at: start) }
-            if window == nil { position += pageBytes }
-            while let window,
-                let page = window.getSlice(
-                    at: window.readerIndex + Int(position - start),
-                    length: Int(pageBytes)
-                )
-            {
-                guard page.getInteger(at: page.readerIndex, as: UInt32.self) == RecordHeader.magic,
-                    let header = try? RecordHeader(
-                        Array(page.readableBytesView),
-                        nonce: nonce,
-                        offset: position
+            if window == nil { window = try? await file.read(Int(pageEnd - start), at: start) }
+            if window == nil { position = pageEnd }
+            while let window, position < start + UInt64(window.readableBytes) {
+                guard RecordHeader.mayBegin(in: window, at: Int(position - start)),
+                    let header = try? await RecordHeader(
+                        at: position,
+                        of: file,
+                        size: size,
+                        nonce: nonce
                     )
                 else {
-                    position += pageBytes
+                    position += UInt64(RecordShape.sectorBytes)
                     continue
                 }
                 self.places[header.name] = Place(volume: volume, offset: position)
-                position += UInt64(RecordHeader.recordBytes(header.chunk))
+                position += UInt64(header.shape.length)
             }
         }
     }

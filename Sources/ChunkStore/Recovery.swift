@@ -30,6 +30,7 @@ struct Recovery {
     let disk: any Disk
     let index: ChunkIndex
     private let logger: Logger
+    private let replay: RecordAttachment.Replay
     private(set) var volumes: [UInt32: RecoveredVolume] = [:]
     private(set) var statistics = ChunkStatistics()
     /// Changes of the last commit: checkpoints, and deletions of obsolete rows.
@@ -37,10 +38,16 @@ struct Recovery {
     /// Index rows of missing volumes, by volume.
     private var missing: [UInt32: Int] = [:]
 
-    init(disk: any Disk, index: ChunkIndex, logger: Logger) {
+    init(
+        disk: any Disk,
+        index: ChunkIndex,
+        logger: Logger,
+        replay: @escaping RecordAttachment.Replay
+    ) {
         self.disk = disk
         self.index = index
         self.logger = logger
+        self.replay = replay
     }
 
     mutating func run() async throws(ChunkStoreError) {
@@ -183,11 +190,11 @@ struct Recovery {
                 guard let place = try? ChunkKey.place(ofTombstone: key) else {
                     throw .failed("the key of a tombstone is damaged")
                 }
-                // Without its first page a record is not found; the rest goes with the volume.
+                // Without its first sector a record is not found; the rest goes with the volume.
                 let tombstone = try? Tombstone(sealed: value, under: key)
                 self.addHole(
                     place,
-                    bytes: tombstone?.bytes ?? UInt64(RecordHeader.alignment)
+                    bytes: tombstone?.bytes ?? UInt64(RecordShape.sectorBytes)
                 )
                 self.changes.delete(.node, key)
             }
@@ -223,7 +230,7 @@ struct Recovery {
         }
         self.count(row)
         if place.offset >= volume.checkpoint {
-            self.volumes[place.volume]?.known[place.offset] = row.recordBytes
+            self.volumes[place.volume]?.known[place.offset] = UInt64(row.shape.length)
         }
     }
 
@@ -284,10 +291,17 @@ struct Recovery {
         } catch {
             throw ChunkStoreError(error)
         }
-        volume.end = max(volume.checkpoint, scan.end)
+        volume.end = RecordShape.wholePages(scan.end)
         volume.holes += scan.torn
         self.volumes[number] = volume
         self.statistics.recordsTorn += scan.torn.count
+        if !scan.found.isEmpty {
+            // After a crash of the process alone they may be in the page cache only.
+            try await onDisk { () async throws(DiskError) in try await volume.file.sync() }
+        }
+        for record in scan.found where record.row.shape.isPacked {
+            try await self.replayAttachment(at: record.row.place.offset, of: volume)
+        }
         for page in stride(from: 0, to: scan.found.count, by: Self.pageRows) {
             let end = min(page + Self.pageRows, scan.found.count)
             try await self.insert(scan.found[page..<end])
@@ -296,6 +310,22 @@ struct Recovery {
             number,
             VolumeRow(nonce: volume.header.nonce, checkpoint: volume.end)
         )
+    }
+
+    /// Replays an attachment before its record is indexed, and so never found again.
+    private func replayAttachment(at offset: UInt64, of volume: RecoveredVolume)
+        async throws(ChunkStoreError)
+    {
+        let header = try await onDisk { () async throws(DiskError) in
+            try await RecordHeader(
+                at: offset,
+                of: volume.file,
+                size: volume.size,
+                nonce: volume.header.nonce
+            )
+        }
+        guard let header else { throw .failed("a record has changed during recovery") }
+        try await self.replay(header.name, header.attachment)
     }
 
     /// Inserts records into the index; a second record of the same chunk is erased.
@@ -307,7 +337,7 @@ struct Recovery {
         for record in found {
             let isNew = entered.insert(record.name).inserted
             guard isNew, try await self.index.row(record.name) == .absent else {
-                self.addHole(record.row.place, bytes: record.row.recordBytes)
+                self.addHole(record.row.place, bytes: UInt64(record.row.shape.length))
                 continue
             }
             batch.put(record.name, record.row)
@@ -323,12 +353,7 @@ struct Recovery {
     private func punch(_ number: UInt32) async throws(ChunkStoreError) {
         guard let volume = self.volumes[number], !volume.holes.isEmpty else { return }
         try await onDisk { () async throws(DiskError) in
-            for hole in volume.holes {
-                try await volume.file.punchHole(
-                    at: hole.lowerBound,
-                    count: hole.upperBound - hole.lowerBound
-                )
-            }
+            for hole in volume.holes { try await volume.file.erase(hole) }
             try await volume.file.sync()
         }
     }

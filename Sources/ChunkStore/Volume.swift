@@ -1,3 +1,4 @@
+import NIOCore
 import Runtime
 import StoreModel
 import Synchronization
@@ -8,8 +9,10 @@ final class Volume: Sendable {
     typealias Extent = Range<UInt64>
 
     private struct State {
-        /// Offset of the next record.
+        /// Offset of the next record: the start of a page.
         var end: UInt64
+        /// Space of records that have no offset yet, in bytes.
+        var reserved: UInt64 = 0
         /// Length of the file.
         var preallocated: UInt64
         /// Offsets of records whose index rows are not committed yet, in order.
@@ -20,6 +23,8 @@ final class Volume: Sendable {
         var liveBytes: Int64 = 0
         /// Live records that the last compaction could not move; nil before the first.
         var recordsAfterCompaction: Int?
+
+        var isWriting: Bool { self.reserved > 0 || !self.inFlight.isEmpty }
     }
 
     let number: UInt32
@@ -50,10 +55,12 @@ final class Volume: Sendable {
 
     var file: any DiskFile { self.sync.file }
     var end: UInt64 { self.state.withLock { $0.end } }
+    /// The end once all pending records are written, at most.
+    var reservedEnd: UInt64 { self.state.withLock { $0.end + $0.reserved } }
     var preallocated: UInt64 { self.state.withLock { $0.preallocated } }
 
     /// No live record, and none being written.
-    var isEmpty: Bool { self.state.withLock { $0.liveRecords == 0 && $0.inFlight.isEmpty } }
+    var isEmpty: Bool { self.state.withLock { $0.liveRecords == 0 && !$0.isWriting } }
 
     /// Whether compaction is worthwhile.
     ///
@@ -61,7 +68,7 @@ final class Volume: Sendable {
     /// the last compaction did not fail on the same records.
     func isSparse(divisor: UInt64) -> Bool {
         self.state.withLock { state in
-            state.liveRecords > 0 && state.inFlight.isEmpty
+            state.liveRecords > 0 && !state.isWriting
                 && state.recordsAfterCompaction != state.liveRecords
                 && UInt64(max(0, state.liveBytes)) * divisor < state.end
         }
@@ -81,29 +88,68 @@ final class Volume: Sendable {
         self.state.withLock { $0.preallocated = max($0.preallocated, size) }
     }
 
-    /// Reserves the next `bytes` for a record.
+    /// Reserves space for a record.
     ///
-    /// ``endRecord(at:)`` must follow, after a failure, too.
+    /// ``release(_:)`` must follow, after a failure, too.
     ///
-    /// - Precondition: they are preallocated.
-    /// - Returns: the record's offset.
-    func beginRecord(bytes: UInt64) -> UInt64 {
+    /// - Precondition: the space is preallocated.
+    func reserve(for record: PendingRecord) {
         self.state.withLock { state in
-            precondition(state.end + bytes <= state.preallocated, "Space is preallocated first.")
-            let offset = state.end
-            state.inFlight.append(offset)
-            state.end += bytes
-            return offset
+            state.reserved += UInt64(record.shape.recordBytes)
+            precondition(
+                state.end + state.reserved <= state.preallocated,
+                "Space is preallocated first."
+            )
         }
     }
 
-    /// The record's index row is committed, or the write has failed.
-    func endRecord(at offset: UInt64) {
+    /// Gives records consecutive offsets, in pages that no other write touches.
+    ///
+    /// - Precondition: packed records are last.
+    /// - Returns: the offset of the first.
+    private func place(_ records: [PendingRecord]) -> UInt64 {
         self.state.withLock { state in
-            guard let index = state.inFlight.firstIndex(of: offset) else {
-                preconditionFailure("No record was begun at \(offset).")
+            let start = state.end
+            for record in records {
+                let offset = state.end
+                record.offset.withLock { $0 = offset }
+                state.inFlight.append(offset)
+                state.end += UInt64(record.shape.length)
+                state.reserved -= UInt64(record.shape.recordBytes)
             }
-            state.inFlight.remove(at: index)
+            state.end = RecordShape.wholePages(state.end)
+            return start
+        }
+    }
+
+    /// Writes records in one call, with zeroes up to the end of the last page; not durably.
+    func write(_ records: [PendingRecord], _ cache: CacheUse) async -> DiskError? {
+        let records = records.filter { !$0.shape.isPacked } + records.filter(\.shape.isPacked)
+        let start = self.place(records)
+        var buffers: [ByteBuffer] = []
+        var offset = start
+        for record in records {
+            buffers += record.buffers(at: offset, nonce: self.nonce)
+            let used = offset + UInt64(record.shape.usedBytes)
+            offset += UInt64(record.shape.length)
+            let next = record === records.last ? RecordShape.wholePages(offset) : offset
+            buffers.append(.blank(Int(next - used)))
+        }
+        do {
+            try await self.file.write(buffers, at: start, cache)
+            return nil
+        } catch { return error }
+    }
+
+    /// The record's index row is committed, or the write has failed.
+    func release(_ record: PendingRecord) {
+        let offset = record.offset.withLock { $0 }
+        self.state.withLock { state in
+            if let offset {
+                state.inFlight.removeAll { $0 == offset }
+            } else {
+                state.reserved -= UInt64(record.shape.recordBytes)
+            }
         }
     }
 

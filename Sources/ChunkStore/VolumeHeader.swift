@@ -8,7 +8,7 @@ import Wire
 /// Format: docs/format/volumes.md, "Volume header".
 struct VolumeHeader: Hashable, Sendable {
     /// Bytes reserved for the header.
-    static let byteCount = RecordHeader.alignment
+    static let byteCount = RecordShape.pageBytes
     /// Bytes of the encoded header.
     static let encodedBytes = 4 + 1 + 4 + 8 + 4
     private static let magic: UInt32 = 0x5452_4C56  // "TRLV"

@@ -6,7 +6,7 @@ import Wire
 /// Recovery scan of one volume: finds records behind its checkpoint that the index lacks.
 ///
 /// Writers run in parallel, so that complete records may follow a torn one: the scan checks every
-/// 4 KiB. Bytes that are neither known nor a complete record are remains of writes that were never
+/// sector. Bytes that are neither known nor a complete record are remains of writes that were never
 /// acknowledged.
 struct VolumeScan {
     /// A complete record: header and all blocks.
@@ -16,7 +16,6 @@ struct VolumeScan {
     }
 
     private static let windowBytes = 1 << 20
-    private static let zeroes = ByteBuffer(repeating: 0, count: Self.windowBytes)
 
     let file: any DiskFile
     let header: VolumeHeader
@@ -49,7 +48,7 @@ struct VolumeScan {
         while position < self.size {
             let count = min(Self.windowBytes, Int(self.size - position))
             let window = try await self.file.read(count, at: position)
-            if Self.isBlank(window), !self.hasKnown(in: position..<(position + UInt64(count))) {
+            if window.isBlank, !self.hasKnown(in: position..<(position + UInt64(count))) {
                 position += UInt64(count)
             } else {
                 position = try await self.scan(window, at: position)
@@ -57,16 +56,12 @@ struct VolumeScan {
         }
     }
 
-    private static func isBlank(_ bytes: ByteBuffer) -> Bool {
-        bytes == Self.zeroes.getSlice(at: 0, length: bytes.readableBytes)
-    }
-
     private func hasKnown(in extent: Volume.Extent) -> Bool {
-        stride(from: extent.lowerBound, to: extent.upperBound, by: RecordHeader.alignment)
+        stride(from: extent.lowerBound, to: extent.upperBound, by: RecordShape.sectorBytes)
             .contains { self.known[$0] != nil }
     }
 
-    /// Scans the pages of a window.
+    /// Scans the sectors of a window.
     ///
     /// - Returns: the next position: the window's end, or that of a record that reaches beyond it.
     private mutating func scan(
@@ -82,36 +77,33 @@ struct VolumeScan {
                 continue
             }
             let offset = Int(position - start)
-            let count = min(RecordHeader.alignment, window.readableBytes - offset)
-            guard let page = window.getSlice(at: window.readerIndex + offset, length: count) else {
-                preconditionFailure("Page \(offset) lies outside \(window).")
-            }
-            if let found = try await self.record(page, at: position) {
+            if RecordHeader.mayBegin(in: window, at: offset),
+                let found = try await self.record(at: position)
+            {
                 self.found.append(found)
-                position += found.row.recordBytes
+                position = found.row.extent.upperBound
                 self.end = position
                 continue
             }
-            if !Self.isBlank(page) { self.addTorn(position..<(position + UInt64(count))) }
+            let count = min(RecordShape.sectorBytes, window.readableBytes - offset)
+            let sector = window.getSlice(at: window.readerIndex + offset, length: count)
+            if sector?.isBlank == false { self.addTorn(position..<(position + UInt64(count))) }
             position += UInt64(count)
         }
         return position
     }
 
     /// - Returns: nil unless a complete record begins here.
-    private func record(
-        _ page: ByteBuffer,
-        at position: UInt64
-    ) async throws(DiskError) -> Found? {
+    private func record(at position: UInt64) async throws(DiskError) -> Found? {
         guard
-            page.getInteger(at: page.readerIndex, as: UInt32.self) == RecordHeader.magic,
-            let header = try? RecordHeader(
-                Array(page.readableBytesView),
-                nonce: self.header.nonce,
-                offset: position
+            let header = try await RecordHeader(
+                at: position,
+                of: self.file,
+                size: self.size,
+                nonce: self.header.nonce
             )
         else { return nil }
-        let start = position + UInt64(RecordHeader.byteCount(header.chunk))
+        let start = position + UInt64(header.shape.headerBytes)
         guard start + UInt64(header.chunk.storedBytes) <= self.size else { return nil }
         let blocks = try await self.file.read(header.chunk.storedBytes, at: start)
         guard
@@ -119,7 +111,7 @@ struct VolumeScan {
             (try? chunk.verify()) != nil
         else { return nil }
         let place = RecordPlace(volume: self.header.number, offset: position)
-        return Found(name: header.name, row: IndexRow(place: place, chunk: header.chunk))
+        return Found(name: header.name, row: IndexRow(place: place, shape: header.shape))
     }
 
     private mutating func addTorn(_ extent: Volume.Extent) {

@@ -260,6 +260,7 @@ extension StoredChunk {
 }
 
 /// Calls the chunk store and maps its errors.
+@discardableResult
 func onChunks<Value>(
     _ body: () async throws(ChunkStoreError) -> Value
 ) async throws(PeerFailure) -> Value {

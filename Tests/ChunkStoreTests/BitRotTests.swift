@@ -54,7 +54,7 @@ struct BitRotTests {
             for _ in 0..<rounds {
                 for index in 0..<chunks {
                     let row = try await Self.row(Samples.name(1, index), in: store)
-                    let length = RecordHeader.byteCount(row.chunk) + row.chunk.storedBytes
+                    let length = row.shape.headerBytes + row.chunk.storedBytes
                     let (byte, bit) = simulator.draw {
                         ($0.number(in: 0...(length - 1)), $0.number(in: 0...7))
                     }
@@ -226,7 +226,7 @@ struct BitRotTests {
                 group.addTask {
                     for number in 60..<90 {
                         let name = Samples.name(20 + number % 3, number)
-                        try? await store.write(name, Samples.chunk(name, bytes: 5_000))
+                        _ = try? await store.write(name, Samples.chunk(name, bytes: 5_000))
                     }
                 }
                 group.addTask {

@@ -146,7 +146,7 @@ struct CrashTests {
                 for index in 0..<5 {
                     machine.environment.background.run {
                         let name = Samples.name(2, index)
-                        try? await store.write(name, Samples.chunk(name))
+                        _ = try? await store.write(name, Samples.chunk(name))
                     }
                 }
                 await simulator.environment().time.sleep(for: .microseconds(800))

@@ -27,17 +27,22 @@ struct GoldenVolumeTests {
     private static let chunk = StoredChunk.encode(ByteBuffer(string: "Hello, copy!"))
     private static let place = RecordPlace(volume: 1, offset: 4_096)
 
-    private static var header: RecordHeader {
+    private static let header = Self.header(attaching: [])
+    private static let packedHeader = Self.header(attaching: [0xAA, 0xBB, 0xCC])
+
+    private static func header(attaching attachment: [UInt8]) -> RecordHeader {
         RecordHeader(
             nonce: Self.nonce,
             offset: Self.place.offset,
             name: Self.name,
-            chunk: Self.chunk.header
+            chunk: Self.chunk.header,
+            attachment: attachment
         )
     }
 
     private static func rows() -> [String: [UInt8]] {
-        let row = IndexRow(place: Self.place, chunk: Self.chunk.header)
+        let row = IndexRow(place: Self.place, shape: Self.header.shape)
+        let packedRow = IndexRow(place: Self.place, shape: Self.packedHeader.shape)
         let volume = VolumeRow(nonce: Self.nonce, checkpoint: 8_192)
         var mark = ScrubMark()
         (mark.passBytes, mark.last) = (12_288, Self.name)
@@ -45,6 +50,8 @@ struct GoldenVolumeTests {
             "volume-header": VolumeHeader(number: 1, nonce: Self.nonce).encoded,
             "record-header": Self.header.encoded,
             "index-row": row.sealed(under: Self.name.encoded),
+            "packed-record-header": Self.packedHeader.encoded,
+            "packed-index-row": packedRow.sealed(under: Self.name.encoded),
             "volume-row": volume.sealed(under: ChunkKey.volume(1)),
             "scrub-mark": mark.sealed(under: ChunkKey.scrubMark),
             "tombstone": Tombstone(bytes: 4_096).sealed(under: ChunkKey.tombstone(Self.place)),
@@ -63,13 +70,16 @@ struct GoldenVolumeTests {
         }
     }
 
-    @Test("A record header is valid only in its volume, at its offset, and with every bit intact")
-    func headers() throws {
-        let sound = Self.header.encoded
+    @Test(
+        "A record header is valid only in its volume, at its offset, and with every bit intact",
+        arguments: [Self.header, Self.packedHeader]
+    )
+    func headers(_ header: RecordHeader) throws {
+        let sound = header.encoded
         let page = sound + [UInt8](repeating: 7, count: 100)
         let found = try RecordHeader(page, nonce: Self.nonce, offset: 4_096)
-        #expect(found == Self.header)
-        #expect(sound.count == RecordHeader.byteCount(Self.chunk.header))
+        #expect(found == header)
+        #expect(sound.count == header.shape.headerBytes)
         for (nonce, offset) in [(Self.nonce ^ 1, 4_096), (Self.nonce, 8_192)] as [(UInt64, UInt64)]
         {
             #expect(throws: RecordError.self) {

@@ -238,6 +238,10 @@ struct JournalFile: DiskFile {
     func sync() async throws(DiskError) { self.disk.record(.sync(self.name)) }
 
     func punchHole(at offset: UInt64, count: UInt64) async throws(DiskError) {
+        precondition(
+            (Int(offset) | Int(count)).isMultiple(of: Directory.sectorBytes),
+            "No record is packed."
+        )
         let first = Int(offset) / Directory.sectorBytes
         let count = Int(count) / Directory.sectorBytes
         let holes = (first..<(first + count)).map { (index: $0, bytes: ByteBuffer?.none) }

@@ -201,7 +201,8 @@ struct RealDiskTests {
                 let chunk = Samples.chunk(name, bytes: 150)
                 try await store.write(name, chunk)
                 let volume = try #require(try place.volumes.first)
-                let blocks = 4_096 + RecordHeader.byteCount(chunk.header)
+                let blocks =
+                    4_096 + RecordShape(chunk: chunk.header, attachmentBytes: 0).headerBytes
                 let bits = chunk.header.storedBytes * 8
                 for bit in 0..<bits {
                     try Self.turn(bit: bit, at: blocks, in: volume)
@@ -231,7 +232,7 @@ struct RealDiskTests {
     private static func forgery(_ name: ChunkName, nonce: UInt64) throws -> ByteBuffer {
         let victim = Samples.chunk(name, bytes: 1_000)
         let forged = RecordHeader(nonce: nonce, offset: 12_288, name: name, chunk: victim.header)
-        let padding = 4_096 - RecordHeader.byteCount(Samples.chunk(name, bytes: 1).header)
+        let padding = 4_096 - forged.shape.headerBytes
         var content = try #require(Samples.noise.getSlice(at: 0, length: padding))
         content.writeBytes(forged.encoded)
         content.writeImmutableBuffer(victim.blocks)

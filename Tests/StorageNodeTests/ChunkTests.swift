@@ -42,7 +42,7 @@ struct ChunkTests {
             #expect(disk.passingBytes == (0, 0))
             #expect(await node.ask(.writeChunk(chunkName(1), long)).number == 0)
             let written = disk.passingBytes.written
-            #expect(written > Limit.chunkBytes && written < Limit.chunkBytes + 4_096)
+            #expect(written == Limit.chunkBytes + 4_096)
             // Reading a short one again costs the disk's latency.
             #expect(await node.ask(.writeChunk(chunkName(2), short)).number == 0)
             _ = await node.ask(.readChunk(chunkName(1), blocks: nil))

@@ -16,7 +16,8 @@ import Wire
 /// * A header has one encoding.
 enum VolumeTarget {
     private static let header = VolumeHeader(number: 1, nonce: 0x1122_3344_5566_7788)
-    private static let page = RecordHeader.alignment
+    private static let page = RecordShape.pageBytes
+    private static let sector = RecordShape.sectorBytes
 
     static func check(_ bytes: [UInt8]) throws {
         var input = FuzzInput(bytes)
@@ -45,19 +46,25 @@ enum VolumeTarget {
         for found in scan.found {
             let start = found.row.place.offset
             try require(
-                start >= end && start.isMultiple(of: UInt64(Self.page)),
+                start >= end && start.isMultiple(of: UInt64(Self.sector)),
                 "out of order: \(found)"
             )
-            end = start + found.row.recordBytes
-            let blocksEnd =
-                Int(start) + RecordHeader.byteCount(found.row.chunk)
-                + found.row.chunk.storedBytes
-            try require(blocksEnd <= volume.count, "outside of the volume: \(found)")
+            end = found.row.extent.upperBound
+            let shape = found.row.shape
+            try require(
+                Int(start) + shape.usedBytes <= volume.count,
+                "outside of the volume: \(found)"
+            )
+            // The attachment precedes the header's checksum.
+            let attachment = volume[Int(start)...].prefix(shape.headerBytes - 4).suffix(
+                shape.attachmentBytes
+            )
             let header = RecordHeader(
                 nonce: Self.header.nonce,
                 offset: start,
                 name: found.name,
-                chunk: found.row.chunk
+                chunk: shape.chunk,
+                attachment: Array(attachment)
             )
             try require(
                 volume[Int(start)...].starts(with: header.encoded),
@@ -77,14 +84,19 @@ enum VolumeTarget {
 
     /// Corrects nonce, offset and checksums of bytes that look like a record.
     private static func repair(_ volume: inout [UInt8]) {
-        for start in stride(from: VolumeHeader.byteCount, to: volume.count, by: Self.page) {
+        for start in stride(from: VolumeHeader.byteCount, to: volume.count, by: Self.sector) {
             var reader = ByteReader(Array(volume[start...].prefix(Self.page)))
             guard (try? reader.read(UInt32.self)) == RecordHeader.magic,
-                (try? reader.readRaw(1 + 8 + 8)) != nil,
+                let version = try? reader.read(UInt8.self),
+                (try? reader.readRaw(8 + 8)) != nil,
                 let name = try? ChunkName(from: &reader),
-                let chunk = try? ChunkHeader(from: &reader)
+                let chunk = try? ChunkHeader(from: &reader),
+                let attachment = try? reader.readRaw(
+                    version == 2 ? reader.readAttachmentBytes() : 0
+                )
             else { continue }
-            var place = start + RecordHeader.byteCount(chunk)
+            var place =
+                start + RecordShape(chunk: chunk, attachmentBytes: attachment.count).headerBytes
             guard place + chunk.storedBytes <= volume.count else { continue }
             var table: [BlockEntry] = []
             for entry in chunk.table {
@@ -102,7 +114,8 @@ enum VolumeTarget {
                 nonce: Self.header.nonce,
                 offset: UInt64(start),
                 name: name,
-                chunk: ChunkHeader(contentBytes: chunk.contentBytes, table: table)
+                chunk: ChunkHeader(contentBytes: chunk.contentBytes, table: table),
+                attachment: Array(attachment)
             ).encoded
             volume.replaceSubrange(start..<(start + header.count), with: header)
         }

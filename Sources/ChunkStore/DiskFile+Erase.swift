@@ -1,0 +1,37 @@
+import NIOCore
+import Runtime
+
+extension DiskFile {
+    /// Zeroes an extent, and frees each page of it that has no other bytes left.
+    ///
+    /// A file system frees only pages that one hole covers entirely, and packed records share their
+    /// first and last page. The last record of a page frees it.
+    func erase(_ extent: Volume.Extent) async throws(DiskError) {
+        let pageStart = extent.lowerBound - extent.lowerBound % UInt64(RecordShape.pageBytes)
+        let pageEnd = RecordShape.wholePages(extent.upperBound)
+        let start =
+            await self.isBlank(pageStart..<extent.lowerBound) ? pageStart : extent.lowerBound
+        let end = await self.isBlank(extent.upperBound..<pageEnd) ? pageEnd : extent.upperBound
+        try await self.punchHole(at: start, count: end - start)
+    }
+
+    /// False also if the bytes cannot be read.
+    private func isBlank(_ extent: Volume.Extent) async -> Bool {
+        guard !extent.isEmpty else { return true }
+        return (try? await self.read(extent.count, at: extent.lowerBound))?.isBlank == true
+    }
+}
+
+extension ByteBuffer {
+    private static let zeroes = ByteBuffer(repeating: 0, count: 1 << 20)
+
+    /// At most 1 MiB of zeroes, which are not copied.
+    static func blank(_ count: Int) -> ByteBuffer {
+        var bytes = Self.zeroes
+        bytes.moveWriterIndex(to: count)
+        return bytes
+    }
+
+    /// Whether all bytes are zero; at most 1 MiB.
+    var isBlank: Bool { self == Self.blank(self.readableBytes) }
+}
