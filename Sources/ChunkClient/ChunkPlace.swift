@@ -35,6 +35,9 @@ package struct ChunkPlace: Sendable {
         )
     }
 
+    /// The segments of a body with this many bytes.
+    func runs(of bytes: UInt64) -> [SegmentRun] { self.run(of: bytes).map { [$0] } ?? [] }
+
     func chunk(_ index: UInt32) -> ChunkName {
         ChunkName(
             manifest: self.manifest,

@@ -9,8 +9,8 @@ package import Wire
 
 /// How the replicas of a chunk get it.
 package enum ChunkTransfer: Sendable {
-    /// The coordinator sends it.
-    case writeChunk(StoredChunk)
+    /// The coordinator sends it, perhaps with the creation of its manifest.
+    case writeChunk(StoredChunk, ManifestCreation? = nil)
     /// Each replica copies it from another node, unless it has an intact copy.
     case pullChunk(PullRequest)
     /// Each replica composes it of pieces of other chunks.
@@ -32,6 +32,10 @@ extension ChunkReplicas {
         package var bytesMoved: UInt64 = 0
         /// MD5 of the content, if the nodes composed it.
         package var digest: [UInt8]?
+        /// The nodes that have accepted a ``ManifestCreation``.
+        package var acceptors: [NodeID] = []
+        /// Whether a primary replica was sent nothing.
+        package var hasSkippedPrimary = false
     }
 
     /// Stores a chunk on its replicas, and returns once as many as the class needs have it durably.
@@ -120,7 +124,7 @@ extension ChunkReplicas {
         of chunk: ChunkName,
         to node: NodeID
     ) async -> Result<Stored, PeerCallError> {
-        if case .writeChunk(let content) = transfer {
+        if case .writeChunk(let content, _) = transfer {
             self.instruments.sent(storedBytes: content.blocks.readableBytes)
         }
         do throws(PeerCallError) {
@@ -128,7 +132,19 @@ extension ChunkReplicas {
                 caller,
                 timeout throws(PeerCallError) in
                 switch transfer {
-                case .writeChunk(let content):
+                case .writeChunk(let content, let creation?)
+                where creation.epoch == self.layouts.epoch:
+                    await self.environment.failpoint(.creationToOne)
+                    let isAccepted = try await caller.writeChunk(
+                        content,
+                        as: chunk,
+                        creating: creation.value,
+                        on: node,
+                        under: creation.epoch,
+                        within: timeout
+                    )
+                    return Stored(acceptors: isAccepted ? [node] : [])
+                case .writeChunk(let content, _):
                     try await caller.writeChunk(content, as: chunk, on: node, within: timeout)
                     return Stored()
                 case .pullChunk(let request):
@@ -185,6 +201,7 @@ private struct ChunkWrite {
                 self.copies += 1
                 self.total.bytesMoved += stored.bytesMoved
                 self.total.digest = stored.digest
+                self.total.acceptors += stored.acceptors
             case .reply(let node, .failure(let error)):
                 self.hedging.recordFailure(of: node)
                 self.failures.append(error)
@@ -248,9 +265,10 @@ private struct ChunkWrite {
 
     /// Leaves the writes in flight to the background, and queues the primary replicas that were
     /// skipped for repair.
-    private func leaveStragglers() {
+    private mutating func leaveStragglers() {
         for node in self.waiting where self.primaryReplicas.contains(node) {
             self.replicas.repairs.add(self.chunk, at: node, .write)
+            self.total.hasSkippedPrimary = true
         }
         for node in self.hedging.pending {
             self.replicas.stragglers.add(self.tasks[node], to: node)

@@ -19,6 +19,8 @@ package struct ChunkSettings: Sendable {
     /// Bodies longer than this, in bytes, get their manifest with the first chunk (64 MiB): chunks
     /// of an upload that takes hours need an owner.
     package var openManifestBytes: UInt64 = 64 << 20
+    /// Bodies up to this length, in bytes, travel in one message with their manifest (256 KiB).
+    package var piggybackBytes = 256 << 10
     /// Blocks that are read in one step (1 MiB).
     var readBlocks = 8
     /// How long the first chunk of an upload waits for its share of ``uploadBytes``; then the

@@ -43,10 +43,11 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
     private let bytesMax: UInt64
     /// Creates the manifest before the body has ended, for long bodies.
     private let open: @Sendable () async throws(ClusterError) -> Void
+    /// The creation of the manifest of a short body; nil if it needs messages of its own.
+    private let creation: @Sendable ([SegmentRun]) -> ManifestCreation?
     /// Gives the manifest its segments, while the last chunks are being stored.
-    ///
-    /// The flag says whether the manifest was opened before.
-    private let finish: @Sendable ([SegmentRun], Bool) async throws(ClusterError) -> Receipt
+    private let finish:
+        @Sendable ([SegmentRun], ManifestProgress) async throws(ClusterError) -> Receipt
     /// Records each chunk that nodes are storing.
     private let writes: ChunkWrites?
 
@@ -57,7 +58,10 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
         bytesMax: UInt64,
         writes: ChunkWrites? = nil,
         open: @escaping @Sendable () async throws(ClusterError) -> Void,
-        finish: @escaping @Sendable ([SegmentRun], Bool) async throws(ClusterError) -> Receipt
+        creation: @escaping @Sendable ([SegmentRun]) -> ManifestCreation? = { _ in nil },
+        finish:
+            @escaping @Sendable ([SegmentRun], ManifestProgress) async throws(ClusterError) ->
+            Receipt
     ) {
         self.replicas = replicas
         self.place = place
@@ -65,6 +69,7 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
         self.bytesMax = bytesMax
         self.writes = writes
         self.open = open
+        self.creation = creation
         self.finish = finish
     }
 
@@ -99,7 +104,7 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
         _ announced: UInt64?
     ) async throws -> UploadedContent<Receipt> {
         try await withThrowingTaskGroup(of: Void.self) { group in
-            var isOpen = false
+            var manifest = ManifestProgress.absent
             var bytes: UInt64 = 0
             var start = first
             var index: UInt32 = 0
@@ -115,19 +120,29 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
                         facts: ["bytes": "\(bytes)"]
                     )
                 }
-                if !isOpen, max(announced ?? 0, bytes) > self.replicas.settings.openManifestBytes {
+                if case .absent = manifest,
+                    max(announced ?? 0, bytes) > self.replicas.settings.openManifestBytes
+                {
                     try await self.open()
-                    isOpen = true
+                    manifest = .open
                 }
                 if index >= self.replicas.settings.parallelChunks { try await group.next() }
                 try await self.reserveMemory(for: piece, isFirst: index == 0)
                 let name = self.place.chunk(index)
                 self.writes?.begin(name)
-                group.addTask { try await self.store(piece, as: name) }
+                if case .absent = manifest, bytes <= self.replicas.settings.piggybackBytes,
+                    let creation = self.creation(self.place.runs(of: bytes))
+                {
+                    // The body has ended, since the piece is shorter than a chunk.
+                    manifest = .proposed(creation, try await self.store(piece, as: name, creation))
+                    break
+                }
+                group.addTask { _ = try await self.store(piece, as: name) }
                 index += 1
             }
-            let segments = self.place.run(of: bytes).map { [$0] } ?? []
-            async let receipt = self.finish(segments, isOpen)
+            let segments = self.place.runs(of: bytes)
+            let progress = manifest
+            async let receipt = self.finish(segments, progress)
             try await group.waitForAll()
             return UploadedContent(
                 bytes: bytes,
@@ -152,7 +167,11 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
     /// Encodes a chunk once and sends it to its replicas.
     ///
     /// Its memory is released once all writes have ended, those of stragglers included.
-    private func store(_ content: ByteBuffer, as name: ChunkName) async throws(ClusterError) {
+    private func store(
+        _ content: ByteBuffer,
+        as name: ChunkName,
+        _ creation: ManifestCreation? = nil
+    ) async throws(ClusterError) -> ChunkReplicas.Stored {
         let bytes = content.readableBytes
         let chunk =
             if bytes <= Self.encodedInlineBytes {
@@ -164,10 +183,10 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
             self.replicas.uploads.release(bytes)
             self.writes?.end()
         })
-        _ = try await self.replicas.store(
+        return try await self.replicas.store(
             name,
             as: self.place.storageClass,
-            .writeChunk(chunk),
+            .writeChunk(chunk, creation),
             observer
         )
     }

@@ -1,9 +1,10 @@
-import ChunkClient
+package import ChunkClient
 import Content
 package import MetadataClient
 package import ObjectStore
 package import PeerProtocol
 import Placement
+import Register
 import Runtime
 package import StoreModel
 
@@ -43,26 +44,55 @@ extension ManifestStore {
         )
     }
 
+    /// The creation of a manifest, to be sent with its only chunk.
+    ///
+    /// - Returns: nil unless the replicas of the manifest are those of the chunk, and know the
+    ///   message.
+    package func creation(_ writer: ManifestWriter, _ segments: [SegmentRun]) -> ManifestCreation? {
+        guard self.metadata.clusterFormat >= .attachments,
+            let layout = self.metadata.layouts.layout,
+            !layout.isJoint,
+            layout.replicaSet(of: writer.manifest.partition).count <= writer.storageClass.replicas
+        else { return nil }
+        let record = ManifestRecord(writer.storageClass, segments: segments, for: writer.reference)
+        return ManifestCreation(self.firstValue(record), under: layout.epoch)
+    }
+
     /// Gives the manifest its segments: creates it, or seals it if it was opened before.
     ///
     /// - Returns: the reference of the new version.
     package func finish(
         _ writer: ManifestWriter,
         _ segments: [SegmentRun],
-        isOpen: Bool
+        _ progress: ManifestProgress
     ) async throws(ClusterError) -> ManifestReference {
-        if isOpen {
+        switch progress {
+        case .open:
             let outcome = try await self.seal(writer.manifest, segments, for: writer.reference)
             guard outcome == .added else {
                 throw ClusterError(.busy, facts: ["seal": "\(outcome)"])
             }
-        } else {
+        case .absent:
             try await self.create(
                 writer.manifest,
                 as: writer.storageClass,
                 segments: segments,
                 for: writer.reference
             )
+        case .proposed(let creation, let stored):
+            let isChosen = self.metadata.proposer.isChosen(
+                .manifest(writer.manifest),
+                by: stored.acceptors,
+                under: creation.epoch
+            )
+            if isChosen, !stored.hasSkippedPrimary { break }
+            // Replicas that have the value accept it again, without a write.
+            let record = ManifestRecord(
+                writer.storageClass,
+                segments: segments,
+                for: writer.reference
+            )
+            try await self.create(writer.manifest, record, creation.value)
         }
         return ManifestReference(writer, to: segments)
     }

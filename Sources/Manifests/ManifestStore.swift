@@ -78,11 +78,19 @@ extension ManifestStore {
     /// - Throws: `quorumUnavailable` or `busy`: the manifest cannot be used.
     package func create(_ manifest: ManifestID, _ record: ManifestRecord) async throws(ClusterError)
     {
+        try await self.create(manifest, record, self.firstValue(record))
+    }
+
+    /// The register value that creates a manifest; a creation ballot is used with one value only.
+    func firstValue(_ record: ManifestRecord) -> RegisterValue {
         precondition(record.references.count == 1, "A manifest is created for one owner.")
-        let value = RegisterValue.first(
-            body: record.encoded,
-            operation: self.metadata.writer.newOperation()
-        )
+        return .first(body: record.encoded, operation: self.metadata.writer.newOperation())
+    }
+
+    /// Like ``create(_:_:)``; `value` is the record's first value, and may have been sent before.
+    func create(_ manifest: ManifestID, _ record: ManifestRecord, _ value: RegisterValue)
+        async throws(ClusterError)
+    {
         let outcome: CreateOutcome
         do throws(RegisterError) {
             outcome = try await self.metadata.writer.proposer.create(
@@ -111,14 +119,10 @@ extension ManifestStore {
         segments: [SegmentRun]?,
         for reference: Reference
     ) async throws(ClusterError) {
-        let record = ManifestRecord(
-            state: segments == nil ? .open : .sealed,
-            storageClass: storageClass,
-            segments: segments ?? [],
-            borrows: [],
-            references: [reference]
+        try await self.create(
+            manifest,
+            ManifestRecord(storageClass, segments: segments, for: reference)
         )
-        try await self.create(manifest, record)
     }
 
     /// Prevents the creation of a manifest that does not exist; leaves an existing one unchanged.
@@ -126,6 +130,19 @@ extension ManifestStore {
         -> PreventCreationChange.Outcome
     {
         try await self.change(manifest, PreventCreationChange()).outcome
+    }
+}
+
+extension ManifestRecord {
+    /// A new manifest that borrows nothing: sealed, or open if `segments` is nil.
+    init(_ storageClass: StorageClass, segments: [SegmentRun]?, for reference: Reference) {
+        self.init(
+            state: segments == nil ? .open : .sealed,
+            storageClass: storageClass,
+            segments: segments ?? [],
+            borrows: [],
+            references: [reference]
+        )
     }
 }
 

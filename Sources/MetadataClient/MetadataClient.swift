@@ -74,6 +74,9 @@ package final class MetadataClient: Sendable {
         )
     }
 
+    /// The format that all members are known to read.
+    package var clusterFormat: ClusterFormat { self.proposer.replicas.client.clusterFormat }
+
     /// How this coordinator has changed registers since its start.
     package var writeCounts: WriteCounts { self.instruments.writes.value }
 

@@ -11,7 +11,8 @@ extension MetadataStore {
         _ key: RegisterKey,
         _ before: AcceptorRow,
         _ after: AcceptorRow,
-        detachedList: [UInt8]?
+        detachedList: [UInt8]?,
+        _ log: RedoLog? = nil
     ) async throws(MetadataError) {
         var batch = RowBatch()
         batch.put(.rows, key.row, after.sealed(under: key.row))
@@ -37,6 +38,7 @@ extension MetadataStore {
         }
         try await self.change(index, in: key.partition, before.accepted, after.accepted) {
             () async throws(MetadataError) in
+            if await log?.commit(batch, of: key, after, in: self) == true { return }
             try await self.commit(batch, promising: after.promised)
         }
         isWritten = true

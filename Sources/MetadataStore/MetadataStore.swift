@@ -95,13 +95,15 @@ package final class MetadataStore: Sendable {
     ///   - key: The register.
     ///   - epoch: The epoch of the sender's layout.
     ///   - isInstall: A migration installs the value; a majority of the old replica set has it.
+    ///   - log: Makes a changed row durable in place of the engine's own log, if it can.
     /// - Returns: the reply, or why there is none.
     /// - Throws: ``MetadataError``; the change may have happened.
     package func execute(
         _ request: RegisterRequest,
         on key: RegisterKey,
         under epoch: UInt64,
-        isInstall: Bool = false
+        isInstall: Bool = false,
+        log: RedoLog? = nil
     ) async throws(MetadataError) -> ReplicaReply {
         let rowKey = key.row
         if request.isRead {
@@ -127,7 +129,7 @@ package final class MetadataStore: Sendable {
             {
                 return .awaitsFloor
             }
-            return .reply(try await self.execute(request, key, before, isInstall: isInstall))
+            return .reply(try await self.execute(request, key, before, isInstall: isInstall, log))
         }
     }
 
@@ -135,7 +137,8 @@ package final class MetadataStore: Sendable {
         _ request: RegisterRequest,
         _ key: RegisterKey,
         _ before: AcceptorRow,
-        isInstall: Bool
+        isInstall: Bool,
+        _ log: RedoLog?
     ) async throws(MetadataError) -> RegisterReply {
         if case .erase(let tombstone) = request {
             return try await self.erase(key, before, at: tombstone)
@@ -163,7 +166,7 @@ package final class MetadataStore: Sendable {
             if case .accept(let ballot, _, _, _) = request, !request.passesFences {
                 self.stored.withLock { $0.recordAccept(at: ballot, of: key) }
             }
-            try await self.replace(key, before, row, detachedList: detachedList)
+            try await self.replace(key, before, row, detachedList: detachedList, log)
         } else if case .repair = request {
             // The row is intact; its index entry may be damaged.
             try await self.repairIndex(key, row)

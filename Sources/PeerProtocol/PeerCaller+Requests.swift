@@ -292,6 +292,21 @@ extension PeerCaller {
         try await self.execute(.writeChunk(name, chunk), node, nil, timeout)
     }
 
+    /// Like ``writeChunk(_:as:on:within:)``, with the accept that creates the chunk's manifest.
+    ///
+    /// - Returns: whether the node has accepted `manifest`, durably.
+    package func writeChunk(
+        _ chunk: StoredChunk,
+        as name: ChunkName,
+        creating manifest: RegisterValue,
+        on node: NodeID,
+        under epoch: UInt64,
+        within timeout: Duration
+    ) async throws(PeerCallError) -> Bool {
+        try await self.execute(.writeChunkAndManifest(name, chunk, manifest), node, epoch, timeout)
+            == 1
+    }
+
     /// Some blocks of a chunk, all if `blocks` is nil.
     package func readChunk(
         _ name: ChunkName,

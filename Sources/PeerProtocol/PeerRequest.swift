@@ -13,6 +13,8 @@ package enum PeerRequest: Sendable {
     /// Accepts of the bucket's objects with a lower generation are refused from now on.
     case fence(BucketID, generation: UInt64)
     case writeChunk(ChunkName, StoredChunk)
+    /// Also the accept that creates the chunk's manifest: 1 if the node has accepted it, or 0.
+    case writeChunkAndManifest(ChunkName, StoredChunk, RegisterValue)
     /// All blocks if `blocks` is nil.
     case readChunk(ChunkName, blocks: Range<Int>?)
     case pullChunk(PullRequest)
@@ -83,6 +85,11 @@ extension PeerRequest {
             name.encode(into: &writer)
             chunk.header.encode(into: &writer)
             body = chunk.blocks
+        case .writeChunkAndManifest(let name, let chunk, let value):
+            name.encode(into: &writer)
+            chunk.header.encode(into: &writer)
+            value.encode(into: &writer)
+            body = chunk.blocks
         case .readChunk(let name, let blocks):
             name.encode(into: &writer)
             writer.writeOptional(blocks) {
@@ -137,6 +144,7 @@ extension PeerRequest {
         case .scan: .scan
         case .fence: .fence
         case .writeChunk: .writeChunk
+        case .writeChunkAndManifest: .writeChunkAndManifest
         case .readChunk: .readChunk
         case .pullChunk(let request): request.isShort ? .pullShortChunk : .pullChunk
         case .composeChunk: .composeChunk
@@ -195,6 +203,12 @@ extension PeerRequest {
         case .writeChunk:
             let name = try ChunkName(from: &reader)
             self = .writeChunk(name, try Self.chunk(&reader, body: message.body))
+        case .writeChunkAndManifest:
+            self = .writeChunkAndManifest(
+                try ChunkName(from: &reader),
+                try Self.chunk(&reader, body: message.body),
+                try RegisterValue(from: &reader)
+            )
         case .readChunk:
             let name = try ChunkName(from: &reader)
             self = .readChunk(name, blocks: try reader.readOptional(Self.blocks))
@@ -282,7 +296,8 @@ extension PeerRequest {
             throw .unknownTag(message.kind)
         }
         try reader.finish()
-        guard kind == .writeChunk || message.body.readableBytes == 0 else {
+        let hasBody = kind == .writeChunk || kind == .writeChunkAndManifest
+        guard hasBody || message.body.readableBytes == 0 else {
             throw .trailingBytes(message.body.readableBytes)
         }
     }

@@ -26,6 +26,8 @@ package struct AcceptorBugs: OptionSet, Hashable, Sendable {
     package static let missingDetachedListIsEmpty = AcceptorBugs(rawValue: 1 << 19)
     /// Promises that were in memory only are forgotten by a restart.
     package static let startForgetsPromises = AcceptorBugs(rawValue: 1 << 20)
+    /// Recovery does not replay the accepts that are attached to records of volumes.
+    package static let attachmentsNotReplayed = AcceptorBugs(rawValue: 1 << 21)
     /// Rows are erased in a joint layout.
     package static let eraseDuringLayoutChange = AcceptorBugs(rawValue: 1 << 10)
     /// The incarnation with the higher random number counts as the newer one.

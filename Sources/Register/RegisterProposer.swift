@@ -148,6 +148,16 @@ package struct RegisterProposer<Replicas: RegisterReplicas>: Sendable {
         return tally.accepted.isEmpty && tally.isDecided ? .refused : .unknown
     }
 
+    /// Whether the nodes that have accepted a value under `epoch` are a quorum of the register.
+    ///
+    /// False also if the layout has changed since.
+    package func isChosen(_ key: RegisterKey, by acceptors: [NodeID], under epoch: UInt64) -> Bool {
+        guard let group = try? self.replicas.group(of: key), group.epoch == epoch else {
+            return false
+        }
+        return group.quorum.isMet(by: acceptors.compactMap { group.members.firstIndex(of: $0) })
+    }
+
     /// Whether the register has another layout than this group by now.
     func hasMoved(_ key: RegisterKey, from group: ReplicaGroup) -> Bool {
         // Without a layout there is no group at all.

@@ -50,6 +50,8 @@ final class AdmissionControl: Sendable {
         case .install(let request):
             return (self.rows, request.rows.reduce(0) { $0 + $1.value.byteCount })
         case .writeChunk(_, let chunk): return (self.chunks, chunk.blocks.readableBytes)
+        case .writeChunkAndManifest(_, let chunk, let manifest):
+            return (self.chunks, chunk.blocks.readableBytes + manifest.byteCount)
         case .readChunk(_, let blocks):
             return (self.chunks, (blocks?.count ?? Limit.chunkBlocks) * Limit.blockBytes)
         case .pullChunk(let request):

@@ -43,6 +43,10 @@ extension StorageNode {
             }
             self.instruments.written(storedBytes: chunk.blocks.readableBytes)
             return .done(0)
+        case .writeChunkAndManifest(let name, let chunk, let manifest):
+            let isAccepted = try await self.write(chunk, as: name, creating: manifest, under: epoch)
+            self.instruments.written(storedBytes: chunk.blocks.readableBytes)
+            return .done(isAccepted ? 1 : 0)
         case .readChunk(let name, let blocks):
             let slice = try await self.reader.read(name, blocks: blocks)
             self.instruments.served(storedBytes: slice.blocks.readableBytes)

@@ -104,7 +104,8 @@ package final class StorageNode: PeerHandler {
                 engine: engine,
                 environment: environment,
                 settings: settings.chunks,
-                logger: logger
+                logger: logger,
+                replay: Self.replay(into: rows, settings.rows)
             ) {
                 syncs.synced(writes: $0)
             }

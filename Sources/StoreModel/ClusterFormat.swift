@@ -11,8 +11,10 @@ package struct ClusterFormat: Hashable, Comparable, Sendable, BinaryRecord {
     package static let recentRequests = ClusterFormat(2)
     /// Archive pages of old versions, and a register for each upload.
     package static let archives = ClusterFormat(3)
+    /// Manifests that travel with their chunk, and volume records that have both.
+    package static let attachments = ClusterFormat(4)
     /// The newest one that this release reads.
-    package static let newest = archives
+    package static let newest = attachments
 
     package let number: UInt8
 

@@ -64,6 +64,8 @@ package enum MessageKind: UInt8, Hashable, Sendable, CaseIterable {
     case admin = 35
     /// Like `pullChunk`, for a chunk that needs little memory.
     case pullShortChunk = 36
+    /// Like `writeChunk`, with the first value of the chunk's manifest → whether that is accepted.
+    case writeChunkAndManifest = 37
     /// A forwarded change of a register → changeReply.
     case change = 18
 

@@ -151,7 +151,8 @@ struct DelayedRuleTests {
             let step = DelayedFailpoints(of: 0, in: cluster)
             step.arm(.creationBallot)
             let put = Self.begin(cluster) {
-                try await cluster[0].put(object("a"), content(50_000))
+                // Too long to travel with its manifest.
+                try await cluster[0].put(object("a"), content(300_000))
             }
             await step.reached(.creationBallot)
             await cluster.wait()

@@ -31,7 +31,7 @@ final class Ledger: Sendable {
             (self.request.hasPrefix("prepare")
                 && !["prepare object", "prepare upload"].contains(self.request))
                 || self.request.hasPrefix("accept")
-                || self.request == "write chunk"
+                || self.request.hasPrefix("write chunk")
         }
     }
 
@@ -110,6 +110,7 @@ final class Ledger: Sendable {
         case .scan: return "scan"
         case .fence: return "fence"
         case .writeChunk: return "write chunk"
+        case .writeChunkAndManifest: return "write chunk and manifest"
         case .readChunk: return "read chunk"
         case .pullChunk: return "pull chunk"
         case .composeChunk: return "compose chunk"

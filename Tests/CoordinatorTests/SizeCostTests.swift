@@ -59,7 +59,7 @@ struct SizeCostTests {
         }
     }
 
-    @Test("PUT: 8 frames for 1 KiB, 18 for 64 KiB, whose blocks are sent to three nodes once each")
+    @Test("PUT: 8 frames for 1 KiB, 14 for 64 KiB, whose chunk and manifest share message and sync")
     func put() throws {
         try Self.run { cluster in
             let small = try await Self.cost(cluster) {
@@ -69,7 +69,7 @@ struct SizeCostTests {
             let large = try await Self.cost(cluster) {
                 try await $0.put(object("b"), content(Self.large))
             }
-            #expect(large == Cost(2, 8, 18, 3 * Self.large, 6, 3))
+            #expect(large == Cost(2, 6, 14, 3 * Self.large, 3, 3))
         }
     }
 
@@ -156,7 +156,9 @@ struct SizeCostTests {
     func addresses() throws {
         try Self.run { cluster in
             _ = try await Self.cost(cluster) { try await $0.put(object("a"), content(Self.large)) }
-            let writes = cluster.nodes[0].ledger.entries.filter { $0.request == "write chunk" }
+            let writes = cluster.nodes[0].ledger.entries.filter {
+                $0.request.hasPrefix("write chunk")
+            }
             #expect(writes.count == 3)
             #expect(Set(writes.map(\.bodyAddress)).count == 1)
         }

@@ -198,6 +198,16 @@ struct DocumentedMessagesTests {
         try self.expect(.scan(parts), "parts head")
         let stored = StoredChunk.encode(ByteBuffer(string: "abc"))
         try self.expect(.writeChunk(Self.chunk(5), stored), "writeChunk head")
+        let first = RegisterValue(
+            changeNumber: 1,
+            recentOperations: [],
+            body: [1, 2, 3],
+            hasGarbage: false
+        )
+        try self.expect(
+            .writeChunkAndManifest(Self.chunk(5), stored, first),
+            "writeChunkAndManifest head"
+        )
         try self.expect(.readChunk(Self.chunk(5), blocks: 2..<4), "readChunk head")
         let pull = PullRequest(
             source: Self.chunk(5),

@@ -107,7 +107,11 @@ extension ObjectCopier {
             if isOpen { try await self.manifests.open(writer) }
             let moved = try await pulls.run().bytesMoved
             self.manifests.chunks.instruments.pulled(storedBytes: moved)
-            let reference = try await self.manifests.finish(writer, segments, isOpen: isOpen)
+            let reference = try await self.manifests.finish(
+                writer,
+                segments,
+                isOpen ? .open : .absent
+            )
             try await self.manifests.ensureReplicated(
                 segments,
                 as: writer.storageClass,

@@ -191,8 +191,9 @@ final class ObjectWriter: Sendable {
             inlineBytes: writer.target.bucket.inlineBytes,
             bytesMax: bytesMax,
             open: { () throws(ClusterError) in try await self.manifests.open(writer) },
-            finish: { segments, isOpen throws(ClusterError) in
-                try await self.manifests.finish(writer, segments, isOpen: isOpen)
+            creation: { self.manifests.creation(writer, $0) },
+            finish: { segments, progress throws(ClusterError) in
+                try await self.manifests.finish(writer, segments, progress)
             }
         )
         let epoch = self.metadata.layouts.epoch

@@ -11,7 +11,7 @@ extension MetadataClient {
     /// All quotas, sorted by subject.
     package func quotas() async throws(ClusterError) -> [Quota] {
         // Release 0.1.0 refuses the register, which is absent while such a node is a member.
-        guard self.proposer.replicas.client.clusterFormat >= .archives else { return [] }
+        guard self.clusterFormat >= .archives else { return [] }
         guard let body = try await self.read(.quotas).body else { return [] }
         return try decoding { try QuotasRecord(decoding: body).quotas }
     }

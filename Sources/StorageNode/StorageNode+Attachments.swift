@@ -1,0 +1,100 @@
+import ChunkStore
+import MetadataStore
+import PeerProtocol
+import Placement
+import Register
+import Runtime
+import StoreModel
+import Wire
+
+/// A chunk and the creation of its manifest with one sync: the accept is attached to the record.
+///
+/// Source: docs/protocol/content.md, "One message for chunk and manifest".
+extension StorageNode {
+    /// Writes a chunk, and executes the accept that creates its manifest if the node is a replica.
+    ///
+    /// Neither depends on the other: a full disk still takes the manifest.
+    ///
+    /// - Returns: whether the manifest is accepted.
+    func write(
+        _ chunk: StoredChunk,
+        as name: ChunkName,
+        creating manifest: RegisterValue,
+        under epoch: UInt64
+    ) async throws(PeerFailure) -> Bool {
+        var written: Result<Bool, ChunkStoreError>?
+        let log = RedoLog { rows in
+            do throws(ChunkStoreError) {
+                let attachment = RecordAttachment(entry: manifest.encoded, rows: rows)
+                written = .success(try await self.chunks.write(name, chunk, attaching: attachment))
+            } catch {
+                written = .failure(error)
+            }
+            return written == .success(true)
+        }
+        let reply = try await self.onRows { () async throws(MetadataError) in
+            try await Self.create(
+                name.manifest,
+                manifest,
+                in: self.rows,
+                by: self.layouts.layout,
+                under: epoch,
+                // Older builds do not open a directory with this format.
+                log: self.clusterFormat >= .attachments ? log : nil
+            )
+        }
+        try await onChunks { () async throws(ChunkStoreError) in
+            if let written {
+                _ = try written.get()
+            } else {
+                try await self.chunks.write(name, chunk)
+            }
+        }
+        return reply == .reply(.accepted)
+    }
+
+    /// Repeats the accepts of records that recovery finds, as if their messages had been delayed.
+    static func replay(into rows: MetadataStore, _ settings: RowSettings) -> RecordAttachment.Replay
+    {
+        #if INJECTED_BUGS
+        if settings.injectedBugs.contains(.attachmentsNotReplayed) { return { _, _ in } }
+        #endif
+        let layout = rows.layout.map { Layout($0) }
+        return { name, entry throws(ChunkStoreError) in
+            guard let manifest = try? RegisterValue(decoding: entry) else {
+                throw .failed("the attachment of chunk \(name) is no manifest")
+            }
+            do throws(MetadataError) {
+                _ = try await Self.create(
+                    name.manifest,
+                    manifest,
+                    in: rows,
+                    by: layout,
+                    under: layout?.epoch ?? 0
+                )
+            } catch {
+                throw error == .full ? .full : .failed("\(error)")
+            }
+        }
+    }
+
+    /// Executes the accept that creates a manifest; nil if the node is no replica of it.
+    private static func create(
+        _ manifest: ManifestID,
+        _ value: RegisterValue,
+        in rows: MetadataStore,
+        by layout: Layout?,
+        under epoch: UInt64,
+        log: RedoLog? = nil
+    ) async throws(MetadataError) -> ReplicaReply? {
+        guard layout?.replicaSet(of: manifest.partition).contains(rows.node) == true else {
+            return nil
+        }
+        return try await rows.execute(
+            .accept(manifest.creationBallot, value, generation: 0),
+            on: .manifest(manifest),
+            under: epoch,
+            log: log
+        )
+    }
+}
