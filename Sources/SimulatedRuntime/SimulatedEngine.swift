@@ -74,6 +74,13 @@ package final class SimulatedEngine: KeyValueEngine {
         }
     }
 
+    /// Those of ``keys(of:)`` that a crash may lose.
+    package func unsyncedKeys(of family: ColumnFamily) -> [[UInt8]] {
+        self.keys(of: family).filter { key in
+            self.state.withLock { $0.durable.get(family, key) == nil }
+        }
+    }
+
     package func get(
         _ family: ColumnFamily,
         _ key: [UInt8]

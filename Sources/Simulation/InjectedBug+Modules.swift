@@ -114,6 +114,7 @@ extension InjectedBug {
         case .incarnationByNumber: .incarnationsByNumber
         case .repairBelowPromises: .repairBelowPromises
         case .startForgetsPromises: .startForgetsPromises
+        case .attachmentsNotReplayed: .attachmentsNotReplayed
         case .fenceIgnored: .fenceIgnored
         case .migrationIgnoresPromises: .migrationIgnoresPromises
         case .missingDetachedListIsEmpty: .missingDetachedListIsEmpty

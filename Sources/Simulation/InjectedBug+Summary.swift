@@ -17,6 +17,7 @@ extension InjectedBug {
         case .promiseBeforeSync: "a promise is sent before it is on disk"
         case .startForgetsPromises: "a restarted node forgets the promises that it kept in memory"
         case .rowsBeforeSync: "a row is acknowledged before it is on disk"
+        case .attachmentsNotReplayed: "recovery ignores the manifests in the records of volumes"
         case .chunksBeforeSync: "a chunk is acknowledged before it is on disk"
         case .ballotsWithoutIncarnation: "a node's ballots repeat after a restart"
         case .corruptRowIsAbsent: "a corrupt row counts as a missing one"

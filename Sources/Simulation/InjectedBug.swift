@@ -11,6 +11,7 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
     case eraseWithoutFloor, eraseOnMajority, eraseIgnoresPromise, absentIsTombstone
     // Durability, corruption and rolled-back disks.
     case promiseBeforeSync, startForgetsPromises, rowsBeforeSync, chunksBeforeSync
+    case attachmentsNotReplayed
     case ballotsWithoutIncarnation
     case corruptRowIsAbsent, repairBelowPromises, rolledBackDiskAccepted, incarnationByNumber
     // Buckets and listings.
@@ -76,6 +77,7 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
             .retryWithoutDeduplication,
             .refusalWithoutRecommit, .nonAtomicCondition, .eraseWithoutFloor, .eraseOnMajority,
             .rowsBeforeSync, .chunksBeforeSync, .chunkQuorumOfOne, .copyWithoutReference,
+            .attachmentsNotReplayed,
             .releaseIgnoresFence, .referenceAfterAccept, .orphanSearchWithoutFence,
             .replacedPartDeletedEarly, .noRowMigration, .jointQuorumOfNewSet,
             .migrationBeforeSwitch, .missingDetachedListIsEmpty, .renameWithoutFence,

@@ -35,6 +35,9 @@ final class Member: Sendable {
         var isScrapped = false
         /// Register writes of earlier coordinators.
         var writes = WriteCounts()
+        /// Rows of manifests that only volumes had durably at a crash since the last recovery.
+        var rowsToReplay: [[UInt8]] = []
+        var forgottenRows: [[UInt8]] = []
     }
 
     let machine: SimulatedMachine
@@ -68,6 +71,7 @@ final class Member: Sendable {
     func wipe() {
         self.machine.disk.wipe()
         self.machine.engine.wipe()
+        self.state.withLock { $0.rowsToReplay = [] }
     }
 
     /// Nil while it is down or starting.
@@ -87,6 +91,9 @@ final class Member: Sendable {
 
     /// Error of the last failed start.
     var failure: String? { self.state.withLock { $0.failure } }
+
+    /// Rows of manifests that were lost in a crash, and that recovery has not brought back.
+    var forgottenRows: [[UInt8]] { self.state.withLock { $0.forgottenRows } }
 
     /// Whether its disk was rolled back or emptied: the node must never serve again.
     var isRetired: Bool { self.state.withLock { $0.isRetired } }
@@ -112,7 +119,12 @@ final class Member: Sendable {
             do {
                 let node = try await self.open(environment, injectedBug, settings)
                 guard !Task.isCancelled else { return }
-                self.state.withLock { $0.nodes.append(node) }
+                let recovered = self.machine.engine.keys(of: .rows)
+                self.state.withLock { state in
+                    state.nodes.append(node)
+                    state.forgottenRows += state.rowsToReplay.filter { !recovered.contains($0) }
+                    state.rowsToReplay = []
+                }
                 let handler = BuggyNode(node: node, bugs: bugs)
                 let peers = network.join(
                     self.machine,
@@ -217,8 +229,12 @@ final class Member: Sendable {
     /// - Returns: False if it was down.
     func crash(_ network: SimulatedNetwork) -> Bool {
         guard self.machine.isUp else { return false }
+        let unsynced = self.machine.engine.unsyncedKeys(of: .rows).filter {
+            if case .manifest? = try? RegisterKey(row: $0) { true } else { false }
+        }
         self.machine.crash()
         let id = self.state.withLock { state in
+            state.rowsToReplay += unsynced
             state.writes = state.writes + (state.running?.coordinator.writeCounts ?? WriteCounts())
             (state.running, state.isReady) = (nil, false)
             return state.id

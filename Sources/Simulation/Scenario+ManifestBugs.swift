@@ -48,7 +48,7 @@ extension Scenario {
         case .absentOwnerIsDeleted:
             self.contendForManifests(under: [.lateness], copies: 70, deletes: 10)
             self.versionReferences = 1
-            self.delay(at: .creationBallot, 500, 20_000...300_000)
+            self.delayCreation(at: .creationBallot, 500, 20_000...300_000)
         case .overwriteWithoutGarbage:
             self.searchesOrphans = true
             self.copyChunks(under: [])
@@ -80,13 +80,13 @@ extension Scenario {
             self.workload.clients = 3
             self.workload.keys = 50
             self.workload.pauseMicroseconds = 300_000
-            self.delay(at: .creationToOne, 700, 300_000...900_000)
+            self.delayCreation(at: .creationToOne, 700, 300_000...900_000)
         case .absentManifestIsDeleted, .preventionBelowCreation:
             self.contendForManifests(under: [.lateness], copies: 10, deletes: 5)
-            self.delay(at: .creationBallot, 600, 50_000...400_000)
+            self.delayCreation(at: .creationBallot, 600, 50_000...400_000)
         case .preventionWithoutPrepare:
             self.contendForManifests(under: [.lateness], copies: 10, deletes: 5)
-            self.delay(at: .creationBallot, 600, 10_000...200_000)
+            self.delayCreation(at: .creationBallot, 600, 10_000...200_000)
             self.delay(at: .preventCreation, 800, 20_000...300_000)
         case .deletionAtCreationBallot:
             // Long enough for an orphan search before the version is overwritten.
@@ -95,10 +95,10 @@ extension Scenario {
             self.workload.keys = 8
             self.workload.pauseMicroseconds = 300_000
             self.workload.reducedPermille = 200
-            self.delay(at: .creationToOne, 700, 50_000...500_000)
+            self.delayCreation(at: .creationToOne, 700, 50_000...500_000)
         case .preventionIgnoresMinority:
             self.contendForManifests(under: [.lateness], copies: 10, deletes: 5)
-            self.delay(at: .creationToOne, 800, 20_000...400_000)
+            self.delayCreation(at: .creationToOne, 800, 20_000...400_000)
             self.delay(at: .preventCreation, 900, 20_000...150_000)
         case .chunksDroppedBeforeDeletion:
             // One replica has a creation; an orphan search reaches the two others, and its proposed
@@ -110,7 +110,7 @@ extension Scenario {
             self.workload.keys = 50
             self.workload.pauseMicroseconds = 300_000
             self.workload.reducedPermille = 900
-            self.delay(at: .creationToOne, 700, 100_000...400_000)
+            self.delayCreation(at: .creationToOne, 700, 100_000...400_000)
             self.delay(at: .preventCreation, 500, 300_000...800_000)
         case .creationAboveItsBallot, .creationRetryWithoutPrepare, .creationIgnoresFloor:
             // Between the chunks of a manifest and its creation, the creation is prevented and the
@@ -119,7 +119,7 @@ extension Scenario {
             self.sparesInFlight = false
             self.erasesEarly = true
             self.tombstoneAge = .milliseconds(5)
-            self.delay(at: .creationBallot, 700, 300_000...900_000)
+            self.delayCreation(at: .creationBallot, 700, 300_000...900_000)
         default: return false
         }
         return true

@@ -54,6 +54,13 @@ extension Scenario {
     mutating func exposeDiskBug(_ bug: InjectedBug) -> Bool {
         switch bug {
         case .chunksBeforeSync: self.copyChunks(under: [.blackouts, .crashes])
+        case .attachmentsNotReplayed:
+            // Any sync of the engine covers the manifest: few clients, and late versions.
+            self.copyChunks(under: [.blackouts])
+            self.faults.downMilliseconds = 20...60
+            self.workload.clients = 1
+            self.workload.weights = [(.put, 90), (.get, 10)]
+            self.delay(at: .accept, 800, 100_000...400_000)
         case .rowsBeforeSync: self.contendForKeys(under: [.crashes, .blackouts, .lateness])
         case .promiseBeforeSync, .startForgetsPromises:
             // After a crash, one of two replicas has lost the higher of two promised ballots, and
@@ -75,7 +82,7 @@ extension Scenario {
             self.workload.clients = 4
             self.workload.idleKeys = 0
             self.workload.pauseMicroseconds = 120_000
-            self.delay(at: .creationBallot, 600, 10_000...100_000)
+            self.delayCreation(at: .creationBallot, 600, 10_000...100_000)
         case .repairBelowPromises:
             // A coordinator gets the second promise for a high ballot after the repair of the first
             // one; another one, with a slow clock, reaches only the repaired replica.

@@ -128,6 +128,16 @@ extension Scenario {
         self.workload.weights = [(.put, 5), (.copy, 5), (.get, 5), (.delete, 5), (.upload, 80)]
     }
 
+    /// Delays the creation of manifests, but not their chunks.
+    mutating func delayCreation(
+        at failpoint: Failpoint,
+        _ permille: Int,
+        _ microseconds: ClosedRange<Int>
+    ) {
+        self.piggybacksManifests = false
+        self.delay(at: failpoint, permille, microseconds)
+    }
+
     /// Mostly copies of objects with chunks.
     mutating func copyChunks(under faults: [FaultPlan.Kind]) {
         self.faults = FaultPlan(kinds: faults, pauseMicroseconds: 100_000...500_000)

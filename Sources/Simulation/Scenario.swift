@@ -16,6 +16,8 @@ package struct Scenario: Sendable {
     package var registerTimeout: Duration
     /// Age at which tombstones are erased, with `erasesEarly`.
     package var tombstoneAge: Duration
+    /// Whether the manifest of a short body travels with its chunk.
+    package var piggybacksManifests = true
     /// Whether tombstones are erased during the run.
     package var erasesEarly: Bool
     /// Whether messages are lost and machines crash while the cluster forms.

@@ -83,6 +83,7 @@ package struct World: Sendable {
         settings.chunks.pullTimeout = .seconds(3)
         settings.chunks.pullRetryDelay = .milliseconds(100)
         settings.chunks.openManifestBytes = UInt64(Limit.blockBytes)
+        if !scenario.piggybacksManifests { settings.chunks.piggybackBytes = 0 }
         settings.maintenance.releaseGrace = scenario.releaseGrace
         // The checker does not support pages that end within a common prefix.
         settings.metadata.emptyPageTimeout = .seconds(3_600)
@@ -199,6 +200,7 @@ package struct World: Sendable {
         await self.runPhases()
         guard await self.waitForNodes() else { return }
         self.checkRetired()
+        self.checkReplays()
         await self.readEverything()
         await self.writeEverywhere()
         guard self.scenario.checksCleanup else { return await self.finishLayoutChanges() }
@@ -351,6 +353,19 @@ package struct World: Sendable {
                     await member.machine.perform { await work(coordinator) }
                 }
             }
+        }
+    }
+
+    /// Checks that recovery has restored the manifests that only volumes had durably.
+    ///
+    /// Clients would rarely notice: anti-entropy soon fetches the row from another replica.
+    private func checkReplays() {
+        guard !self.scenario.faults.damagesReplicas else { return }
+        for member in self.cluster.all where !member.isRetired {
+            guard let row = member.forgottenRows.first, let key = try? RegisterKey(row: row) else {
+                continue
+            }
+            self.history.report(Violation(.forgottenAccept, "\(member.name) has lost \(key)"))
         }
     }
 
