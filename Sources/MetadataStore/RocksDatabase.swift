@@ -11,10 +11,7 @@ import Runtime
     private let families: [OpaquePointer]
     private let cache: OpaquePointer
     private let cacheCapacity: Int
-    private let admission = CacheAdmission()
     private let reading: OpaquePointer
-    /// Options of a read that adds no block to the cache.
-    private let uncachedReading: OpaquePointer
     private let writing: OpaquePointer
     private let durableWriting: OpaquePointer
 
@@ -42,8 +39,6 @@ import Runtime
         unsafe self.cache = cache
         self.cacheCapacity = settings.blockCacheBytes
         unsafe self.reading = rocksdb_readoptions_create()
-        unsafe self.uncachedReading = rocksdb_readoptions_create()
-        unsafe rocksdb_readoptions_set_fill_cache(self.uncachedReading, 0)
         unsafe self.writing = rocksdb_writeoptions_create()
         unsafe self.durableWriting = rocksdb_writeoptions_create()
         unsafe rocksdb_writeoptions_set_sync(self.durableWriting, 1)
@@ -54,7 +49,9 @@ import Runtime
         defer { unsafe rocksdb_lru_cache_options_destroy(options) }
         unsafe rocksdb_lru_cache_options_set_capacity(options, bytes)
         unsafe crocksreads_recycle_blocks(UnsafeMutableRawPointer(options))
-        return unsafe rocksdb_cache_create_lru_opts(options)
+        let cache: OpaquePointer = unsafe rocksdb_cache_create_lru_opts(options)
+        unsafe crocksreads_add_admission(UnsafeMutableRawPointer(cache))
+        return unsafe cache
     }
 
     /// - Precondition: no call is in flight, and none follows.
@@ -63,33 +60,25 @@ import Runtime
         unsafe rocksdb_close(self.database)
         unsafe rocksdb_cache_destroy(self.cache)
         unsafe rocksdb_readoptions_destroy(self.reading)
-        unsafe rocksdb_readoptions_destroy(self.uncachedReading)
         unsafe rocksdb_writeoptions_destroy(self.writing)
         unsafe rocksdb_writeoptions_destroy(self.durableWriting)
     }
 
     /// The value, if RocksDB's memory and the page cache suffice to find it.
     func tryGet(_ family: ColumnFamily, _ key: [UInt8]) throws(EngineError) -> RowLookup {
-        let fillsCache = self.admission.admits {
-            unsafe rocksdb_cache_get_usage(self.cache) > self.cacheCapacity / 10 * 9
-        }
         crocksreads_begin()
-        let result = Result { () throws(EngineError) in
-            try self.get(family, key, fillsCache: fillsCache)
-        }
+        let result = Result { () throws(EngineError) in try self.get(family, key) }
         guard crocksreads_end() else { return .wouldBlock }
         return .known(try result.get())
     }
 
     /// Copies the value once, out of the cache's own memory.
-    func get(_ family: ColumnFamily, _ key: [UInt8], fillsCache: Bool = true) throws(EngineError)
-        -> [UInt8]?
-    {
+    func get(_ family: ColumnFamily, _ key: [UInt8]) throws(EngineError) -> [UInt8]? {
         var message: UnsafeMutablePointer<CChar>?
         let slice = unsafe key.withUnsafeCharacters { key, count in
             unsafe rocksdb_get_pinned_cf(
                 self.database,
-                fillsCache ? self.reading : self.uncachedReading,
+                self.reading,
                 self.families[Int(family.rawValue)],
                 key,
                 count,
