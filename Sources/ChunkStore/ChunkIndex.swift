@@ -72,15 +72,24 @@ struct ChunkIndex: Sendable {
         return page
     }
 
-    /// Inserts the row of a chunk, with the rows of its attachment and a tombstone for the record
-    /// that it replaces.
+    /// Inserts the row of a new chunk, in one batch with the rows of its attachment.
+    func insert(_ name: ChunkName, _ row: IndexRow, with attachment: RecordAttachment?)
+        async throws(ChunkStoreError)
+    {
+        guard let attachment else { return try await self.insert(name, row, replacing: nil) }
+        var batch = RowBatch()
+        batch.put(name, row)
+        try await onEngine { () async throws(EngineError) in try await attachment.commit(batch) }
+    }
+
+    /// Inserts the row of a chunk, with a tombstone for the record that it replaces.
     func insert(
-        _ record: PendingRecord,
+        _ name: ChunkName,
         _ row: IndexRow,
         replacing old: IndexRow?
     ) async throws(ChunkStoreError) {
-        var batch = record.attachment?.rows ?? RowBatch()
-        batch.put(record.name, row)
+        var batch = RowBatch()
+        batch.put(name, row)
         if let old { batch.writeTombstone(old) }
         try await self.commit(batch, durable: old != nil)
     }

@@ -42,14 +42,14 @@ extension ChunkStore {
             preconditionFailure("A record that is written has an offset.")
         }
         guard let old else {
-            try await self.index.insert(record, row, replacing: nil)
+            try await self.index.insert(record.name, row, with: record.attachment)
             return self.count(row, in: volume)
         }
         // A drop may have taken the old record meanwhile: each is erased once.
         try await self.dropping.run { () async throws(ChunkStoreError) in
             let isThere = try await self.row(record.name) == old
             guard isThere || !isMove else { return try await self.discard(row, in: volume) }
-            try await self.index.insert(record, row, replacing: isThere ? old : nil)
+            try await self.index.insert(record.name, row, replacing: isThere ? old : nil)
             self.count(row, in: volume)
             guard isThere else { return }
             try await self.erase([old])
@@ -101,12 +101,14 @@ extension ChunkStore {
         }
     }
 
-    /// Frees the space of a record whose write has failed.
+    /// Frees the space of a record whose write has failed, unless the index may have it.
     ///
     /// An error here is ignored: the next recovery may then find the whole record, which is
     /// harmless, since it is what was to be written.
     private func abandon(_ record: PendingRecord, in volume: Volume) async {
-        guard let row = record.row(in: volume) else { return }
+        guard let row = record.row(in: volume), let found = try? await self.index.row(record.name),
+            found != .row(row)
+        else { return }
         try? await volume.file.erase(row.extent)
     }
 

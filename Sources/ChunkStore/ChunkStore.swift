@@ -89,7 +89,7 @@ package final class ChunkStore: Sendable {
     /// `cache` applies to chunks of 1 MiB and more only.
     ///
     /// - Returns: whether the attachment is durable, too. Otherwise its rows are not committed: the
-    ///   chunk is intact already, or one of the two is too long.
+    ///   chunk exists already, or one of the two is too long.
     @discardableResult
     package func write(
         _ name: ChunkName,
@@ -110,7 +110,7 @@ package final class ChunkStore: Sendable {
         defer { self.endWriting(name) }
         let existing = try await self.row(name)
         if let existing, await self.isIntact(name, existing) { return false }
-        let record = PendingRecord(name, chunk, attachment: attachment)
+        let record = PendingRecord(name, chunk, attachment: existing == nil ? attachment : nil)
         try await self.append(record, replacing: existing, cache)
         return record.attachment != nil
     }

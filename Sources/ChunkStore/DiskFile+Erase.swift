@@ -10,15 +10,28 @@ extension DiskFile {
         let pageStart = extent.lowerBound - extent.lowerBound % UInt64(RecordShape.pageBytes)
         let pageEnd = RecordShape.wholePages(extent.upperBound)
         let start =
-            await self.isBlank(pageStart..<extent.lowerBound) ? pageStart : extent.lowerBound
-        let end = await self.isBlank(extent.upperBound..<pageEnd) ? pageEnd : extent.upperBound
+            await self.isVoid(pageStart..<extent.lowerBound) ? pageStart : extent.lowerBound
+        let end = await self.isVoid(extent.upperBound..<pageEnd) ? pageEnd : extent.upperBound
         try await self.punchHole(at: start, count: end - start)
     }
 
-    /// False also if the bytes cannot be read.
-    private func isBlank(_ extent: Volume.Extent) async -> Bool {
+    /// Whether the rest of a page has nothing to keep: zeroes, or a bad sector.
+    ///
+    /// A file system could not zero a part of a page that it cannot read.
+    private func isVoid(_ extent: Volume.Extent) async -> Bool {
         guard !extent.isEmpty else { return true }
-        return (try? await self.read(extent.count, at: extent.lowerBound))?.isBlank == true
+        do {
+            return try await self.read(extent.count, at: extent.lowerBound).isBlank
+        } catch {
+            return error.isMediaError
+        }
+    }
+}
+
+extension DiskError {
+    /// `EIO` of Linux.
+    fileprivate var isMediaError: Bool {
+        if case .failed(_, errno: 5) = self { true } else { false }
     }
 }
 

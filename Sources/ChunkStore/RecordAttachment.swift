@@ -12,12 +12,16 @@ package struct RecordAttachment: Sendable {
     /// It may also get entries that have been applied long ago, or whose write has failed.
     package typealias Replay = @Sendable (ChunkName, [UInt8]) async throws(ChunkStoreError) -> Void
 
+    /// Commits the changed rows in one batch with the given ones; it need not sync.
+    package typealias Commit = @Sendable (RowBatch) async throws(EngineError) -> Void
+
     /// The redo entry: what ``Replay`` needs.
     let entry: [UInt8]
-    let rows: RowBatch
+    /// Called once the record is durable.
+    let commit: Commit
 
-    package init(entry: [UInt8], rows: RowBatch) {
+    package init(entry: [UInt8], commit: @escaping Commit) {
         self.entry = entry
-        self.rows = rows
+        self.commit = commit
     }
 }

@@ -68,8 +68,16 @@ struct RecordHeader: Hashable, Sendable {
     init?(at offset: UInt64, of file: any DiskFile, size: UInt64, nonce: UInt64)
         async throws(DiskError)
     {
-        let bytes = try await file.read(min(RecordShape.pageBytes, Int(size - offset)), at: offset)
-        try? self.init(Array(bytes.readableBytesView), nonce: nonce, offset: offset)
+        func header(upTo end: UInt64) async throws(DiskError) -> Self? {
+            let bytes = try await file.read(Int(min(end, size) - offset), at: offset)
+            return try? Self(Array(bytes.readableBytesView), nonce: nonce, offset: offset)
+        }
+        // The next page only if it is needed: it may be unreadable.
+        let pageEnd = RecordShape.wholePages(offset + 1)
+        var found = try await header(upTo: pageEnd)
+        if found == nil { found = try await header(upTo: offset + UInt64(RecordShape.pageBytes)) }
+        guard let found else { return nil }
+        self = found
     }
 
     /// Whether a header may begin so many bytes into a window of a volume.

@@ -299,9 +299,7 @@ struct Recovery {
             // After a crash of the process alone they may be in the page cache only.
             try await onDisk { () async throws(DiskError) in try await volume.file.sync() }
         }
-        for record in scan.found where record.row.shape.isPacked {
-            try await self.replayAttachment(at: record.row.place.offset, of: volume)
-        }
+        for offset in scan.attached { try await self.replayAttachment(at: offset, of: volume) }
         for page in stride(from: 0, to: scan.found.count, by: Self.pageRows) {
             let end = min(page + Self.pageRows, scan.found.count)
             try await self.insert(scan.found[page..<end])
@@ -312,7 +310,7 @@ struct Recovery {
         )
     }
 
-    /// Replays an attachment before its record is indexed, and so never found again.
+    /// Replays an attachment before its record is indexed or erased, and so never found again.
     private func replayAttachment(at offset: UInt64, of volume: RecoveredVolume)
         async throws(ChunkStoreError)
     {

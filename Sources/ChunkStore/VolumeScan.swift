@@ -24,6 +24,8 @@ struct VolumeScan {
     let size: UInt64
 
     private(set) var found: [Found] = []
+    /// Offsets of intact headers with an attachment, also of records whose blocks are damaged.
+    private(set) var attached: [UInt64] = []
     /// Torn writes: bytes that are not zero and belong to no record; adjacent extents are joined.
     private(set) var torn: [Volume.Extent] = []
     /// End of the last record.
@@ -94,7 +96,7 @@ struct VolumeScan {
     }
 
     /// - Returns: nil unless a complete record begins here.
-    private func record(at position: UInt64) async throws(DiskError) -> Found? {
+    private mutating func record(at position: UInt64) async throws(DiskError) -> Found? {
         guard
             let header = try await RecordHeader(
                 at: position,
@@ -103,6 +105,7 @@ struct VolumeScan {
                 nonce: self.header.nonce
             )
         else { return nil }
+        if header.shape.isPacked { self.attached.append(position) }
         let start = position + UInt64(header.shape.headerBytes)
         guard start + UInt64(header.chunk.storedBytes) <= self.size else { return nil }
         let blocks = try await self.file.read(header.chunk.storedBytes, at: start)

@@ -8,12 +8,15 @@ import Synchronization
 /// Its owner repeats the accept after a crash that loses the rows.
 /// Source: docs/protocol/content.md, "One message for chunk and manifest".
 package struct RedoLog {
-    private let write: (RowBatch) async -> Bool
+    /// Commits the rows of the accept in one batch with the given ones.
+    package typealias Commit = @Sendable (RowBatch) async throws(EngineError) -> Void
+
+    private let write: (@escaping Commit) async -> Bool
 
     /// `write` makes the accept durable and then commits its rows, or returns false.
     ///
     /// It is called at most once, while the row is locked.
-    package init(write: @escaping (RowBatch) async -> Bool) { self.write = write }
+    package init(write: @escaping (@escaping Commit) async -> Bool) { self.write = write }
 
     /// Commits the batch of an accepted row.
     ///
@@ -22,11 +25,21 @@ package struct RedoLog {
         async -> Bool
     {
         let mayLog = store.stored.withLock { !$0.isClosed && row.promised.round < $0.ceiling.round }
-        guard mayLog, await self.write(batch) else { return false }
-        // A floor that was raised meanwhile may be durable without the batch, and would refuse the
-        // repeated accept. One that is raised after this check syncs the batch, too.
-        return await store.floorLock(of: key.partition).run {
-            store.floor(of: FloorDomain(key)) < row.accepted
+        guard mayLog else { return false }
+        return await self.write { others throws(EngineError) in
+            var both = batch
+            for change in others.changes {
+                switch change {
+                case .put(let family, let key, let value): both.put(family, key, value)
+                case .delete(let family, let key): both.delete(family, key)
+                }
+            }
+            // A floor that was raised meanwhile would refuse the repeated accept, so the batch
+            // needs a sync of its own. One that is raised later syncs the batch, too.
+            try await store.floorLock(of: key.partition).run { () async throws(EngineError) in
+                let isBelowFloor = row.accepted <= store.floor(of: FloorDomain(key))
+                try await store.engine.commit(both, durable: isBelowFloor)
+            }
         }
     }
 }

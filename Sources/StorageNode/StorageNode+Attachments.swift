@@ -23,9 +23,9 @@ extension StorageNode {
         under epoch: UInt64
     ) async throws(PeerFailure) -> Bool {
         var written: Result<Bool, ChunkStoreError>?
-        let log = RedoLog { rows in
+        let log = RedoLog { commit in
             do throws(ChunkStoreError) {
-                let attachment = RecordAttachment(entry: manifest.encoded, rows: rows)
+                let attachment = RecordAttachment(entry: manifest.encoded, commit: commit)
                 written = .success(try await self.chunks.write(name, chunk, attaching: attachment))
             } catch {
                 written = .failure(error)

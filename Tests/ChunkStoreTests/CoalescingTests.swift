@@ -1,5 +1,4 @@
 import ChunkStore
-import NIOCore
 import Runtime
 import SimulatedRuntime
 import StoreModel
@@ -16,7 +15,7 @@ struct CoalescingTests {
     }
 
     /// A store that has its first volume.
-    private static func open(_ disk: CountingDisk, on machine: SimulatedMachine) async throws
+    private static func open(_ disk: FaultyDisk, on machine: SimulatedMachine) async throws
         -> ChunkStore
     {
         let store = try await ChunkStore.open(
@@ -48,7 +47,7 @@ struct CoalescingTests {
     func sharedWrites(seed: Int) throws {
         try Simulator.run(seed: UInt64(seed)) { simulator in
             let machine = simulator.machine("a")
-            let disk = CountingDisk(machine.disk)
+            let disk = FaultyDisk(machine.disk)
             let store = try await Self.open(disk, on: machine)
             #expect(await Self.writeAll(to: store) == Self.names)
             let count = disk.writes.withLock { $0.count }
@@ -64,7 +63,7 @@ struct CoalescingTests {
     func failedWrite(seed: Int) throws {
         try Simulator.run(seed: UInt64(seed)) { simulator in
             let machine = simulator.machine("a")
-            let disk = CountingDisk(machine.disk)
+            let disk = FaultyDisk(machine.disk)
             let store = try await Self.open(disk, on: machine)
             disk.writes.withLock { $0.failing = 2 }
             let acknowledged = await Self.writeAll(to: store)
@@ -77,70 +76,4 @@ struct CoalescingTests {
             for name in Self.names { #expect(try await again.chunk(name) == Self.chunk(name)) }
         }
     }
-}
-
-/// Counts the write calls of a disk, and can fail one of them.
-private final class CountingDisk: Disk {
-    struct Writes {
-        var count = 0
-        /// The number of the call that finds the disk full, from 1.
-        var failing: Int?
-    }
-
-    let writes = Mutex(Writes())
-    private let disk: any Disk
-
-    init(_ disk: any Disk) { self.disk = disk }
-
-    func open(_ name: String) async throws(DiskError) -> any DiskFile {
-        CountingFile(disk: self, file: try await self.disk.open(name))
-    }
-
-    func list() async throws(DiskError) -> [String] { try await self.disk.list() }
-
-    func remove(_ name: String) async throws(DiskError) { try await self.disk.remove(name) }
-
-    func space() async throws(DiskError) -> (freeBytes: UInt64, sizeBytes: UInt64) {
-        try await self.disk.space()
-    }
-}
-
-private struct CountingFile: DiskFile {
-    let disk: CountingDisk
-    let file: any DiskFile
-
-    func write(
-        _ buffers: [ByteBuffer],
-        at offset: UInt64,
-        _ cache: CacheUse
-    ) async throws(DiskError) {
-        let fails = self.disk.writes.withLock { writes in
-            writes.count += 1
-            return writes.count == writes.failing
-        }
-        if fails { throw .full }
-        try await self.file.write(buffers, at: offset, cache)
-    }
-
-    func read(
-        _ count: Int,
-        at offset: UInt64,
-        _ cache: CacheUse
-    ) async throws(DiskError) -> ByteBuffer {
-        try await self.file.read(count, at: offset, cache)
-    }
-
-    func size() async throws(DiskError) -> UInt64 { try await self.file.size() }
-
-    func preallocate(to size: UInt64) async throws(DiskError) {
-        try await self.file.preallocate(to: size)
-    }
-
-    func sync() async throws(DiskError) { try await self.file.sync() }
-
-    func punchHole(at offset: UInt64, count: UInt64) async throws(DiskError) {
-        try await self.file.punchHole(at: offset, count: count)
-    }
-
-    func close() async { await self.file.close() }
 }

@@ -19,23 +19,30 @@ struct PackedRecordTests {
     }
 
     /// Sets the row of the chunk's name to the entry.
-    private static func attachment(_ name: ChunkName, entry: [UInt8]? = nil) -> RecordAttachment {
-        var rows = RowBatch()
-        rows.put(.rows, name.encoded, entry ?? name.encoded)
-        return RecordAttachment(entry: entry ?? name.encoded, rows: rows)
+    private static func attachment(
+        _ name: ChunkName,
+        entry: [UInt8]? = nil,
+        on machine: SimulatedMachine
+    ) -> RecordAttachment {
+        RecordAttachment(entry: entry ?? name.encoded) { index throws(EngineError) in
+            var batch = index
+            batch.put(.rows, name.encoded, entry ?? name.encoded)
+            try await machine.engine.commit(batch, durable: false)
+        }
     }
 
-    private static func open(_ machine: SimulatedMachine) async throws -> ChunkStore {
+    private static func open(_ machine: SimulatedMachine, disk: (any Disk)? = nil) async throws
+        -> ChunkStore
+    {
         try await ChunkStore.open(
-            disk: machine.disk,
+            disk: disk ?? machine.disk,
             engine: machine.engine,
             environment: machine.environment,
             settings: Samples.settings(),
             replay: { name, entry throws(ChunkStoreError) in
-                try await ChunkIndex(engine: machine.engine).commit(
-                    Self.attachment(name, entry: entry).rows,
-                    durable: true
-                )
+                try await onEngine { () async throws(EngineError) in
+                    try await Self.attachment(name, entry: entry, on: machine).commit(RowBatch())
+                }
             }
         )
     }
@@ -43,11 +50,12 @@ struct PackedRecordTests {
     /// Writes all chunks at once, every fifth without an attachment.
     private static func writeAll(
         to store: ChunkStore,
+        on machine: SimulatedMachine,
         acknowledged: @escaping @Sendable (ChunkName) -> Void = { _ in }
     ) async {
         await withTaskGroup(of: Void.self) { group in
             for name in Self.names {
-                let attachment = Self.isPlain(name) ? nil : Self.attachment(name)
+                let attachment = Self.isPlain(name) ? nil : Self.attachment(name, on: machine)
                 group.addTask {
                     let isAttached = try? await store.write(
                         name,
@@ -86,7 +94,11 @@ struct PackedRecordTests {
             try await withThrowingDiscardingTaskGroup { group in
                 for name in Self.names.prefix(8) {
                     group.addTask {
-                        try await store.write(name, chunk, attaching: Self.attachment(name))
+                        try await store.write(
+                            name,
+                            chunk,
+                            attaching: Self.attachment(name, on: machine)
+                        )
                     }
                 }
             }
@@ -105,7 +117,7 @@ struct PackedRecordTests {
             let acknowledged = Names()
             machine.crash(beforeJob: 10 * (seed + 1))
             _ = await machine.perform {
-                await Self.writeAll(to: store) { name in
+                await Self.writeAll(to: store, on: machine) { name in
                     acknowledged.all.withLock { $0.append(name) }
                 }
             }
@@ -116,9 +128,9 @@ struct PackedRecordTests {
             #expect(Set(found).isSuperset(of: acknowledged.all.withLock { $0 }))
             try await Self.check(again, has: found)
             let attached = found.filter { !Self.isPlain($0) }
-            #expect(machine.engine.keys(of: .rows) == attached.map(\.encoded))
+            #expect(Set(machine.engine.keys(of: .rows)).isSuperset(of: attached.map(\.encoded)))
             // New records begin behind the page of the last old one.
-            await Self.writeAll(to: again)
+            await Self.writeAll(to: again, on: machine)
             try await Self.check(again, has: Self.names)
         }
     }
@@ -131,7 +143,7 @@ struct PackedRecordTests {
         try Simulator.run(seed: UInt64(seed)) { simulator in
             let machine = simulator.machine("a")
             let store = try await Self.open(machine)
-            await Self.writeAll(to: store)
+            await Self.writeAll(to: store, on: machine)
             let dropped = Self.names.filter { _ in simulator.draw { $0.chance(permille: 500) } }
             machine.crash(beforeJob: 4 * (seed + 1))
             _ = await machine.perform { try? await store.drop(dropped) }
@@ -156,7 +168,7 @@ struct PackedRecordTests {
         try Simulator.run(seed: UInt64(seed)) { simulator in
             let machine = simulator.machine("a")
             let store = try await Self.open(machine)
-            await Self.writeAll(to: store)
+            await Self.writeAll(to: store, on: machine)
             let written = try #require(store.acquire(1)).end - UInt64(VolumeHeader.byteCount)
             let used = machine.disk.usedBytes
             for name in Self.names { _ = try await store.drop(name.manifest) }
@@ -164,11 +176,75 @@ struct PackedRecordTests {
         }
     }
 
+    @Test("An attachment is replayed although the blocks of its record are damaged")
+    func damagedBlocks() throws {
+        try Simulator.run { simulator in
+            let machine = simulator.machine("a")
+            let store = try await Self.open(machine)
+            let (name, before) = (Self.names[30], machine.engine.snapshot)
+            try await store.write(
+                name,
+                Self.chunk(name),
+                attaching: Self.attachment(name, on: machine)
+            )
+            let row = try #require(try await store.row(name))
+            machine.crash()
+            machine.restart()
+            machine.engine.restore(before)
+            machine.disk.flipBit(
+                0,
+                ofByte: row.place.offset + UInt64(row.shape.headerBytes),
+                in: VolumeHeader.fileName(1)
+            )
+            try await Self.check(try await Self.open(machine), has: [])
+            #expect(machine.engine.keys(of: .rows) == [name.encoded])
+        }
+    }
+
+    @Test("The records of a shared page with a bad sector are repaired, and the store opens again")
+    func badSector() throws {
+        try Simulator.run { simulator in
+            let machine = simulator.machine("a")
+            let disk = FaultyDisk(machine.disk)
+            let store = try await Self.open(machine, disk: disk)
+            await Self.writeAll(to: store, on: machine)
+            var starts: [UInt64] = []
+            for name in Self.names {
+                starts.append(try #require(try await store.row(name)).place.offset)
+            }
+            disk.badByte.withLock { $0 = starts.first { !$0.isMultiple(of: 4_096) } }
+            let damaged = try await store.scrub(bytes: .max).damaged
+            #expect(damaged.count > 1)
+            for name in damaged { try await store.write(name, Self.chunk(name)) }
+            machine.crash()
+            machine.restart()
+            try await Self.check(try await Self.open(machine, disk: disk), has: Self.names)
+        }
+    }
+
+    @Test("A record stays if the one that it replaces cannot be erased")
+    func failedErase() throws {
+        try Simulator.run { simulator in
+            let machine = simulator.machine("a")
+            let disk = FaultyDisk(machine.disk)
+            let store = try await Self.open(machine, disk: disk)
+            let name = Self.names[0]
+            try await store.write(name, Self.chunk(name))
+            machine.disk.flipBit(0, ofByte: 4_096, in: VolumeHeader.fileName(1))
+            disk.failsNextPunch.withLock { $0 = true }
+            await #expect(throws: ChunkStoreError.self) {
+                try await store.write(name, Self.chunk(name))
+            }
+            try await Self.check(store, has: [name])
+        }
+    }
+
     @Test("Compaction moves packed records")
     func compaction() throws {
         try Simulator.run { simulator in
-            let store = try await Self.open(simulator.machine("a"))
-            await Self.writeAll(to: store)
+            let machine = simulator.machine("a")
+            let store = try await Self.open(machine)
+            await Self.writeAll(to: store, on: machine)
             for index in 0..<80 where store.statistics.volumes == 1 {
                 let name = Samples.name(99, index)
                 try await store.write(name, Samples.chunk(name, bytes: 200_000))
@@ -187,7 +263,11 @@ struct PackedRecordTests {
             let (short, long) = (Self.chunk(Self.names[0]), StoredChunk.encode(Samples.noise))
             try await store.write(Self.names[0], short)
             for (name, (chunk, bytes)) in zip(Self.names, [(short, 1), (long, 1), (short, 2_049)]) {
-                let attachment = Self.attachment(name, entry: [UInt8](repeating: 1, count: bytes))
+                let attachment = Self.attachment(
+                    name,
+                    entry: [UInt8](repeating: 1, count: bytes),
+                    on: machine
+                )
                 #expect(try await !store.write(name, chunk, attaching: attachment))
                 #expect(try await store.chunk(name) == chunk)
             }
