@@ -13,8 +13,8 @@ s3:
 admin:
   listen: 127.0.0.1:7331
   # Required for every change, and for clients of other machines such as Prometheus, which also need
-  # listen: 0.0.0.0:7331. Commands on this machine read the token from this file.
-  # token_file: /etc/triolet/admin.token
+  # listen: 0.0.0.0:7331. The package creates the file; root's commands on this machine read it.
+  token_file: /etc/triolet/admin.token
 
 # A cluster of several nodes: set both parts before the first start. Only peer.advertise differs
 # between nodes. Each secret is made once and copied to all nodes:

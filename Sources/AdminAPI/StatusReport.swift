@@ -79,6 +79,9 @@ package struct NodeStatus: Hashable, Sendable, Codable {
     /// Of the file system of the data directory; free space is that above the reserve.
     package var diskBytes: UInt64 = 0
     package var freeBytes: UInt64 = 0
+    /// The setting `tuning.disk_reserve`, and how much of it is free; null from older nodes.
+    package var reserveBytes: UInt64?
+    package var reserveLeftBytes: UInt64?
     /// Physical bytes of chunks.
     package var chunkBytes: UInt64 = 0
     /// When the disk is full at its recent growth; null if it does not grow, or that is unknown.
@@ -103,6 +106,8 @@ package struct NodeStatus: Hashable, Sendable, Codable {
         case notReady = "not_ready"
         case diskBytes = "disk_bytes"
         case freeBytes = "free_bytes"
+        case reserveBytes = "reserve_bytes"
+        case reserveLeftBytes = "reserve_left_bytes"
         case chunkBytes = "chunk_bytes"
         case fullAt = "full_at"
         case clockSkew = "clock_skew"

@@ -8,6 +8,8 @@ package struct UsageReport: Hashable, Sendable, Codable {
     /// Open multipart uploads.
     package var uploads: Int64 = 0
     package var uploadBytes: Int64 = 0
+    /// Null from older nodes.
+    package var deleteMarkers: Int64?
 
     package init() {}
 
@@ -16,6 +18,7 @@ package struct UsageReport: Hashable, Sendable, Codable {
         case oldVersions = "old_versions"
         case oldBytes = "old_bytes"
         case uploadBytes = "upload_bytes"
+        case deleteMarkers = "delete_markers"
     }
 }
 
@@ -27,17 +30,21 @@ package struct QuotaReport: Hashable, Sendable, Codable {
     /// Null is no limit.
     package var bytes: UInt64?
     package var objects: UInt64?
+    /// Of a user only; null is the default, and 0 denies CreateBucket.
+    package var buckets: UInt64?
 
     package init(
         bucket: String? = nil,
         user: String? = nil,
         bytes: UInt64? = nil,
-        objects: UInt64? = nil
+        objects: UInt64? = nil,
+        buckets: UInt64? = nil
     ) {
         self.bucket = bucket
         self.user = user
         self.bytes = bytes
         self.objects = objects
+        self.buckets = buckets
     }
 }
 

@@ -1,13 +1,17 @@
 #include "crocksreads.h"
 
 #include <fcntl.h>
+#include <rocksdb/db.h>
 #include <rocksdb/env.h>
 #include <rocksdb/file_system.h>
 #include <rocksdb/options.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <atomic>
 #include <cerrno>
+#include <ctime>
 
 using namespace rocksdb;
 
@@ -58,6 +62,38 @@ private:
     int descriptor;
 };
 
+// RocksDB's file `LOG`, which drops the lines that the disk refuses.
+//
+// With assertions, as Debian builds it, RocksDB's own logger does not survive a failed write.
+class LossyLog final : public Logger {
+public:
+    explicit LossyLog(const std::string& path)
+        : descriptor(open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644)) {}
+
+    ~LossyLog() override {
+        if (descriptor >= 0) close(descriptor);
+    }
+
+    using Logger::Logv;
+
+    void Logv(const char* format, va_list arguments) override {
+        char line[4096];
+        const time_t now = time(nullptr);
+        tm parts;
+        size_t count = strftime(line, sizeof line, "%FT%TZ ", gmtime_r(&now, &parts));
+        const int added = vsnprintf(line + count, sizeof line - count, format, arguments);
+        count = std::min(count + std::max(added, 0), sizeof line - 1);
+        if (line[count - 1] != '\n') line[count++] = '\n';
+        if (write(descriptor, line, count) > 0) bytes += count;
+    }
+
+    size_t GetLogFileSize() const override { return bytes; }
+
+private:
+    const int descriptor;
+    std::atomic<size_t> bytes{0};
+};
+
 class TableFiles final : public FileSystemWrapper {
 public:
     TableFiles() : FileSystemWrapper(FileSystem::Default()) {}
@@ -71,6 +107,12 @@ public:
         IOStatus status = target()->NewRandomAccessFile(path, options, file, debug);
         if (status.ok()) *file = std::make_unique<TableFile>(std::move(*file), path);
         return status;
+    }
+
+    IOStatus NewLogger(const std::string& path, const IOOptions&, std::shared_ptr<Logger>* logger,
+                       IODebugContext*) override {
+        *logger = std::make_shared<LossyLog>(path);
+        return IOStatus::OK();
     }
 };
 
@@ -89,4 +131,9 @@ bool crocksreads_end(void) {
     const bool isComplete = mode == Mode::nonBlocking;
     mode = Mode::blocking;
     return isComplete;
+}
+
+void crocksreads_stop_compactions(void* database) {
+    // A `rocksdb_t` has one member, the pointer to the `DB`.
+    (*static_cast<DB**>(database))->DisableManualCompaction();
 }

@@ -11,6 +11,9 @@ package import StoreModel
 /// Both hedge requests: if a node is slow, another one gets the request as well
 /// (``HedgingPolicy``). Source: docs/protocol/content.md, "Repair".
 package final class ChunkReplicas: Sendable {
+    /// Layouts under which one request is sent: a quick change has two in a row.
+    package static let layoutsMax = 4
+
     let caller: PeerCaller
     let layouts: LayoutHolder
     let environment: Environment
@@ -73,14 +76,14 @@ package final class ChunkReplicas: Sendable {
 
     // MARK: - Requests
 
-    /// Sends a request to a node, and repeats it once if the own layout was outdated.
+    /// Sends a request to a node, and repeats it if the own layout was outdated.
     ///
     /// Names of chunks do not depend on the layout, so the request stays valid.
     func request<Value: Sendable>(
         from node: NodeID,
         _ send: (PeerCaller, Duration) async throws(PeerCallError) -> Value
     ) async throws(PeerCallError) -> Value {
-        var isRepeated = false
+        var layouts = 1
         while true {
             do throws(PeerCallError) {
                 let value = try await send(self.caller, self.settings.chunkTimeout)
@@ -88,8 +91,8 @@ package final class ChunkReplicas: Sendable {
                 return value
             } catch {
                 if case .failure = error { self.health.heard(node) }
-                guard error == .staleLayout, !isRepeated else { throw error }
-                isRepeated = true
+                guard error == .staleLayout, layouts < Self.layoutsMax else { throw error }
+                layouts += 1
             }
         }
     }

@@ -161,7 +161,8 @@ extension ChunkStore {
             self.settings.volumeBytes
         )
         let space = try await self.space()
-        let hasPlenty = space.freeBytes >= self.settings.reserveBytes + (ahead - present)
+        // Rows need free space, too, and cannot use what a volume has taken ahead.
+        let hasPlenty = space.freeBytes >= self.settings.reserveBytes + 2 * (ahead - present)
         let size = hasPlenty ? ahead : needed
         try self.checkSpace(space, for: size - present)
         try await onDisk { () async throws(DiskError) in

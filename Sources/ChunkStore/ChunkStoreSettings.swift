@@ -14,7 +14,7 @@ package struct ChunkStoreSettings: Hashable, Sendable {
     /// A durable write of 4 MiB takes 3 ms into preallocated space and 15 ms into a growing file
     /// (docs/decisions/0004-volumes.md).
     package var preallocationBytes: UInt64
-    /// Free space that chunks never take, in bytes; drops and metadata need it.
+    /// Free space that new data never takes, in bytes; deletions and garbage collection need it.
     package var reserveBytes: UInt64
     /// Memory of chunks being written, in bytes; further writers wait.
     package var waitingBytesMax: Int

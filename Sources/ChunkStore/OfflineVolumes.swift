@@ -6,7 +6,7 @@ import Wire
 /// Reads the chunks in the volumes of a node that is not running; writes nothing.
 ///
 /// Needs no index: it finds records by their headers, and keeps about 100 bytes for each in memory.
-/// Whatever cannot be read is skipped.
+/// Whatever cannot be read is skipped, and named in ``unreadable``.
 package struct OfflineVolumes: Sendable {
     private struct Place {
         let volume: UInt32
@@ -20,12 +20,22 @@ package struct OfflineVolumes: Sendable {
     private var nonces: [UInt32: UInt64] = [:]
     private var places: [ChunkName: Place] = [:]
 
+    /// The files that could not be read completely, each with the reason.
+    package private(set) var unreadable: [String] = []
+
     package init(_ disk: any Disk) async {
         self.disk = disk
-        for name in (try? await disk.list()) ?? [] {
-            guard let number = VolumeHeader.number(ofFile: name),
-                let file = try? await disk.open(name)
-            else { continue }
+        var names: [String] = []
+        do { names = try await disk.list() } catch {
+            self.unreadable.append("all volumes (\(error))")
+        }
+        for name in names {
+            guard let number = VolumeHeader.number(ofFile: name) else { continue }
+            let file: any DiskFile
+            do { file = try await disk.open(name) } catch {
+                self.unreadable.append("\(name) (\(error))")
+                continue
+            }
             await self.scan(file, number)
             await file.close()
         }
@@ -63,8 +73,17 @@ package struct OfflineVolumes: Sendable {
     }
 
     private mutating func scan(_ file: any DiskFile, _ volume: UInt32) async {
-        guard let size = try? await file.size(), let nonce = await Self.nonce(of: file) else {
-            return
+        let (name, size) = (VolumeHeader.fileName(volume), try? await file.size())
+        // A crash can leave a volume that has no record yet.
+        if let size, size <= VolumeHeader.byteCount { return }
+        guard let size, let nonce = await Self.nonce(of: file) else {
+            return self.unreadable.append("\(name) (read error)")
+        }
+        var badPages = 0
+        defer {
+            if badPages > 0 {
+                self.unreadable.append("\(name) (\(badPages) pages with read errors)")
+            }
         }
         self.nonces[volume] = nonce
         var position = UInt64(VolumeHeader.byteCount)
@@ -75,7 +94,7 @@ package struct OfflineVolumes: Sendable {
             var window = try? await file.read(count, at: start, .passing)
             // Beside a bad sector, page by page.
             if window == nil { window = try? await file.read(Int(pageEnd - start), at: start) }
-            if window == nil { position = pageEnd }
+            if window == nil { (position, badPages) = (pageEnd, badPages + 1) }
             while let window, position < start + UInt64(window.readableBytes) {
                 guard RecordHeader.mayBegin(in: window, at: Int(position - start)),
                     let header = try? await RecordHeader(

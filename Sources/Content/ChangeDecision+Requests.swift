@@ -1,18 +1,18 @@
 import Register
-import StoreModel
+package import StoreModel
 
 /// Deduplication of requests inside a change: it searches its first try before it evaluates a
 /// condition, and records itself with its effect.
 ///
 /// Source: docs/protocol/idempotency.md.
 extension RegisterValue? {
-    /// The try that has changed the key already; nil if there is none, or the request has no key.
-    func firstTry(
-        of key: IdempotencyKey?,
+    /// The earlier try that has changed the key; nil if there is none, or `request` is no retry.
+    package func firstTry(
+        of request: RequestTry?,
         etag: String? = nil,
         at now: HybridTime
     ) throws(RecordError) -> RecentRequest? {
-        guard let key, let value = self else { return nil }
+        guard let key = request?.retriedKey, let value = self else { return nil }
         return try value.recentRequests.find(key, etag: etag, at: now)
     }
 }

@@ -36,18 +36,18 @@ package struct DeleteChange: RegisterChange, PagedChange {
     package let deletion: Deletion
     package let condition: WriteCondition
     package let now: HybridTime
-    package let idempotencyKey: IdempotencyKey?
+    package let attempt: RequestTry?
 
     package init(
         _ deletion: Deletion = .null,
         condition: WriteCondition,
         now: HybridTime,
-        idempotencyKey: IdempotencyKey? = nil
+        attempt: RequestTry? = nil
     ) {
         self.deletion = deletion
         self.condition = condition
         self.now = now
-        self.idempotencyKey = idempotencyKey
+        self.attempt = attempt
     }
 
     package func apply(
@@ -62,7 +62,7 @@ package struct DeleteChange: RegisterChange, PagedChange {
     package func apply(to value: RegisterValue?, ballot: Ballot, pages: inout PageSet)
         throws(RecordError) -> ChangeDecision<Outcome>
     {
-        if let first = try value.firstTry(of: self.idempotencyKey, at: self.now) {
+        if let first = try value.firstTry(of: self.attempt, at: self.now) {
             return .keep(.repeated(first))
         }
         var record = try ObjectRecord(value)
@@ -87,7 +87,7 @@ package struct DeleteChange: RegisterChange, PagedChange {
 
     /// What the key remembers if the deletion changes this record.
     private func request(on record: ObjectRecord, _ pages: inout PageSet) -> RecentRequest? {
-        guard let key = self.idempotencyKey else { return nil }
+        guard let key = self.attempt?.key else { return nil }
         let removed: Version?
         switch self.deletion {
         case .hide(let marker): return RecentRequest(key, .hidden, marker, at: self.now)

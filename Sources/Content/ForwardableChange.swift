@@ -82,17 +82,17 @@ extension WriteRefusal: BinaryRecord {
 
 extension PutChange.Request: BinaryRecord {
     package init(from reader: inout ByteReader) throws(RecordError) {
-        let key = try IdempotencyKey(from: &reader)
+        let attempt = try RequestTry(from: &reader)
         let began = try HybridTime(from: &reader)
         switch try reader.readOptional(RecentRequest.Effect.init(from:)) {
-        case nil: self.init(.put, key, began: began)
-        case .stored(let source)?: self.init(.copy(source: source), key, began: began)
+        case nil: self.init(.put, attempt, began: began)
+        case .stored(let source)?: self.init(.copy(source: source), attempt, began: began)
         default: throw .invalid("effect of a copy")
         }
     }
 
     package func encode(into writer: inout ByteWriter) {
-        self.key.encode(into: &writer)
+        self.attempt.encode(into: &writer)
         self.began.encode(into: &writer)
         writer.writeOptional(self.kind == .put ? nil : self.effect) { $1.encode(into: &$0) }
     }
@@ -169,15 +169,15 @@ extension DeleteChange: ForwardableChange {
         let condition = try WriteCondition(from: &reader)
         let deletion = try Deletion(from: &reader)
         let now = try HybridTime(from: &reader)
-        let key = reader.hasIdempotencyKey ? try IdempotencyKey(from: &reader) : nil
-        self.init(deletion, condition: condition, now: now, idempotencyKey: key)
+        let attempt = reader.hasIdempotencyKey ? try RequestTry(from: &reader) : nil
+        self.init(deletion, condition: condition, now: now, attempt: attempt)
     }
 
     package func encode(into writer: inout ByteWriter) {
         self.condition.encode(into: &writer)
         self.deletion.encode(into: &writer)
         self.now.encode(into: &writer)
-        self.idempotencyKey?.encode(into: &writer)
+        self.attempt?.encode(into: &writer)
     }
 }
 

@@ -16,6 +16,10 @@ package struct AddReferenceChange: RegisterChange {
     package let want: Want
     /// See ``ManifestRecord/reference(_:digest:versionsMax:)``.
     package let versionsMax: Int
+    /// The change number that an open manifest had before the parts of its upload were read.
+    ///
+    /// With another one the chunks of these parts may be freed, so it is not sealed (trap H6).
+    package var openAt: UInt64?
 
     package init(_ reference: Reference, _ want: Want, versionsMax: Int = Limit.versionReferences) {
         assert(
@@ -33,6 +37,9 @@ package struct AddReferenceChange: RegisterChange {
     ) throws(RecordError) -> ChangeDecision<ManifestRecord.ReferenceOutcome> {
         guard let body = value?.body else { return .keep(.gone) }
         let before = try ManifestRecord(decoding: body)
+        if before.state == .open, let expected = self.openAt, value?.changeNumber != expected {
+            return .keep(.otherSegments)
+        }
         var record = before
         let outcome =
             switch self.want {
@@ -48,6 +55,22 @@ package struct AddReferenceChange: RegisterChange {
             "The owner has a reference."
         )
         return .write(body: record.encoded, hasGarbage: false, outcome)
+    }
+}
+
+/// Fences the completions of an upload that have read its parts: they cannot seal its manifest.
+///
+/// The outcome is the record, in which only the change number is new; nil without a manifest.
+/// Source: docs/protocol/content.md, "Replaced parts".
+package struct FenceSealChange: RegisterChange {
+    package init() {}
+
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError)
+        -> ChangeDecision<ManifestRecord?>
+    {
+        guard let body = value?.body else { return .keep(nil) }
+        let record = try ManifestRecord(decoding: body)
+        return record.state == .open ? .write(body: body, hasGarbage: false, record) : .keep(record)
     }
 }
 

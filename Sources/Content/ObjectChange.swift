@@ -24,13 +24,13 @@ package struct PutChange: RegisterChange {
         }
 
         let kind: Kind
-        let key: IdempotencyKey
+        let attempt: RequestTry
         /// When this try arrived: its content may take longer than a key remembers the first one.
         let began: HybridTime
 
-        package init(_ kind: Kind, _ key: IdempotencyKey, began: HybridTime) {
+        package init(_ kind: Kind, _ attempt: RequestTry, began: HybridTime) {
             self.kind = kind
-            self.key = key
+            self.attempt = attempt
             self.began = began
         }
 
@@ -62,7 +62,7 @@ package struct PutChange: RegisterChange {
         let now = self.version.modified
         let etag = self.request?.kind == .put ? self.version.etag : nil
         let began = min(now, self.request?.began ?? now)
-        if let first = try value.firstTry(of: self.request?.key, etag: etag, at: began) {
+        if let first = try value.firstTry(of: self.request?.attempt, etag: etag, at: began) {
             return .keep(.repeated(first))
         }
         var record = try ObjectRecord(value)
@@ -76,7 +76,7 @@ package struct PutChange: RegisterChange {
         }
         let version = record.add(self.version, at: ballot)
         let request = self.request.map {
-            RecentRequest($0.key, $0.effect, version, at: version.modified)
+            RecentRequest($0.attempt.key, $0.effect, version, at: version.modified)
         }
         return record.decision(
             Outcome.stored(version),

@@ -15,6 +15,10 @@ package struct PartChange: RegisterChange {
         ///
         /// Nothing changes.
         case full
+        /// The chunks of too many earlier uploads of the part wait to be freed.
+        ///
+        /// Nothing changes.
+        case crowded
     }
 
     /// The part with its minimum time; it borrows only from its source.
@@ -22,7 +26,11 @@ package struct PartChange: RegisterChange {
     /// Whether existing chunks with the same bytes may replace the part's own.
     private let keepsChunks: Bool
 
-    package init(_ part: PartRecord, keepsChunks: Bool = true) {
+    /// Whether the record lists what it replaces: see ``ClusterFormat/replacedParts``.
+    private let listsReplaced: Bool
+
+    package init(_ part: PartRecord, keepsChunks: Bool = true, listsReplaced: Bool = true) {
+        self.listsReplaced = listsReplaced
         self.part = part
         self.keepsChunks = keepsChunks
     }
@@ -40,6 +48,8 @@ package struct PartChange: RegisterChange {
             // A concurrent completion may still use the old part (trap H5).
             borrowed.formUnion(before.borrowed)
             if self.keepsChunks, part.hasBytes(of: before) { part.segments = before.segments }
+            (part.replaced, part.retainedBytes) = (before.replaced, before.retainedBytes)
+            if self.listsReplaced, !part.listLeftovers(of: before) { return .keep(.crowded) }
         }
         guard borrowed.count <= Limit.partBorrows else { return .keep(.full) }
         part.borrowed = borrowed.sorted()
@@ -48,11 +58,43 @@ package struct PartChange: RegisterChange {
             (try? PartRecord(decoding: part.encoded)) == part,
             "The written record can be decoded."
         )
-        return .write(body: part.encoded, hasGarbage: false, .stored(part))
+        return .write(body: part.encoded, hasGarbage: !part.replaced.isEmpty, .stored(part))
+    }
+}
+
+/// Removes runs from the replaced ones of a part, after their chunks were dropped.
+package struct ForgetReplacedChange: RegisterChange {
+    private let freed: Set<SegmentRun>
+
+    package init(_ freed: [SegmentRun]) { self.freed = Set(freed) }
+
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError)
+        -> ChangeDecision<Void>
+    {
+        guard let body = value?.body else { return .keep(()) }
+        var part = try PartRecord(decoding: body)
+        guard part.replaced.contains(where: self.freed.contains) else { return .keep(()) }
+        part.replaced.removeAll(where: self.freed.contains)
+        return .write(body: part.encoded, hasGarbage: !part.replaced.isEmpty, ())
     }
 }
 
 extension PartRecord {
+    /// Adds what the part that this one replaces leaves on disk.
+    ///
+    /// - Returns: false if there is no room for its runs.
+    fileprivate mutating func listLeftovers(of old: PartRecord) -> Bool {
+        if old.retains(whenReplacedFrom: self.range?.manifest), let range = old.range {
+            let bytes = min(range.objectBytes, Limit.partBytesMax)
+            self.retainedBytes = min(self.retainedBytes + bytes, Limit.assembledBytes)
+        }
+        guard old.manifest == self.manifest, old.segments != self.segments else { return true }
+        let own = old.segments.filter { $0.manifest == self.manifest }
+        guard own.isEmpty || self.replaced.count < Limit.replacedRuns else { return false }
+        self.replaced += own
+        return true
+    }
+
     /// Whether both have the same bytes, in chunks owned by the upload.
     ///
     /// Equal MD5 does not prove it: collisions of equal length exist.
@@ -93,8 +135,12 @@ package struct MaterializePartChange: RegisterChange {
         to value: RegisterValue?,
         ballot: Ballot
     ) throws(RecordError) -> ChangeDecision<Bool> {
-        guard value?.body == self.part.encoded else { return .keep(false) }
-        return .write(body: self.copied.encoded, hasGarbage: false, true)
+        guard let body = value?.body else { return .keep(false) }
+        var (stored, copied) = (try PartRecord(decoding: body), self.copied)
+        // Garbage collection changes the replaced runs alone.
+        (copied.replaced, stored.replaced) = (stored.replaced, self.part.replaced)
+        guard stored == self.part else { return .keep(false) }
+        return .write(body: copied.encoded, hasGarbage: !copied.replaced.isEmpty, true)
     }
 }
 

@@ -86,7 +86,7 @@ package struct CommitRenameChange: RegisterChange {
     /// Whether the bucket was never versioned, in the generation that the change carries.
     package var isAllowed = true
     /// Names the request, with a hash of its target and conditions.
-    package var request: (key: IdempotencyKey, parameters: UInt64)?
+    package var request: (attempt: RequestTry, parameters: UInt64)?
 
     package init(
         _ version: Version,
@@ -107,7 +107,7 @@ package struct CommitRenameChange: RegisterChange {
         to value: RegisterValue?,
         ballot: Ballot
     ) throws(RecordError) -> ChangeDecision<Outcome> {
-        if let first = try value.firstTry(of: self.request?.key, at: self.now) {
+        if let first = try value.firstTry(of: self.request?.attempt, at: self.now) {
             return .keep(.repeated(first))
         }
         guard self.isAllowed else { return .keep(.versioned) }
@@ -125,7 +125,7 @@ package struct CommitRenameChange: RegisterChange {
         var moved = self.version
         moved.id = self.arrival
         let request = self.request.map {
-            RecentRequest($0.key, .renamed(parameters: $0.parameters), moved, at: self.now)
+            RecentRequest($0.attempt.key, .renamed(parameters: $0.parameters), moved, at: self.now)
         }
         return record.decision(Outcome.moved).checked(after: value, at: ballot)
             .recording(request, after: value, at: self.now)

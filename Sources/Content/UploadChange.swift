@@ -19,15 +19,21 @@ package struct OpenUploadChange: RegisterChange {
     /// The upload with its minimum ceiling.
     package let upload: Upload
 
-    package init(_ upload: Upload) { self.upload = upload }
+    private let isFirstTry: Bool
+
+    package init(_ upload: Upload, isFirstTry: Bool = false) {
+        self.upload = upload
+        self.isFirstTry = isFirstTry
+    }
 
     package func apply(
         to value: RegisterValue?,
         ballot: Ballot
     ) throws(RecordError) -> ChangeDecision<Outcome> {
         var record = try ObjectRecord(value)
-        if let key = self.upload.idempotencyKey,
-            let first = record.uploads.first(where: { $0.idempotencyKey == key })
+        if !self.isFirstTry, let key = self.upload.idempotencyKey,
+            let first = record.uploads.filter({ $0.idempotencyKey == key })
+                .max(by: { $0.initiated < $1.initiated })
         {
             return .keep(.repeated(first))
         }
@@ -64,7 +70,7 @@ package struct CompleteUploadChange: RegisterChange {
     /// It is null if ``PutChange/version`` would be.
     package var version: Version
     package let condition: WriteCondition
-    package var idempotencyKey: IdempotencyKey?
+    package var attempt: RequestTry?
     /// The manifest of an upload with a register, in which the completion is entered (rule U2).
     package var registered: ManifestID?
 
@@ -81,7 +87,7 @@ package struct CompleteUploadChange: RegisterChange {
         ballot: Ballot
     ) throws(RecordError) -> ChangeDecision<Outcome> {
         let now = self.version.modified
-        if let first = try value.firstTry(of: self.idempotencyKey, at: now) {
+        if let first = try value.firstTry(of: self.attempt, at: now) {
             return .keep(.repeated(first))
         }
         var record = try ObjectRecord(value)
@@ -110,8 +116,8 @@ package struct CompleteUploadChange: RegisterChange {
             record.completion(of: self.version)?.id == version.id,
             "A repeated completion finds it."
         )
-        let request = self.idempotencyKey.map {
-            RecentRequest($0, .stored(source: nil), version, at: version.modified)
+        let request = self.attempt.map {
+            RecentRequest($0.key, .stored(source: nil), version, at: version.modified)
         }
         return record.decision(
             Outcome.completed(version),

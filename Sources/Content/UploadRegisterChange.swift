@@ -72,19 +72,22 @@ package enum UploadRegisterChange: RegisterChange {
 
 /// Chooses one upload id for all tries of a request, in the register of the upload's key.
 ///
-/// The outcome is the id of the first try. Source: docs/protocol/uploads.md, "Retries".
+/// The outcome is the id of the earlier try, if there is one. Source: docs/protocol/uploads.md,
+/// "Retries".
 package struct ChooseUploadChange: RegisterChange {
+    private let attempt: RequestTry
     private let request: RecentRequest
 
-    package init(_ upload: UploadID, for key: IdempotencyKey) {
-        self.request = RecentRequest(key, opened: upload)
+    package init(_ upload: UploadID, for attempt: RequestTry) {
+        self.attempt = attempt
+        self.request = RecentRequest(attempt.key, opened: upload)
     }
 
     package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError)
         -> ChangeDecision<UploadID>
     {
         let now = self.request.time
-        if let first = try value.firstTry(of: self.request.key, at: now) {
+        if let first = try value.firstTry(of: self.attempt, at: now) {
             return .keep(first.upload)
         }
         return try ObjectRecord(value).decision(self.request.upload).checked(

@@ -7,7 +7,12 @@ extension Coordinator: ObjectStore {
     // MARK: - Buckets
 
     package func buckets() async throws(ClusterError) -> [BucketSummary] {
-        try await self.operations.buckets.buckets()
+        try await self.operations.buckets.buckets(keeping: [])
+    }
+
+    /// All buckets with all of their settings, in order of name.
+    package func bucketsWithDocuments() async throws(ClusterError) -> [BucketSummary] {
+        try await self.operations.buckets.buckets(keeping: BucketDocument.Kind.allCases)
     }
 
     package func createBucket(

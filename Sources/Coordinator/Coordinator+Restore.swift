@@ -13,6 +13,8 @@ package enum RestoredContent: Sendable {
     case body(any BodySource)
     /// That of a version which was restored before, by reference.
     case shared(Version)
+    /// Chunks, some of which are restored already or occur several times.
+    case chunks(RestoredChunks)
 }
 
 /// Writes buckets and versions of another cluster with their ids and times, by the rules of puts
@@ -60,7 +62,7 @@ extension Coordinator {
     /// Adds a version to a key whose newest one is `previous`.
     ///
     /// - Returns: the version as stored; nil if the key has another newest one, or shared content
-    ///   is deleted.
+    ///   is deleted or too fragmented.
     /// - Throws: as ``put(_:body:)``.
     package func restore(
         _ old: Version,
@@ -69,6 +71,7 @@ extension Coordinator {
         _ content: RestoredContent
     ) async throws(ClusterError) -> Version? {
         let target = try await self.location(of: name)
+        try self.metadata.checkRoom(in: target.key.partition)
         let writer = self.manifests.manifestWriter(
             of: old.id,
             as: old.storageClass,
@@ -108,6 +111,7 @@ extension Coordinator {
                 writer
             )
             .versionContent
+        case .chunks(let chunks): return try await self.store(chunks, writer)
         case .shared(let other):
             guard case .manifest = other.content,
                 let shared = try await self.manifests.content(of: other)

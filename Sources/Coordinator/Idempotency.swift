@@ -38,15 +38,15 @@ final class Idempotency: Sendable {
         self.local = local
     }
 
-    /// The key of a request; `parameters` writes what distinguishes it from others with its token.
+    /// This try of a request; `parameters` writes what distinguishes it from others with its token.
     ///
     /// - Returns: nil without a token, and while some member may be unable to read recent requests.
-    func key(
+    func attempt(
         _ token: ClientToken?,
         _ operation: Operation,
         _ name: ObjectName,
         parameters: (inout ByteWriter) -> Void = { _ in }
-    ) -> IdempotencyKey? {
+    ) -> RequestTry? {
         guard let token, self.local.clusterFormat >= .recentRequests else { return nil }
         var writer = ByteWriter(reserving: 256)
         writer.writeString(token.text)
@@ -61,7 +61,11 @@ final class Idempotency: Sendable {
         writer.write(name)
         parameters(&writer)
         let digest = Digest.sha256(of: writer.bytes)
-        return IdempotencyKey(high: Self.word(digest[0..<8]), low: Self.word(digest[8..<16]))
+        let key = IdempotencyKey(high: Self.word(digest[0..<8]), low: Self.word(digest[8..<16]))
+        #if INJECTED_BUGS
+        if bugs.injects(.firstTryCountsAsRetry) { return RequestTry(key) }
+        #endif
+        return RequestTry(key, isFirst: token.isFirstTry)
     }
 
     /// 64 bits of the SHA-256 of some parameters.
@@ -77,11 +81,11 @@ final class Idempotency: Sendable {
     ///
     /// - Throws: `refusal` if there is none; the error of the read if that is not known.
     func firstTry(
-        of key: IdempotencyKey?,
+        of attempt: RequestTry?,
         at name: ObjectName,
         after refusal: ClusterError
     ) async throws(ClusterError) -> FirstTry {
-        guard let key, refusal.code.dependsOnObjects else { throw refusal }
+        guard let key = attempt?.retriedKey, refusal.code.dependsOnObjects else { throw refusal }
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.refusalIgnoresFirstTry) { throw refusal }
         #endif
@@ -152,7 +156,8 @@ extension ClusterError.Code {
             .entityTooLarge, .tooManyVersions, .bucketKeepsVersions, .uploadNotFound,
             .uploadConflict, .quotaExceeded:
             true
-        case .bucketNotFound, .bucketAlreadyOwned, .bucketNotEmpty, .versionGone, .tokenReused,
+        case .bucketNotFound, .bucketAlreadyOwned, .bucketNotEmpty, .tooManyBuckets, .versionGone,
+            .tokenReused,
             .tooManyUploads, .tooFragmented, .bodyInvalid, .busy, .quorumUnavailable, .cancelled,
             .outcomeUnknown, .dataUnavailable, .storageFull, .notReady, .internalError:
             false

@@ -86,10 +86,13 @@ extension PartWriter {
     /// Rule R7: chunks of a replaced part are deleted while the upload is open.
     func dropReplacedParts(of upload: Upload, _ target: ObjectLocation) async throws(ClusterError) {
         guard self.metadata.settings.injects(.replacedPartDeletedEarly) else { return }
-        let parts = try await self.metadata.parts(of: upload.id, target.key, target.bucket)
+        var kept: [SegmentRun] = []
+        try await self.metadata.forEachPart(of: upload.id, target.key, target.bucket) {
+            kept += $1.segments
+        }
         await self.cleaner.deleteChunks(
             of: upload.manifest,
-            keeping: parts.values.flatMap(\.segments)
+            keeping: kept
         )
     }
 }

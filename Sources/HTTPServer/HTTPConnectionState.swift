@@ -71,7 +71,12 @@ struct HTTPConnectionState {
     /// Longest wait for the first byte of the next request.
     private var firstByteTimeout: Duration
     private var buffered = CircularBuffer<Part>()
+    /// The memory of the buffered body, and the number of buffered heads and ends.
     private var bufferedBytes = 0
+    private var bufferedHeads = 0
+    private var bufferedEnds = 0
+    /// The least memory of a buffered part: a chunked body can have one for each byte.
+    private static let partBytes = 64
     /// What the serving task waits for.
     private var wait = Wait.none
     /// Whether bytes of an incomplete head have arrived.
@@ -91,11 +96,18 @@ struct HTTPConnectionState {
     /// Whether the end of the current request has arrived, delivered or not.
     var hasWholeRequest: Bool {
         self.exchange.requestEnded
-            || self.buffered.contains { if case .end = $0 { true } else { false } }
+            || self.bufferedEnds > 0
     }
 
-    private var hasBufferedHead: Bool {
-        self.buffered.contains { if case .head = $0 { true } else { false } }
+    /// Adds a part to the counts of the buffer, or with the sign -1 takes it off.
+    private mutating func count(_ part: Part, sign: Int) {
+        switch part {
+        case .head: self.bufferedHeads += sign
+        case .body(let buffer):
+            self.bufferedBytes += sign * max(buffer.readableBytes, Self.partBytes)
+        case .end: self.bufferedEnds += sign
+        case .failed: break
+        }
     }
 
     // MARK: Input
@@ -105,6 +117,7 @@ struct HTTPConnectionState {
         guard let part = self.buffered.popFirst() else {
             return self.error.map { Delivery(part: .failed($0)) }
         }
+        self.count(part, sign: -1)
         return Delivery(part: part, readsSocket: self.didTake(part))
     }
 
@@ -135,7 +148,7 @@ struct HTTPConnectionState {
         self.hasReadPart = true
         guard !self.isDiscarding, self.error == nil else { return nil }
         self.buffered.append(part)
-        if case .body(let buffer) = part { self.bufferedBytes += buffer.readableBytes }
+        self.count(part, sign: 1)
         guard self.wait != .none else { return nil }
         if case .body(let buffer) = part {
             self.rate.endWaiting(at: now(), bytes: buffer.readableBytes)
@@ -158,7 +171,7 @@ struct HTTPConnectionState {
             return (beginsHeader, self.beginRead())
         case .body: return (false, self.beginRead())
         case .none:
-            guard self.hasWholeRequest, !self.hasBufferedHead, !self.isClosing else {
+            guard self.hasWholeRequest, self.bufferedHeads == 0, !self.isClosing else {
                 return (false, false)
             }
             if !self.hasReadPart { self.hasPartialHead = true }
@@ -175,7 +188,7 @@ struct HTTPConnectionState {
             self.exchange.requestEnded = false
             return false
         case .body(let buffer):
-            self.bufferedBytes -= buffer.readableBytes
+
             self.exchange.didReceive(buffer.readableBytes)
             // One buffer of read-ahead: the next bytes travel while these are processed.
             return self.bufferedBytes < self.limits.bodyAheadBytes && !self.hasWholeRequest
@@ -272,6 +285,7 @@ struct HTTPConnectionState {
         }
         self.isDiscarding = true
         self.buffered.removeAll()
+        (self.bufferedBytes, self.bufferedHeads, self.bufferedEnds) = (0, 0, 0)
         return .lingering
     }
 }

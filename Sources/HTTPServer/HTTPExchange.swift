@@ -64,6 +64,8 @@ package final class HTTPExchange: Sendable {
                 handler.write(whole.1)
                 handler.endResponse()
             }
+            // The caller's limits count the response until the socket has taken most of it.
+            if buffer.readableBytes > 64 << 10 { try await self.connection.awaitWritable() }
             return UInt64(buffer.readableBytes)
         default:
             await self.connection.with(response) { handler, response in

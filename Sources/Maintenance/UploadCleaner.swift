@@ -33,8 +33,11 @@ package final class UploadCleaner: MaintenancePart {
         of manifest: ManifestID,
         _ key: RegisterKey
     ) async throws(ClusterError) {
-        let parts = try await self.metadata.parts(of: upload, key, nil)
-        let borrowed = Set(parts.values.flatMap(\.borrowed))
+        var (parts, borrowed): ([PartNumber], Set<ManifestID>) = ([], [])
+        try await self.metadata.forEachPart(of: upload, key, nil) { number, part in
+            parts.append(number)
+            borrowed.formUnion(part.borrowed)
+        }
         switch try await self.manifests.preventCreation(manifest) {
         case .alive(let record):
             // The upload's own reference is still there: the orphan search releases it (rule R7).
@@ -51,7 +54,63 @@ package final class UploadCleaner: MaintenancePart {
             // Chunks that arrived after the tombstone was written.
             if !parts.isEmpty { await self.deleteChunks(of: manifest, keeping: []) }
         }
-        try await self.remove(parts.keys.sorted(), of: upload, key)
+        try await self.remove(parts, of: upload, key)
+    }
+
+    /// Frees the chunks of earlier uploads of a part, which its chosen record lists as replaced.
+    ///
+    /// A completion that has read an earlier record must not seal them afterwards, so the manifest
+    /// is fenced first. Chunks that it was sealed with before stay (trap H6).
+    ///
+    /// - Parameters:
+    ///   - part: The chosen record.
+    ///   - key: Its register.
+    ///   - isUrgent: Whether to go on if a node does not respond. Its copies then stay until the
+    ///     upload is closed.
+    /// - Throws: `quorumUnavailable` or `busy`: it has to be repeated.
+    package func freeReplaced(of part: PartRecord, at key: RegisterKey, isUrgent: Bool = false)
+        async throws(ClusterError)
+    {
+        guard !part.replaced.isEmpty else { return }
+        let manifest = try await self.manifests.change(part.manifest, FenceSealChange()).outcome
+        func chunks(of runs: [SegmentRun]) -> [ChunkName] {
+            runs.flatMap { run in (0..<run.count).map(run.chunk) }
+        }
+        let number = part.replaced[0].part
+        let own = (manifest?.segments ?? []).filter {
+            $0.manifest == part.manifest && $0.part == number
+        }
+        let sealed = Set(chunks(of: own))
+        let isComplete = await self.deleteCopies(
+            of: chunks(of: part.replaced).filter { !sealed.contains($0) }
+        )
+        guard isComplete || isUrgent else { throw ClusterError(.quorumUnavailable, "free \(key)") }
+        try await self.metadata.changeDespiteFence(
+            key,
+            ForgetReplacedChange(part.replaced),
+            generation: 0
+        )
+    }
+
+    /// Has all members delete their copies of chunks of parts.
+    ///
+    /// - Returns: whether all have responded.
+    @discardableResult
+    package func deleteCopies(of names: [ChunkName]) async -> Bool {
+        self.manifests.chunks.repairs.remove(names)
+        guard let members = self.metadata.layouts.layout?.members else { return false }
+        var isComplete = true
+        for start in stride(from: 0, to: names.count, by: Limit.chunkNames) {
+            let page = Array(names[start...].prefix(Limit.chunkNames))
+            let replies = await gather(
+                from: members,
+                background: self.environment.background,
+                request: { try? await self.manifests.chunks.deleteCopies(of: page, on: $0) },
+                enough: { _ in false }
+            )
+            if replies.count(where: { $0.reply != nil }) < members.count { isComplete = false }
+        }
+        return isComplete
     }
 
     /// Rule R8: the borrower is deleted, or final without these lenders among its borrows.

@@ -6,7 +6,7 @@ package struct ManifestReference: Sendable {
     package let manifest: ManifestID
     package let owner: ReferenceOwner
     /// Digest of the manifest's segments.
-    let digest: UInt64
+    package let digest: UInt64
     /// The ceiling that the reference was added with.
     package let ceiling: Ballot
 

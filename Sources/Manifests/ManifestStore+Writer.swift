@@ -60,15 +60,23 @@ extension ManifestStore {
 
     /// Gives the manifest its segments: creates it, or seals it if it was opened before.
     ///
+    /// Only an open manifest can borrow.
+    ///
     /// - Returns: the reference of the new version.
     package func finish(
         _ writer: ManifestWriter,
         _ segments: [SegmentRun],
-        _ progress: ManifestProgress
+        _ progress: ManifestProgress,
+        borrows: [ManifestID] = []
     ) async throws(ClusterError) -> ManifestReference {
         switch progress {
         case .open:
-            let outcome = try await self.seal(writer.manifest, segments, for: writer.reference)
+            let outcome = try await self.seal(
+                writer.manifest,
+                segments,
+                borrows: borrows,
+                for: writer.reference
+            )
             guard outcome == .added else {
                 throw ClusterError(.busy, facts: ["seal": "\(outcome)"])
             }

@@ -91,12 +91,18 @@ extension ManifestStore {
     func create(_ manifest: ManifestID, _ record: ManifestRecord, _ value: RegisterValue)
         async throws(ClusterError)
     {
+        #if INJECTED_BUGS
+        let layoutsMax = self.settings.injects(.creationNotRepeated) ? 1 : ChunkReplicas.layoutsMax
+        #else
+        let layoutsMax = ChunkReplicas.layoutsMax
+        #endif
         let outcome: CreateOutcome
         do throws(RegisterError) {
             outcome = try await self.metadata.writer.proposer.create(
                 .manifest(manifest),
                 at: manifest.creationBallot,
-                value
+                value,
+                layoutsMax: layoutsMax
             )
         } catch { throw ClusterError(error) }
         #if INJECTED_BUGS
@@ -187,18 +193,23 @@ extension ManifestStore {
     }
 
     /// Seals an open manifest with its segments, and adds a reference.
+    ///
+    /// `changeNumber`: see ``AddReferenceChange/openAt``.
     package func seal(
         _ manifest: ManifestID,
         _ segments: [SegmentRun],
         parts: PartList? = nil,
         borrows: [ManifestID] = [],
+        ifOpenAt changeNumber: UInt64? = nil,
         for reference: Reference
     ) async throws(ClusterError) -> ManifestRecord.ReferenceOutcome {
         await self.environment.failpoint(.reference)
-        return try await self.change(
-            manifest,
-            AddReferenceChange(reference, .seal(segments, parts: parts, borrows: borrows))
-        ).outcome
+        var change = AddReferenceChange(reference, .seal(segments, parts: parts, borrows: borrows))
+        change.openAt = changeNumber
+        #if INJECTED_BUGS
+        if self.settings.injects(.sealIgnoresFreedParts) { change.openAt = nil }
+        #endif
+        return try await self.change(manifest, change).outcome
     }
 
     /// Records references whose owners were found in a chosen record.

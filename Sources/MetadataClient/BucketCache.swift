@@ -15,7 +15,9 @@ package final class BucketCache: Sendable {
         let since: MonotonicInstant
     }
 
-    private let entries = Mutex(BoundedCache<BucketName, Entry>(countMax: 10_000))
+    private let entries = Mutex(
+        BoundedCache<BucketName, Entry>(countMax: 10_000, costMax: 128 << 20)
+    )
 
     /// The bucket as last read, whatever its age and state.
     func value(for name: BucketName) -> BucketRecord? {
@@ -38,7 +40,10 @@ package final class BucketCache: Sendable {
     ) {
         self.entries.withLock { entries in
             if let record {
-                entries.insert(Entry(record: record, since: since), for: name)
+                let bytes = BucketDocument.Kind.allCases.reduce(0) {
+                    $0 + (record.settings[$1]?.count ?? 0)
+                }
+                entries.insert(Entry(record: record, since: since), for: name, cost: bytes)
             } else {
                 entries.remove(name)
             }

@@ -77,6 +77,8 @@ package final class MetadataClient: Sendable {
     /// The format that all members are known to read.
     package var clusterFormat: ClusterFormat { self.proposer.replicas.client.clusterFormat }
 
+    var local: any LocalStorage { self.proposer.replicas.client.local }
+
     /// How this coordinator has changed registers since its start.
     package var writeCounts: WriteCounts { self.instruments.writes.value }
 

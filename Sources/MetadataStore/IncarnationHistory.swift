@@ -12,6 +12,8 @@ struct IncarnationHistory: Sendable {
 
     /// In order.
     private var starts: [NodeIncarnation] = []
+    /// By incarnation, the last write that has survived it; unknown if an older build came next.
+    private var lastSequences: [UInt32: UInt64] = [:]
 
     /// The incarnation before the present one.
     var previous: NodeIncarnation? { self.starts.dropLast().last }
@@ -24,17 +26,27 @@ struct IncarnationHistory: Sendable {
         return start.incarnation < oldest.incarnation || self.starts.contains(start)
     }
 
+    /// Whether the directory has everything that an earlier incarnation had synced at this mark.
+    func contains(_ progress: NodeProgress) -> Bool {
+        self.contains(progress.start)
+            && progress.sequence <= self.lastSequences[progress.start.incarnation] ?? .max
+    }
+
     /// Appends the next row while opening.
     mutating func add(_ incarnation: Incarnation, _ number: StartNumber) {
         self.starts.append(
             NodeIncarnation(incarnation: incarnation.value, number: number.value)
         )
+        self.lastSequences[incarnation.value &- 1] = number.sequenceAtStart
     }
 
     /// Adds an incarnation to the rows, and deletes the oldest beyond ``startsMax``.
-    static func put(_ start: NodeIncarnation, into batch: inout RowBatch) {
+    ///
+    /// `sequence` is that of the last write before it.
+    static func put(_ start: NodeIncarnation, after sequence: UInt64, into batch: inout RowBatch) {
+        let number = StartNumber(value: start.number, sequenceAtStart: sequence)
         let key = NodeRow.ownStart(start.incarnation)
-        batch.put(.node, key, StartNumber(value: start.number).sealed(under: key))
+        batch.put(.node, key, number.sealed(under: key))
         if start.incarnation > Self.startsMax {
             batch.delete(.node, NodeRow.ownStart(start.incarnation - UInt32(Self.startsMax)))
         }
@@ -52,13 +64,41 @@ struct Incarnation: Hashable, Sendable, BinaryRecord {
     func encode(into writer: inout ByteWriter) { writer.write(self.value) }
 }
 
-/// The random number of an incarnation.
+/// The random number of an incarnation, and the last write that it has found.
 struct StartNumber: Hashable, Sendable, BinaryRecord {
     let value: UInt64
+    /// Nil in the rows of older builds.
+    let sequenceAtStart: UInt64?
 
-    init(value: UInt64) { self.value = value }
+    init(value: UInt64, sequenceAtStart: UInt64?) {
+        self.value = value
+        self.sequenceAtStart = sequenceAtStart
+    }
 
-    init(from reader: inout ByteReader) throws(RecordError) { self.value = try reader.read() }
+    init(from reader: inout ByteReader) throws(RecordError) {
+        self.value = try reader.read()
+        self.sequenceAtStart = reader.left > 0 ? try reader.read(UInt64.self) : nil
+    }
 
-    func encode(into writer: inout ByteWriter) { writer.write(self.value) }
+    func encode(into writer: inout ByteWriter) {
+        writer.write(self.value)
+        if let sequence = self.sequenceAtStart { writer.write(sequence) }
+    }
+}
+
+/// The row with the mark of another node; it has no sequence number until one is reported.
+struct RememberedProgress: Hashable, Sendable, BinaryRecord {
+    let progress: NodeProgress
+
+    init(_ progress: NodeProgress) { self.progress = progress }
+
+    init(from reader: inout ByteReader) throws(RecordError) {
+        let start = try NodeIncarnation(from: &reader)
+        self.progress = NodeProgress(start, sequence: reader.left > 0 ? try reader.read() : 0)
+    }
+
+    func encode(into writer: inout ByteWriter) {
+        self.progress.start.encode(into: &writer)
+        if self.progress.sequence > 0 { writer.write(self.progress.sequence) }
+    }
 }

@@ -7,11 +7,13 @@ import Wire
 /// Checkpoint of a clean shutdown: what a start would otherwise read all rows for.
 ///
 ///     incarnation u32 | scrubbed: time? | list of (partition | list of (range u16 | digest))
-///     | sizes?
+///     | sizes? | version u8 = 2
 ///
 /// Only the next incarnation uses it, so none survives a crash. At most 21 MB.
 /// Source: docs/protocol/registers.md, "Anti-entropy".
 private struct Checkpoint: BinaryRecord {
+    private static let version: UInt8 = 2
+
     let incarnation: UInt32
     var scrubbed: HybridTime?
     var digests: [(partition: PartitionID, ranges: [RowDigest])] = []
@@ -34,6 +36,8 @@ private struct Checkpoint: BinaryRecord {
             return (partition, ranges)
         }
         self.usage = try reader.readOptional(UsageTable.init(from:))
+        // Older builds have no version, and count no delete markers.
+        guard try reader.read(UInt8.self) == Self.version else { throw .invalid("checkpoint") }
     }
 
     func encode(into writer: inout ByteWriter) {
@@ -47,6 +51,7 @@ private struct Checkpoint: BinaryRecord {
             }
         }
         writer.writeOptional(self.usage) { $1.encode(into: &$0) }
+        writer.write(Self.version)
     }
 }
 

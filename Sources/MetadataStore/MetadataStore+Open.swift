@@ -35,7 +35,7 @@ extension MetadataStore {
         let start = NodeIncarnation(incarnation: identity.incarnation, number: random.next())
         var batch = RowBatch()
         batch.put(.node, NodeRow.identity, identity.sealed(under: NodeRow.identity))
-        IncarnationHistory.put(start, into: &batch)
+        IncarnationHistory.put(start, after: engine.syncedSequence, into: &batch)
         // Before the first promise that is not written.
         if let ceiling = try await PromiseCeiling(storedIn: engine), !ceiling.coversMemory {
             let row = PromiseCeiling(round: ceiling.round).sealed(under: NodeRow.ceiling)
@@ -129,9 +129,9 @@ private enum StateLoader {
             value throws(MetadataError) in
             guard
                 let node = try? NodeRow.subject(of: key, NodeID.self),
-                let start = try? NodeIncarnation(sealed: value, under: key)
+                let row = try? RememberedProgress(sealed: value, under: key)
             else { throw .damaged("incarnation of another node") }
-            state.observe(start, of: node)
+            state.observe(row.progress, of: node)
         }
         try await Self.eachRow(in: engine, .node, NodeRow.ownStarts, NodeRow.ownStartsEnd) {
             key,

@@ -42,6 +42,7 @@ extension MetadataStore {
             try await self.commit(batch, promising: after.promised)
         }
         isWritten = true
+        self.space.record(after, replacing: before)
         self.promises.forget(key)
     }
 

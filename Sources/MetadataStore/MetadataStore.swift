@@ -28,7 +28,8 @@ package final class MetadataStore: Sendable {
     private let floorLocks = (0..<64).map { _ in AsyncMutex() }
     let fenceLock = AsyncMutex()
     let ceilingLock = AsyncMutex()
-    private let startsLock = AsyncMutex()
+    let startsLock = AsyncMutex()
+    package let space = RowSpace()
     let digests = RowDigests()
     let usage = Mutex(UsageCounter())
     let countLock = AsyncMutex()
@@ -163,6 +164,9 @@ package final class MetadataStore: Sendable {
             {
                 return shown
             }
+            if self.space.isExhausted, self.refusesInReserve(key, from: before, to: row) {
+                throw .full
+            }
             if case .accept(let ballot, _, _, _) = request, !request.passesFences {
                 self.stored.withLock { $0.recordAccept(at: ballot, of: key) }
             }
@@ -181,43 +185,9 @@ package final class MetadataStore: Sendable {
         try await self.raise([BucketFence(bucket: bucket, generation: generation)])
     }
 
-    /// Records the incarnation of another node, durably, if it follows the newest one seen.
-    ///
-    /// - Parameters:
-    ///   - start: The announced incarnation.
-    ///   - previous: An earlier incarnation in the node's history.
-    ///   - node: The other node.
-    /// - Returns: nil if it is recorded; otherwise the newest incarnation seen, which is not
-    ///   `previous`. The node then checks whether its history has it.
-    /// - Throws: ``MetadataError/failed(_:)`` if it could not be made durable.
-    package func observe(
-        _ start: NodeIncarnation,
-        after previous: NodeIncarnation?,
-        of node: NodeID
-    ) async throws(MetadataError) -> NodeIncarnation? {
-        try await self.startsLock.run { () async throws(MetadataError) in
-            let seen = self.stored.withLock { $0.starts[node] }
-            guard start != seen else { return nil }
-            guard seen == nil || seen == previous else { return seen }
-            var batch = RowBatch()
-            batch.put(.node, NodeRow.start(node), start.sealed(under: NodeRow.start(node)))
-            try await self.commit(batch)
-            self.stored.withLock { $0.observe(start, of: node) }
-            return nil
-        }
-    }
-
-    /// The incarnation of this directory before the present one; nil for the first.
-    package var previousStart: NodeIncarnation? { self.stored.withLock { $0.history.previous } }
-
-    /// Whether the directory's history has an incarnation of this node that another node has seen.
-    ///
-    /// If not, the directory was restored to an earlier state, and promises were lost.
-    package func hasHistory(of seen: NodeIncarnation) -> Bool {
-        #if INJECTED_BUGS
-        if self.injects(.incarnationsByNumber) { return seen.incarnation < self.start.incarnation }
-        #endif
-        return self.stored.withLock { $0.history.contains(seen) }
+    /// The least generation that the fence of a bucket allows; 0 without a fence.
+    package func fence(of bucket: BucketID) -> UInt64 {
+        self.stored.withLock { $0.fences[bucket] ?? 0 }
     }
 
     /// Listed rows below this ballot are chosen, or were accepted before the present layout.
@@ -306,7 +276,7 @@ extension MetadataStore {
     func rules(for key: RegisterKey) -> AcceptorRules {
         var rules = AcceptorRules(floor: self.floor(of: FloorDomain(key)))
         if let bucket = key.bucket {
-            rules.leastGeneration = self.stored.withLock { $0.fences[bucket] ?? 0 }
+            rules.leastGeneration = self.fence(of: bucket)
         }
         return rules
     }
@@ -316,6 +286,8 @@ extension MetadataStore {
         try await onEngine { () async throws(EngineError) in
             try await self.engine.commit(batch, durable: true)
         }
+        let sequence = self.engine.syncedSequence
+        self.stored.withLock { $0.syncedSequence = max($0.syncedSequence, sequence) }
     }
 }
 

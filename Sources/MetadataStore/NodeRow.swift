@@ -8,11 +8,11 @@ import Wire
 ///     fence    0x03 | bucket u64 | generation u64
 ///     floor    0x04 | partition u16, manifests u8 | ballot
 ///     ceiling  0x05              | round u64 | u8 = 1
-///     start    0x06 | node id    | incarnation u32 | number u64
+///     start    0x06 | node id    | incarnation u32 | number u64 | sequence u64, unless 0
 ///     index    0x07              | u8 = 2: the indexes are complete; nothing: but for uploads
 ///     retired  0x08              | nothing: the directory must not be used again
 ///     joining  0x09 | partition  | nothing: the floors of the partition are not known yet
-///     own      0x0A | incarnation u32 | number u64: an incarnation of this node
+///     own      0x0A | incarnation u32 | number u64 | sequence u64: an incarnation of this node
 ///     format   0x0B              | cluster format u8
 ///     shutdown 0x0C              | checkpoint
 ///

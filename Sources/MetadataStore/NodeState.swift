@@ -23,8 +23,10 @@ struct NodeState: Sendable {
     private(set) var floors: [FloorDomain: Ballot] = [:]
     /// No promise of this node has reached this round.
     private(set) var ceiling = PromiseCeiling(round: 0)
-    /// The newest incarnation seen of each other node, at most ``Limit/nodes``.
-    private(set) var starts: [NodeID: NodeIncarnation] = [:]
+    /// The newest mark seen of each other node, at most ``Limit/nodes``.
+    private(set) var starts: [NodeID: NodeProgress] = [:]
+    /// The last write of rows that is known to be synced.
+    var syncedSequence: UInt64 = 0
     /// The newest incarnations of this node.
     var history = IncarnationHistory()
     /// Keys of damaged rows that have not been repaired yet, at most ``damagedMax``.
@@ -49,7 +51,9 @@ struct NodeState: Sendable {
         self.ceiling = PromiseCeiling(round: max(self.ceiling.round, ceiling.round))
     }
 
-    mutating func observe(_ start: NodeIncarnation, of node: NodeID) { self.starts[node] = start }
+    mutating func observe(_ progress: NodeProgress, of node: NodeID) {
+        self.starts[node] = progress
+    }
 
     /// - Returns: true if the row was not known to be damaged.
     mutating func recordDamage(of row: [UInt8]) -> Bool {

@@ -70,6 +70,8 @@ extension MetadataStore {
     /// - Precondition: the caller has locked no row.
     func makeRoomForPromise(under epoch: UInt64) async throws(MetadataError) {
         guard let key = self.promises.overdue else { return }
+        // The accepts of these promises are mostly refused: they would only add rows.
+        guard !self.space.isExhausted else { return self.promises.merge() }
         try await self.locks.run(row: key.row) { () async throws(MetadataError) in
             guard self.acts(under: epoch),
                 let ballot = self.promises.promise(of: key)

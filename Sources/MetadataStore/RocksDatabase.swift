@@ -192,6 +192,28 @@ import Runtime
         if let text = unsafe RocksStatus.take(&message) { throw RocksStatus.error(text) }
     }
 
+    /// The sequence number of the last write.
+    var sequence: UInt64 { unsafe rocksdb_get_latest_sequence_number(self.database) }
+
+    /// Bytes of all tables, and of the memtables that will become tables.
+    var tableBytes: Int {
+        ColumnFamily.allCases.reduce(0) {
+            $0 + self.property("rocksdb.live-sst-files-size", of: $1)
+                + self.property("rocksdb.cur-size-all-mem-tables", of: $1)
+        }
+    }
+
+    /// Rewrites the tables of a family without replaced and deleted rows, as far as space allows.
+    func compact(_ family: ColumnFamily) {
+        let handle = unsafe self.families[Int(family.rawValue)]
+        unsafe rocksdb_compact_range_cf(self.database, handle, nil, 0, nil, 0)
+    }
+
+    /// Makes ``compact(_:)`` return soon, now and from now on.
+    func stopCompactions() {
+        unsafe crocksreads_stop_compactions(UnsafeMutableRawPointer(self.database))
+    }
+
     /// Bytes in the block cache.
     var cachedBytes: Int { unsafe rocksdb_cache_get_usage(self.cache) }
 
@@ -205,14 +227,14 @@ import Runtime
 
     /// Memory of the memtable that takes the family's writes, in bytes.
     func memtableBytes(_ family: ColumnFamily) -> Int {
-        var bytes: UInt64 = 0
-        _ = unsafe rocksdb_property_int_cf(
-            self.database,
-            self.families[Int(family.rawValue)],
-            "rocksdb.cur-size-active-mem-table",
-            &bytes
-        )
-        return Int(bytes)
+        self.property("rocksdb.cur-size-active-mem-table", of: family)
+    }
+
+    private func property(_ name: String, of family: ColumnFamily) -> Int {
+        var value: UInt64 = 0
+        let handle = unsafe self.families[Int(family.rawValue)]
+        _ = unsafe rocksdb_property_int_cf(self.database, handle, name, &value)
+        return Int(value)
     }
 
     /// Writes the family's memtable to a table, and waits for that.

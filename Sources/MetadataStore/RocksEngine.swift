@@ -10,7 +10,8 @@ import Synchronization
 /// disk, and scans, run on reader threads.
 ///
 /// After a failed write, or any damage found, the engine refuses all calls: the state on disk is
-/// unknown.
+/// unknown. A full disk is no such failure: reads go on, and RocksDB resumes writes within 5 s
+/// once there is space.
 /// Source: docs/decisions/0002-metadata-engine.md.
 package final class RocksEngine: KeyValueEngine {
     fileprivate static let closed = EngineError.failed("closed")
@@ -26,6 +27,8 @@ package final class RocksEngine: KeyValueEngine {
     static let evictionChecks = 5
     /// Most bytes evicted then (24 MiB): a cache that was configured larger keeps nearly all.
     private static let evictedBytesMax = 24 << 20
+    /// Most bytes that one compaction writes (2 GiB): 25 tables of 64 MiB, and a full level 0.
+    private static let compactionBytesMax = 2 << 30
 
     fileprivate struct Waiter {
         let batch: RowBatch
@@ -38,6 +41,7 @@ package final class RocksEngine: KeyValueEngine {
         var isWriterScheduled = false
         var failure: EngineError?
         var syncCount = 0
+        var syncedSequence: UInt64 = 0
         /// Calls in flight.
         var callCount = 0
         /// Calls since the last ``RocksEngine/trimIfIdle()``.
@@ -53,17 +57,20 @@ package final class RocksEngine: KeyValueEngine {
     private let budget: MemoryLimiter
     /// Called after each sync of the log with the number of durable commits that it served.
     private let onSync: @Sendable (Int) -> Void
+    private let makeRoom: @Sendable (Int) -> Bool
     private let state = Mutex(State())
 
     /// Opens the engine in a directory of its own; creates it if it is missing.
     ///
     /// Blocks the thread. `onSync` is called after each sync of the log with the number of durable
-    /// commits that it served.
+    /// commits that it served. `makeRoom` is called before each write with its bytes, and returns
+    /// whether the disk has space for them; if not, the write fails and RocksDB never sees it.
     ///
     /// - Throws: ``EngineError/failed(_:)`` if another process has it open, or if it is damaged.
     package init(
         path: String,
         settings: RocksSettings = RocksSettings(),
+        makeRoom: @escaping @Sendable (Int) -> Bool = { _ in true },
         onSync: @escaping @Sendable (Int) -> Void = { _ in }
     ) throws(EngineError) {
         self.database = try RocksDatabase(path: path, settings: settings)
@@ -71,6 +78,8 @@ package final class RocksEngine: KeyValueEngine {
         self.readers = NIOThreadPool(numberOfThreads: settings.readerCount)
         self.budget = MemoryLimiter(bytes: settings.waitingBytesMax)
         self.onSync = onSync
+        self.makeRoom = makeRoom
+        self.state.withLock { $0.syncedSequence = self.database.sequence }
         self.writer.start()
         self.readers.start()
     }
@@ -84,6 +93,24 @@ package final class RocksEngine: KeyValueEngine {
     }
 
     package var syncCount: Int { self.state.withLock { $0.syncCount } }
+
+    package var syncedSequence: UInt64 { self.state.withLock { $0.syncedSequence } }
+
+    /// A compaction writes its new tables before it deletes the old ones.
+    package func headroomBytes() async -> UInt64 {
+        guard (try? self.enter()) != nil else { return 0 }
+        defer { self.leave() }
+        let bytes = try? await Self.run(on: self.readers) { [database] in database.tableBytes }
+        return UInt64(min(bytes ?? 0, Self.compactionBytesMax))
+    }
+
+    package func compact() async throws(EngineError) {
+        try self.enter()
+        defer { self.leave() }
+        try await Self.run(on: self.readers) { [database] in
+            for family in ColumnFamily.allCases { database.compact(family) }
+        }
+    }
 
     /// Bytes in the block cache.
     ///
@@ -202,6 +229,7 @@ package final class RocksEngine: KeyValueEngine {
             return state.failure != Self.closed
         }
         guard isFirst else { return }
+        self.database.stopCompactions()
         await suspended { (wakeup: Wakeup<Void>) in
             let isQuiet = self.state.withLock { state in
                 if state.callCount > 0 { state.closing = wakeup }
@@ -241,10 +269,15 @@ extension RocksEngine {
 
     private func write(_ group: [Waiter]) -> EngineError? {
         let durableCount = group.count { $0.isDurable }
+        guard self.makeRoom(group.reduce(0) { $0 + $1.batch.byteCount }) else { return .full }
         do throws(EngineError) {
             if durableCount > 0 { self.state.withLock { $0.syncCount += 1 } }
             try self.database.write(group.map(\.batch), durable: durableCount > 0)
-            if durableCount > 0 { self.onSync(durableCount) }
+            guard durableCount > 0 else { return nil }
+            // No other thread writes.
+            let sequence = self.database.sequence
+            self.state.withLock { $0.syncedSequence = sequence }
+            self.onSync(durableCount)
             return nil
         } catch {
             return self.failed(error)

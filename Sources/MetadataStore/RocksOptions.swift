@@ -32,6 +32,8 @@ import Runtime
         unsafe rocksdb_options_set_level_compaction_dynamic_level_bytes(options, 1)
         unsafe rocksdb_options_set_bytes_per_sync(options, 1 << 20)
         unsafe rocksdb_options_set_max_log_file_size(options, 1 << 20)
+        // By default 4 MiB, which a start on a nearly full disk needs for its tables.
+        unsafe rocksdb_options_set_manifest_preallocation_size(options, 256 << 10)
         unsafe rocksdb_options_set_keep_log_file_num(options, 4)
         self.setTableOptions()
     }

@@ -17,6 +17,7 @@ enum RocksStatus {
     }
 
     static func error(_ text: String) -> EngineError {
-        text.contains("No space left on device") ? .full : .failed(text)
+        ["No space left on device", "Disk quota exceeded"].contains { text.contains($0) }
+            ? .full : .failed(text)
     }
 }

@@ -1,6 +1,6 @@
 /// Client token: the name that a client gives to all tries of one request.
 ///
-/// A write with a token takes effect at most once, and a second try gets the answer of the first.
+/// A retry of a write that has taken effect changes nothing, and gets the answer of that try.
 /// Bounds: docs/reference/retries.md.
 package struct ClientToken: Hashable, Sendable {
     /// Chosen by the client, usually a UUID.
@@ -14,16 +14,20 @@ package struct ClientToken: Hashable, Sendable {
     /// Whether a rename with the same token and other parameters is an error, instead of another
     /// request.
     package let forbidsReuse: Bool
+    /// Whether the client says that this is its first try, which is executed whatever is remembered.
+    package var isFirstTry: Bool
 
     package init(
         _ text: String,
         accessKey: String,
         conditions: [String] = [],
-        forbidsReuse: Bool = false
+        forbidsReuse: Bool = false,
+        isFirstTry: Bool = false
     ) {
         self.text = text
         self.accessKey = accessKey
         self.conditions = conditions
         self.forbidsReuse = forbidsReuse
+        self.isFirstTry = isFirstTry
     }
 }

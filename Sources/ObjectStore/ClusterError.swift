@@ -24,6 +24,8 @@ package struct ClusterError: Error, Sendable, CustomStringConvertible {
         case bucketNotFound
         case bucketAlreadyOwned
         case bucketNotEmpty
+        /// The user owns as many buckets as allowed.
+        case tooManyBuckets
         /// The key has no version, or the newest one is a delete marker: ``ClusterError/marker``.
         case objectNotFound
         case versionNotFound
@@ -146,6 +148,7 @@ extension ClusterError.Code {
         case .bucketNotFound: "the bucket does not exist"
         case .bucketAlreadyOwned: "the bucket already exists"
         case .bucketNotEmpty: "the bucket has objects, versions or open uploads"
+        case .tooManyBuckets: "the user has too many buckets"
         case .objectNotFound: "the object does not exist"
         case .versionNotFound: "the version does not exist"
         case .versionGone: "the version was deleted while it was read"

@@ -8,7 +8,7 @@ package import StoreModel
 package protocol ObjectStore: Sendable {
     // MARK: - Buckets
 
-    /// All buckets, sorted by name.
+    /// All buckets, sorted by name; their settings may lack the documents.
     func buckets() async throws(ClusterError) -> [BucketSummary]
 
     /// - Throws: `bucketAlreadyOwned` if the bucket exists.

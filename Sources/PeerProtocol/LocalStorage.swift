@@ -20,6 +20,14 @@ package protocol LocalStorage: Sendable {
     /// When all rows were last read for damage; nil after a crash, until they are.
     var rowsScrubbed: HybridTime? { get }
 
+    /// The least generation of a bucket that the own node accepts; 0 without a fence.
+    func fence(of bucket: BucketID) -> UInt64
+
+    /// Whether the disks of a replica set allow new data, by the heartbeats of its nodes.
+    ///
+    /// False if one of them is full, and those that are neither full nor down are no majority.
+    func hasRoom(on replicas: [NodeID]) -> Bool
+
     /// Records durably that all members read this format.
     func raiseClusterFormat(to format: ClusterFormat) async throws(PeerCallError)
 

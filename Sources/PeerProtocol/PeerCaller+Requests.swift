@@ -112,6 +112,13 @@ extension PeerCaller {
         }
     }
 
+    /// Sends a heartbeat; returns once the node has stored its mark.
+    package func send(_ heartbeat: Heartbeat, to node: NodeID, within timeout: Duration)
+        async throws(PeerCallError)
+    {
+        try await self.execute(.heartbeat(heartbeat), node, nil, timeout)
+    }
+
     /// Whether the node's coordinator has the operation in flight.
     package func isInFlight(
         _ operation: InFlightOperation,

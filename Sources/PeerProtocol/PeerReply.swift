@@ -205,7 +205,7 @@ extension PeerReply {
             .pushLayout, .describe, .digests, .ballots, .announce, .inFlight, .haveChunks,
             .listChunks, .dropCopies, .scrubChunks, .heldRows, .install, .fences, .raiseFences,
             .floors, .raiseFloors, .change, .composeChunk, .format, .clock, .compareRows, .usage,
-            .batch, .admin, .pullShortChunk, .writeChunkAndManifest:
+            .batch, .admin, .pullShortChunk, .writeChunkAndManifest, .heartbeat:
             throw .unknownTag(message.kind)
         }
         try reader.finish()

@@ -35,6 +35,8 @@ package enum PeerRequest: Sendable {
     /// The sender has restarted: record its start if the last one seen is `after`, otherwise return
     /// that one.
     case announce(NodeIncarnation, after: NodeIncarnation?)
+    /// The state of the sender's disk; answered in any epoch.
+    case heartbeat(Heartbeat)
     /// Whether the node's coordinator has the operation in flight: 1 or 0.
     case inFlight(InFlightOperation)
     /// Which of these chunks the node's index does not have; at most ``Limit/chunkNames``.
@@ -110,6 +112,7 @@ extension PeerRequest {
             start.encode(into: &writer)
             writer.writeOptional(previous) { $1.encode(into: &$0) }
         case .inFlight(let operation): operation.encode(into: &writer)
+        case .heartbeat(let heartbeat): heartbeat.encode(into: &writer)
         case .haveChunks(let names), .dropCopies(let names):
             writer.writeList(names) { $1.encode(into: &$0) }
         case .listChunks(let after, let limit):
@@ -157,6 +160,7 @@ extension PeerRequest {
         case .ballots: .ballots
         case .compareRows: .compareRows
         case .announce: .announce
+        case .heartbeat: .heartbeat
         case .inFlight: .inFlight
         case .haveChunks: .haveChunks
         case .listChunks: .listChunks
@@ -247,6 +251,7 @@ extension PeerRequest {
                     reader throws(RecordError) in try NodeIncarnation(from: &reader)
                 }
             )
+        case .heartbeat: self = .heartbeat(try Heartbeat(from: &reader))
         case .inFlight: self = .inFlight(try InFlightOperation(from: &reader))
         case .change: self = .change(try ChangeRequest(from: &reader))
         case .usage:

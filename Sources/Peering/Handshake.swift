@@ -1,5 +1,6 @@
 import Cryptography
 import NIOCore
+import Runtime
 import StoreModel
 
 /// The ends of a connection.
@@ -66,10 +67,11 @@ struct HandshakeHello: Hashable, Sendable {
 /// Mutual authentication: both ends prove that they know the cluster's secret before any frame.
 ///
 ///     dialer   → hello                 listener → hello
-///     dialer   → proof                 listener → proof
+///     dialer   → mark, proof           listener → mark, proof
 ///
 /// The dialer proves itself first: a stranger that connects learns nothing that depends on the
 /// secret. A proof covers its role and both hellos, so it can be neither replayed nor reflected.
+/// The mark is what the sender remembers of the other end's disk; versions before 3 have none.
 /// Source: docs/protocol/frames.md, "Handshake".
 struct Handshake {
     /// What to do after a message of the other end.
@@ -90,6 +92,8 @@ struct Handshake {
     private var key: AuthenticationKey
     /// A listener accepts a proof with this key, too, and then proves itself with it.
     var secondKey: AuthenticationKey?
+    /// Without one the own end remembers nothing, and accepts every mark.
+    var detector: (any RollbackDetector)?
     private let ownHello: HandshakeHello
     private var state = State.hello
 
@@ -122,7 +126,7 @@ struct Handshake {
     var expectedBytes: Int {
         switch self.state {
         case .hello: HandshakeHello.byteCount
-        case .proof: Self.proofBytes
+        case .proof(_, let version): Self.markBytes(version) + Self.proofBytes
         }
     }
 
@@ -138,25 +142,44 @@ struct Handshake {
             }
             self.state = .proof(hello, version: version)
             return .send(
-                self.role == .dialer ? self.proof(of: .dialer, hello) : self.ownHello.encoded
+                self.role == .dialer
+                    ? self.ownProof(to: hello, version: version) : self.ownHello.encoded
             )
         case .proof(let hello, let version):
-            guard let proof = message.readBytes(length: Self.proofBytes) else {
+            guard let mark = message.readBytes(length: Self.markBytes(version)),
+                let proof = message.readBytes(length: Self.proofBytes)
+            else {
                 preconditionFailure("A proof is read once all of it is there.")
             }
             // Compares in constant time.
-            let transcript = self.transcript(otherRole, hello)
+            let transcript = self.transcript(otherRole, hello) + mark
             if let second = self.secondKey, second.isCode(proof, for: transcript) {
                 self.key = second
             }
             guard self.key.isCode(proof, for: transcript) else { throw .wrongProof }
-            let last = self.role == .listener ? self.proof(of: .listener, hello) : []
+            // Incarnations count from 1: a mark of zeroes is none.
+            let progress = (try? NodeProgress(decoding: mark)).flatMap {
+                $0.start.incarnation > 0 ? $0 : nil
+            }
+            guard self.detector?.confirm(progress, rememberedBy: hello.node) ?? true else {
+                throw .rolledBack
+            }
+            let last = self.role == .listener ? self.ownProof(to: hello, version: version) : []
             return .finished(AuthenticatedPeer(node: hello.node, version: version), last: last)
         }
     }
 
-    private func proof(of role: HandshakeRole, _ hello: HandshakeHello) -> [UInt8] {
-        self.key.code(for: self.transcript(role, hello))
+    private static func markBytes(_ version: UInt8) -> Int {
+        version >= 3 ? NodeProgress.byteCount : 0
+    }
+
+    /// The own end's last message: its mark of the other end, and a proof that covers it.
+    private func ownProof(to hello: HandshakeHello, version: UInt8) -> [UInt8] {
+        var mark = [UInt8](repeating: 0, count: Self.markBytes(version))
+        if !mark.isEmpty, let progress = self.detector?.progress(of: hello.node) {
+            mark = progress.encoded
+        }
+        return mark + self.key.code(for: self.transcript(self.role, hello) + mark)
     }
 
     /// What the proof of `role` covers: its role, the dialer's hello, the listener's.

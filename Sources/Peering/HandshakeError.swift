@@ -20,6 +20,8 @@ enum HandshakeError: Error, Hashable, Sendable {
     /// Another node answers than the one that was dialed.
     case unexpectedNode(NodeID)
     case tooManyConnections
+    /// The other end remembers writes that the own data directory lacks.
+    case rolledBack
 }
 
 extension HandshakeError: CustomStringConvertible {
@@ -47,6 +49,7 @@ extension HandshakeError: CustomStringConvertible {
         case .unexpectedNode(let node):
             "another node answers there, \(node.short): check the peer addresses"
         case .tooManyConnections: "too many connections"
+        case .rolledBack: "the data directory of this node was restored to an earlier state"
         }
     }
 }

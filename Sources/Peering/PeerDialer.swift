@@ -103,12 +103,13 @@ final class PeerDialer: Sendable {
         _ key: AuthenticationKey,
         _ completion: @escaping (Result<AuthenticatedPeer, HandshakeError>, any Channel) -> Void
     ) -> HandshakeHandler {
-        let handshake = Handshake(
+        var handshake = Handshake(
             role: .dialer,
             own: self.settings.own,
             key: key,
             nonce: Handshake.freshNonce(announcing: self.settings.versions)
         )
+        handshake.detector = self.settings.detector
         return HandshakeHandler(
             handshake,
             timeout: self.settings.handshakeTimeout,

@@ -166,6 +166,7 @@ package final class PeerServer: Sendable {
             nonce: Handshake.freshNonce(announcing: self.settings.versions)
         )
         handshake.secondKey = keys.dropFirst().first
+        handshake.detector = self.settings.detector
         let handler = HandshakeHandler(handshake, timeout: self.settings.handshakeTimeout) {
             result,
             channel in

@@ -1,4 +1,4 @@
-import Runtime
+package import Runtime
 package import StoreModel
 import Wire
 
@@ -19,6 +19,8 @@ package struct PeeringSettings: Sendable {
     package var cluster = ""
     /// What the node announces in handshakes; other values are for tests.
     var versions = ProtocolVersions.supported
+    /// Checks each new connection; without one a rolled-back directory goes undetected.
+    package var detector: (any RollbackDetector)?
 
     /// Longest wait for a connection, name look-up included.
     package var connectTimeout: Duration = .seconds(1)

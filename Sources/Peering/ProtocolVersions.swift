@@ -3,7 +3,7 @@ import StoreModel
 /// The versions of the peer protocol that a node supports.
 ///
 /// 1 is that of release 0.1.0. Since 2, requests carry the id of the S3 request that they belong
-/// to.
+/// to. Since 3, the handshake carries what each end remembers of the other's disk.
 ///
 /// A node announces them in the last 8 bytes of its nonce: release 0.1.0 refuses a hello with
 /// another version or a reserved field that is not 0, but takes any nonce. The proofs cover the
@@ -16,7 +16,7 @@ struct ProtocolVersions: Hashable, Sendable, CustomStringConvertible {
     private static let marker = Array("TRIVER".utf8)
 
     /// What this release supports.
-    static let supported = ProtocolVersions(1...2)
+    static let supported = ProtocolVersions(1...3)
     /// What a node supports that announces nothing.
     static let unannounced = ProtocolVersions(1...1)
 

@@ -32,6 +32,10 @@ package struct AcceptorBugs: OptionSet, Hashable, Sendable {
     package static let eraseDuringLayoutChange = AcceptorBugs(rawValue: 1 << 10)
     /// The incarnation with the higher random number counts as the newer one.
     package static let incarnationsByNumber = AcceptorBugs(rawValue: 1 << 18)
+    /// A directory is compared by its incarnations alone, not by what they have synced.
+    package static let progressNotCompared = AcceptorBugs(rawValue: 1 << 22)
+    /// Rows are written until no byte of the disk is left.
+    package static let rowsIgnoreReserve = AcceptorBugs(rawValue: 1 << 23)
 }
 
 extension AcceptorRow {

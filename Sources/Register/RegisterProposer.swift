@@ -128,24 +128,33 @@ package struct RegisterProposer<Replicas: RegisterReplicas>: Sendable {
     /// Creates a register with one accept at its creation ballot; no other accept goes without a
     /// prepare.
     ///
+    /// Replicas that have a newer layout ignore the accept. It is then sent again, under at most
+    /// `layoutsMax` layouts in all.
+    ///
     /// - Precondition: no other proposer ever uses `creationBallot` or a lower ballot.
     package func create(
         _ key: RegisterKey,
         at creationBallot: Ballot,
-        _ value: RegisterValue
+        _ value: RegisterValue,
+        layoutsMax: Int = 1
     ) async throws(RegisterError) -> CreateOutcome {
         assert(creationBallot > .zero, "A value has a ballot.")
         assert(value.changeNumber <= 1, "A creation is the first change.")
-        let group = try self.replicas.group(of: key)
-        let replies = await self.replicas.gather(
-            .accept(creationBallot, value, generation: 0),
-            about: key,
-            of: group,
-            RoundOptions()
-        ) { AcceptTally($0, of: group).isDecided }
-        let tally = AcceptTally(replies, of: group)
-        if tally.isChosen { return .created }
-        return tally.accepted.isEmpty && tally.isDecided ? .refused : .unknown
+        var isUncertain = false
+        for _ in 0..<layoutsMax {
+            let group = try self.replicas.group(of: key)
+            let replies = await self.replicas.gather(
+                .accept(creationBallot, value, generation: 0),
+                about: key,
+                of: group,
+                RoundOptions()
+            ) { AcceptTally($0, of: group).isDecided }
+            let tally = AcceptTally(replies, of: group)
+            if tally.isChosen { return .created }
+            isUncertain = isUncertain || !tally.accepted.isEmpty || !tally.isDecided
+            guard self.hasMoved(key, from: group) else { break }
+        }
+        return isUncertain ? .unknown : .refused
     }
 
     /// Whether the nodes that have accepted a value under `epoch` are a quorum of the register.

@@ -179,6 +179,12 @@ package struct CoordinatorBugs: OptionSet, Hashable, Sendable {
     package static let differentTombstonesAreAgreement = CoordinatorBugs(rawValue: 1 << 89)
     /// Any reply to a conditional read confirms the own row.
     package static let changedRowCountsAsUnchanged = CoordinatorBugs(rawValue: 1 << 90)
+    /// A first try is taken for the retry of an earlier request with the same id (D2).
+    package static let firstTryCountsAsRetry = CoordinatorBugs(rawValue: 1 << 91)
+    /// A completion seals parts that it has read before replaced parts were freed (H6).
+    package static let sealIgnoresFreedParts = CoordinatorBugs(rawValue: 1 << 92)
+    /// The creation of a manifest that a layout change has interrupted is given up.
+    package static let creationNotRepeated = CoordinatorBugs(rawValue: 1 << 93)
 }
 
 /// Settings of a part of a coordinator that bugs can be injected into.

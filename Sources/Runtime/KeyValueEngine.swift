@@ -108,10 +108,27 @@ package protocol KeyValueEngine: Sendable {
 
     /// Syncs made since the engine was opened. For tests and metrics.
     var syncCount: Int { get }
+
+    /// The sequence number of the last write that is known to be synced.
+    ///
+    /// No crash lowers it: after an opening it is that of the last write that has survived.
+    var syncedSequence: UInt64 { get }
+
+    /// Free disk space that flushes and compactions of the present rows may need, in bytes.
+    func headroomBytes() async -> UInt64
+
+    /// Frees the disk space of replaced and deleted rows; may take minutes.
+    func compact() async throws(EngineError)
 }
 
 extension KeyValueEngine {
     package func tryGet(_ family: ColumnFamily, _ key: [UInt8]) -> RowLookup { .wouldBlock }
+
+    package var syncedSequence: UInt64 { 0 }
+
+    package func headroomBytes() -> UInt64 { 0 }
+
+    package func compact() {}
 
     /// Rows with `start <= key < end` in order, at most `limit`; `end` nil means to the last row.
     package func scan(

@@ -46,8 +46,21 @@ package protocol Network: Sendable {
     )
 }
 
+/// Compares a node's data directory with what other nodes remember of it.
+///
+/// Both ends of a new connection do so before it carries a request. Neither function blocks.
+package protocol RollbackDetector: Sendable {
+    /// The newest mark that another node has reported; nil if there is none.
+    func progress(of node: NodeID) -> NodeProgress?
+
+    /// Checks the mark that another node remembers of the own node; nil if that has none.
+    ///
+    /// - Returns: false if the own directory lacks it. The connection must not be used then.
+    func confirm(_ progress: NodeProgress?, rememberedBy node: NodeID) -> Bool
+}
+
 /// Answers the requests of other nodes.
-package protocol PeerHandler: Sendable {
+package protocol PeerHandler: RollbackDetector {
     /// Answers one request. Does not throw: the node's errors are replies, too.
     func handle(_ request: PeerMessage, from node: NodeID) async -> PeerMessage
 
@@ -59,6 +72,10 @@ package protocol PeerHandler: Sendable {
 
 extension PeerHandler {
     package func tryHandle(_ request: PeerMessage, from node: NodeID) -> PeerMessage? { nil }
+
+    package func progress(of node: NodeID) -> NodeProgress? { nil }
+
+    package func confirm(_ progress: NodeProgress?, rememberedBy node: NodeID) -> Bool { true }
 
     /// Answers one request on behalf of an S3 request, if `context` has one.
     package func handle(

@@ -73,6 +73,7 @@ extension S3Error {
         case serviceUnavailable = "ServiceUnavailable"
         case signatureDoesNotMatch = "SignatureDoesNotMatch"
         case slowDown = "SlowDown"
+        case tooManyBuckets = "TooManyBuckets"
         case unresolvableGrantByEmailAddress = "UnresolvableGrantByEmailAddress"
         case contentSHA256Mismatch = "XAmzContentSHA256Mismatch"
 
@@ -107,6 +108,7 @@ extension S3Error {
         package var message: String {
             switch self {
             case .accessDenied: "Access Denied"
+            case .tooManyBuckets: "You have attempted to create more buckets than allowed."
             case .accessForbidden: "Access Forbidden"
             case .quotaExceeded: "The quota of the bucket or of its owner is exceeded."
             case .accessControlListNotSupported: "The bucket does not allow ACLs"

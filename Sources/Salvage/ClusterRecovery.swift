@@ -14,6 +14,9 @@ import Synchronization
 package final class ClusterRecovery: SalvageTarget {
     /// Attempts of a step that fails because nodes are slow or down, a second apart.
     private static let attemptsMax = 60
+    private static let transient: [ClusterError.Code] = [
+        .busy, .quorumUnavailable, .outcomeUnknown, .notReady, .tooManyVersions,
+    ]
 
     /// Equal for versions with the same chunks.
     private struct ContentName: Hashable {
@@ -26,11 +29,23 @@ package final class ClusterRecovery: SalvageTarget {
     /// The first restored version of each shared content; beyond the bound content is stored again.
     private let shared = Mutex(BoundedCache<ContentName, AsyncPromise<Version?>>(countMax: 500_000))
 
+    /// What old chunks have become, for versions that share only some chunks; bounded like
+    /// ``shared``, at about 1 TiB.
+    private let copies = Mutex(BoundedCache<ChunkName, RestoredChunks.Copy>(countMax: 1 << 20))
+    /// Such versions are restored one at a time, so that each finds the chunks of the others.
+    private let sharingChunks = AsyncMutex()
+    /// Keys that found no room, perhaps only because of a larger one; nil once they are repeated.
+    private let postponed = Mutex<[SalvagedKey]?>([])
+    private static let postponedMax = 10_000
+
     package init(into coordinator: Coordinator) {
         self.coordinator = coordinator
     }
 
-    /// Restores buckets, then versions, then what acts on them: rules, policies, keys and quotas.
+    /// Restores buckets, their settings, keys and quotas, then versions, and last the lifecycle rules,
+    /// which must not act on incomplete keys.
+    ///
+    /// A version that the cluster refuses is reported as a loss.
     ///
     /// - Throws: `bucketAlreadyOwned` if the cluster has another bucket with one of the names.
     @discardableResult
@@ -42,18 +57,10 @@ package final class ClusterRecovery: SalvageTarget {
         for (name, record) in salvage.buckets {
             try await self.retrying { try await coordinator.restoreBucket(name, record) }
         }
-        let summary = try await salvage.run(
-            into: self,
-            background: coordinator.metadata.environment.background,
-            report: report
+        try await self.restoreDocuments(
+            BucketDocument.Kind.allCases.filter { $0 != .lifecycle },
+            salvage
         )
-        for (name, record) in salvage.buckets {
-            for kind in BucketDocument.Kind.allCases where record.settings[kind] != nil {
-                try await self.retrying {
-                    try await coordinator.set(.document(kind, record.settings[kind]), of: name)
-                }
-            }
-        }
         for key in salvage.accessKeys {
             _ = try await self.retrying {
                 try await coordinator.change(AccessKeysChange.create(key))
@@ -62,7 +69,43 @@ package final class ClusterRecovery: SalvageTarget {
         for quota in salvage.quotas {
             _ = try await self.retrying { try await coordinator.metadata.set(quota) }
         }
+        var summary = try await salvage.run(
+            into: self,
+            background: coordinator.metadata.environment.background,
+            report: report
+        )
+        try await self.storePostponed(from: salvage) { losses in
+            summary.losses += losses.count
+            report(summary, losses)
+        }
+        try await self.restoreDocuments([.lifecycle], salvage)
         return summary
+    }
+
+    private func restoreDocuments(_ kinds: [BucketDocument.Kind], _ salvage: Salvage) async throws {
+        for (name, record) in salvage.buckets {
+            for kind in kinds where record.settings[kind] != nil {
+                try await self.retrying {
+                    try await self.coordinator.set(.document(kind, record.settings[kind]), of: name)
+                }
+            }
+        }
+    }
+
+    /// Tries the keys that found no room again, one at a time and the smallest first.
+    private func storePostponed(from salvage: Salvage, report: ([SalvageLoss]) -> Void) async throws
+    {
+        let keys = self.postponed.withLock { $0.take() ?? [] }
+        // The chunks of the failed attempts are deleted in the background.
+        var secondsLeft = Self.attemptsMax
+        for key in keys.sorted(by: { ($0.bytes, "\($0.name)") < ($1.bytes, "\($1.name)") }) {
+            repeat {
+                guard secondsLeft > 0 else { break }
+                secondsLeft -= 1
+                await self.coordinator.metadata.environment.time.sleep(for: .seconds(1))
+            } while (try? self.coordinator.metadata.checkRoom(in: .system)) == nil
+            report(try await self.store(key, from: salvage))
+        }
     }
 
     package func store(_ key: SalvagedKey, from salvage: Salvage) async throws -> [SalvageLoss] {
@@ -90,7 +133,7 @@ package final class ClusterRecovery: SalvageTarget {
                 guard let index = rest.lastIndex(where: { $0.version.id == newest.id }) else {
                     return note(.overwritten)
                 }
-                self.remember(newest, as: rest[index])
+                try await self.remember(newest, as: rest[index])
                 // An earlier run may have found their chunks damaged.
                 for old in rest[..<index].map(\.version.name)
                 where try await !self.coordinator.hasVersion(old, of: key.name) {
@@ -108,10 +151,25 @@ package final class ClusterRecovery: SalvageTarget {
                     )
                 } catch let error as ClusterError where error.cause is MissingContent {
                     note(.content(version.version.name))
+                } catch let error as ClusterError
+                    where !Self.transient.contains(error.code) && !Task.isCancelled
+                {
+                    // Later versions would keep a repeated run from adding this one.
+                    if error.code == .storageFull, self.postpone(key) { return losses.removeAll() }
+                    return note(.refused(version.version.name, "\(error)"))
                 }
             }
         }
         return losses
+    }
+
+    /// - Returns: false if the key is not tried again.
+    private func postpone(_ key: SalvagedKey) -> Bool {
+        self.postponed.withLock { keys in
+            guard keys?.count ?? .max < Self.postponedMax else { return false }
+            keys?.append(key)
+            return true
+        }
     }
 
     /// Restores one version; by reference if another one with its content came first.
@@ -131,6 +189,23 @@ package final class ClusterRecovery: SalvageTarget {
                 after: previous,
                 .shared(other)
             )
+        }
+        if stored == nil, old.sharesChunks {
+            let chunks = RestoredChunks(
+                old.segments,
+                copy: { name in self.copies.withLock { $0.value(for: name) } },
+                body: { salvage.body(of: $0) }
+            )
+            stored = try await self.sharingChunks.run {
+                let stored = try await self.coordinator.restore(
+                    old.version,
+                    of: name,
+                    after: previous,
+                    .chunks(chunks)
+                )
+                if let stored { try await self.rememberChunks(of: stored, as: old) }
+                return stored
+            }
         }
         if stored == nil {
             stored = try await self.coordinator.restore(
@@ -159,23 +234,32 @@ package final class ClusterRecovery: SalvageTarget {
     }
 
     /// Lets others share the content of a version that an earlier run has restored.
-    private func remember(_ stored: Version, as old: SalvagedVersion) {
+    private func remember(_ stored: Version, as old: SalvagedVersion) async throws {
         if case (let first?, true) = self.firstVersion(like: old) { first.fulfil(stored) }
+        if old.sharesChunks { try await self.rememberChunks(of: stored, as: old) }
+    }
+
+    private func rememberChunks(of stored: Version, as old: SalvagedVersion) async throws {
+        try await self.coordinator.forEachCopy(of: old.segments, in: stored) { name, copy in
+            self.copies.withLock { if $0.value(for: name) == nil { $0.insert(copy, for: name) } }
+        }
     }
 
     private func retrying<Value>(_ step: () async throws -> Value) async throws -> Value {
-        let transient: [ClusterError.Code] = [
-            .busy, .quorumUnavailable, .outcomeUnknown, .notReady, .tooManyVersions,
-        ]
+
         for _ in 1..<Self.attemptsMax {
             do {
                 return try await step()
             } catch let error as ClusterError
-                where transient.contains(error.code) && !Task.isCancelled
+                where Self.transient.contains(error.code) && !Task.isCancelled
             {
                 await self.coordinator.metadata.environment.time.sleep(for: .seconds(1))
             }
         }
         return try await step()
     }
+}
+
+extension SalvagedKey {
+    fileprivate var bytes: UInt64 { self.versions.reduce(0) { $0 &+ $1.version.size } }
 }

@@ -9,7 +9,9 @@ package struct SalvagedVersion: Sendable {
     /// All of them; empty for inline content.
     let segments: [SegmentRun]
     /// Whether other versions may have the same chunks.
-    let isShared: Bool
+    var isShared = false
+    /// Whether other content may have some of its chunks, or it has one several times.
+    var sharesChunks = false
 }
 
 /// A key as the directories have it.
@@ -36,6 +38,8 @@ package struct SalvageLoss: Hashable, Sendable {
         case overwritten
         /// The target refuses the key with its prefix.
         case nameTooLong
+        /// The target has refused the version, for this reason; the later ones were not tried.
+        case refused(VersionName, String)
     }
 
     package let name: ObjectName
@@ -119,7 +123,7 @@ extension Salvage {
     /// Nil if its list of segments or one of its chunks is in no directory.
     private func whole(_ version: Version) async -> SalvagedVersion? {
         guard case .manifest(let manifest, var segments, let digest, _) = version.content else {
-            return SalvagedVersion(version: version, segments: [], isShared: false)
+            return SalvagedVersion(version: version, segments: [])
         }
         let records = await self.records(of: manifest)
         if segments.isEmpty {
@@ -127,7 +131,17 @@ extension Salvage {
         }
         guard segments.bytes == version.size, self.hasChunks(of: segments) else { return nil }
         let isShared = records.contains { $0.references.count > 1 || !$0.borrows.isEmpty }
-        return SalvagedVersion(version: version, segments: segments, isShared: isShared)
+        let isLent = records.contains { $0.references.contains { $0.owner.entry == nil } }
+        // Content that an earlier recovery has written can repeat its own chunks.
+        let sharesChunks =
+            isLent || segments.contains { $0.manifest != manifest }
+            || segments.count > 1 && segments.allSatisfy { $0.part == 0 }
+        return SalvagedVersion(
+            version: version,
+            segments: segments,
+            isShared: isShared,
+            sharesChunks: sharesChunks
+        )
     }
 
     private func olderNull(in values: [RegisterValue]) async -> SalvagedVersion? {

@@ -21,6 +21,8 @@ package struct SalvageSummary: Hashable, Sendable {
     package var losses = 0
     /// Directories with damaged rows: keys and settings may be missing, or in an older state.
     package var damaged: [String] = []
+    /// Whether ``Salvage/undecodable`` has entries.
+    package var lacksSettings = false
 }
 
 extension Salvage {
@@ -37,6 +39,7 @@ extension Salvage {
     ) async throws -> SalvageSummary {
         var rows = MergedRegisters(self.sources, from: [0x10], to: [0x11])
         var summary = SalvageSummary()
+        summary.lacksSettings = !self.undecodable.isEmpty
         var isAtEnd = false
         while !isAtEnd {
             var keys: [SalvagedKey] = []

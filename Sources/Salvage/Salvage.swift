@@ -36,6 +36,8 @@ package struct Salvage: Sendable {
     package private(set) var buckets: [(name: BucketName, record: BucketRecord)] = []
     package private(set) var accessKeys: [AccessKey] = []
     package private(set) var quotas: [Quota] = []
+    /// Settings whose newest record cannot be decoded, and which are therefore missing.
+    package private(set) var undecodable: [String] = []
     private var names: [BucketID: BucketName] = [:]
 
     package init(_ sources: [SalvageSource]) async {
@@ -43,14 +45,27 @@ package struct Salvage: Sendable {
         self.layout = sources.compactMap { $0.rows?.layout }.max { $0.epoch < $1.epoch }
         var rows = MergedRegisters(sources, from: [0x40], to: [0x41])
         while let (key, values) = await rows.next() {
-            guard case .bucket(let name) = key, let record = values.first?.record(BucketRecord.self)
+            guard case .bucket(let name) = key,
+                let record: BucketRecord = self.decode(values, of: "the settings of bucket \(name)")
             else { continue }
             self.buckets.append((name, record))
             self.names[record.id] = name
         }
-        self.accessKeys =
-            await self.values(of: .accessKeys).first?.record(AccessKeysRecord.self)?.keys ?? []
-        self.quotas = await self.values(of: .quotas).first?.record(QuotasRecord.self)?.quotas ?? []
+        let keys: AccessKeysRecord? = self.decode(
+            await self.values(of: .accessKeys),
+            of: "the access keys"
+        )
+        let quotas: QuotasRecord? = self.decode(await self.values(of: .quotas), of: "the quotas")
+        (self.accessKeys, self.quotas) = (keys?.keys ?? [], quotas?.quotas ?? [])
+    }
+
+    /// The record of the newest value; nil if there is none, or it is noted as ``undecodable``.
+    private mutating func decode<Record: BinaryRecord>(_ values: [RegisterValue], of name: String)
+        -> Record?
+    {
+        let record = values.first?.record(Record.self)
+        if record == nil, values.first?.body != nil { self.undecodable.append(name) }
+        return record
     }
 
     /// Directories of nodes that the newest layout does not know: those of another cluster.
@@ -84,8 +99,13 @@ package struct Salvage: Sendable {
 
     /// The content of a version; it throws ``MissingContent`` at a chunk without an intact copy.
     package func body(of version: SalvagedVersion) -> any BodySource {
-        SalvagedBody(version, in: self)
+        var inline: [UInt8] = []
+        if case .inline(let bytes) = version.version.content { inline = bytes }
+        return SalvagedBody(version.segments, inline: inline, in: self)
     }
+
+    /// The same for some chunks.
+    func body(of run: SegmentRun) -> any BodySource { SalvagedBody([run], inline: [], in: self) }
 
     /// The records of a manifest in all directories, newest first.
     func records(of manifest: ManifestID) async -> [ManifestRecord] {
@@ -124,15 +144,15 @@ package struct MissingContent: Error {
 
 private actor SalvagedBody: BodySource {
     private let salvage: Salvage
-    private var inline: [UInt8] = []
+    private var inline: [UInt8]
     private var runs: ArraySlice<SegmentRun>
     /// The next chunk of the first run.
     private var index = 0
 
-    init(_ version: SalvagedVersion, in salvage: Salvage) {
+    init(_ runs: [SegmentRun], inline: [UInt8], in salvage: Salvage) {
         self.salvage = salvage
-        self.runs = version.segments[...]
-        if case .inline(let bytes) = version.version.content { self.inline = bytes }
+        self.runs = runs[...]
+        self.inline = inline
     }
 
     func next() async throws -> ByteBuffer? {

@@ -5,6 +5,8 @@ struct RowTable {
     /// Sorted by key, one array for each family.
     private var families: [[(key: [UInt8], value: [UInt8])]] =
         Array(repeating: [], count: ColumnFamily.allCases.count)
+    /// Batches that were applied.
+    private(set) var sequence: UInt64 = 0
 
     var count: Int { self.families.reduce(0) { $0 + $1.count } }
 
@@ -39,6 +41,7 @@ struct RowTable {
     }
 
     mutating func apply(_ batch: RowBatch) {
+        self.sequence += 1
         for change in batch.changes {
             switch change {
             case .put(let family, let key, let value):

@@ -50,6 +50,8 @@ package final class SimulatedEngine: KeyValueEngine {
 
     package var syncCount: Int { self.state.withLock { $0.syncCount } }
 
+    package var syncedSequence: UInt64 { self.state.withLock { $0.durable.sequence } }
+
     /// Bytes of the keys and values of all changes so far.
     ///
     /// For tests.
@@ -69,9 +71,12 @@ package final class SimulatedEngine: KeyValueEngine {
     ///
     /// For tests.
     package func keys(of family: ColumnFamily) -> [[UInt8]] {
-        self.state.withLock { state in
-            state.rows.rows(of: family).map(\.key)
-        }
+        self.rows(of: family).map(\.key)
+    }
+
+    /// All rows of a family, in order, at once.
+    package func rows(of family: ColumnFamily) -> [(key: [UInt8], value: [UInt8])] {
+        self.state.withLock { $0.rows.rows(of: family) }
     }
 
     /// Those of ``keys(of:)`` that a crash may lose.
@@ -273,6 +278,9 @@ package final class SimulatedEngine: KeyValueEngine {
     /// An earlier state.
     package struct Snapshot: Sendable {
         fileprivate let rows: RowTable
+
+        /// The sequence number of its last write.
+        package var sequence: UInt64 { self.rows.sequence }
     }
 
     /// Removes all rows: a new engine.

@@ -30,6 +30,8 @@ package final class SimulatedNetwork: Sendable {
         /// In the order in which they joined.
         var hosts: [Host] = []
         var cuts: Set<Link> = []
+        /// For each node, those with which it has completed a handshake since either has joined.
+        var connections: [NodeID: Set<NodeID>] = [:]
         /// Until when messages wait, in nanoseconds.
         var clogs: [Link: UInt64] = [:]
         var pending: [SimulatedCall] = []
@@ -68,6 +70,8 @@ package final class SimulatedNetwork: Sendable {
         self.state.withLock { state in
             state.hosts.removeAll { $0.address == address || $0.node == node }
             state.hosts.append(host)
+            state.connections[node] = nil
+            for other in state.hosts { state.connections[other.node]?.remove(node) }
         }
         return SimulatedPeers(network: self, node: node, machine: machine)
     }
@@ -177,7 +181,7 @@ extension SimulatedNetwork {
             state.hosts.first { $0.node == call.target }
         }
         guard let host else { return }
-        guard host.isUp else {
+        guard host.isUp, self.connect(source, to: host) else {
             // Connection refused: the caller learns of it by a message like any other.
             self.send(from: host.machine.name, to: machine.name) {
                 // The other copy of a duplicated request may have arrived before.
@@ -194,6 +198,31 @@ extension SimulatedNetwork {
             let reply = await host.handler.handle(request, from: source, of: call.context)
             self.send(from: host.machine.name, to: machine.name) { call.end(.success(reply)) }
         }
+    }
+
+    /// Executes the handshake before the first request of a node to another one.
+    ///
+    /// - Returns: false if one of the two finds its directory rolled back.
+    private func connect(_ source: NodeID, to listener: Host) -> Bool {
+        let dialer: Host? = self.state.withLock { state in
+            guard state.connections[source]?.contains(listener.node) != true else { return nil }
+            return state.hosts.first { $0.node == source }
+        }
+        guard let dialer else { return true }
+        // The request of a node that has crashed since was sent on a connection that is gone.
+        guard dialer.isUp else { return false }
+        guard
+            listener.handler.confirm(
+                dialer.handler.progress(of: listener.node),
+                rememberedBy: source
+            ),
+            dialer.handler.confirm(
+                listener.handler.progress(of: source),
+                rememberedBy: listener.node
+            )
+        else { return false }
+        self.state.withLock { _ = $0.connections[source, default: []].insert(listener.node) }
+        return true
     }
 
     /// Delivers a message: never, once or twice.

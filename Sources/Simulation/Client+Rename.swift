@@ -25,8 +25,10 @@ extension Client {
         )
         request.token = self.token(for: source, at: member)
         let result = await self.execute(call, request.token, effect: \ObjectSummary.effect) {
-            [request] coordinator throws(ClusterError) in
-            try await coordinator.rename(request)
+            [request] coordinator, token throws(ClusterError) in
+            var request = request
+            request.token = token
+            return try await coordinator.rename(request)
         }
         switch result {
         // The answer of a retry has no metadata.

@@ -7,24 +7,39 @@ import Synchronization
 
 /// The client tokens of a run.
 ///
-/// Each client is a user of its own and counts from 0, so different users have equal tokens.
+/// Each client is a user of its own and counts from 0, so different users have equal tokens. A
+/// client also sends the first tries of many requests with one id, as forked processes do.
 final class ClientTokens: Sendable {
     private let countMax: Int
     /// For each key, the client of each token.
     private let issued = Mutex<[Int: [Int]]>([:])
+    /// For each client, how often it has given up its colliding id.
+    private let collisions = Mutex<[Int: Int]>([:])
 
     /// A key gets no more tokens than it remembers requests, so that every retry is recognized.
     init(_ scenario: Scenario) {
         self.countMax = scenario.hasRetries ? Limit.recentRequests : 0
     }
 
-    func next(for client: Int, key: Int) -> ClientToken? {
+    /// With `collides` the token is that of a first try, and has the id of earlier requests.
+    func next(for client: Int, key: Int, collides: Bool) -> ClientToken? {
         self.issued.withLock { issued in
             let clients = issued[key, default: []]
             guard clients.count < self.countMax else { return nil }
             issued[key] = clients + [client]
-            return ClientToken("\(clients.count { $0 == client })", accessKey: "c\(client)")
+            let text =
+                collides
+                ? "forked \(self.collisions.withLock { $0[client, default: 0] })"
+                : "\(clients.count { $0 == client })"
+            return ClientToken(text, accessKey: "c\(client)", isFirstTry: collides)
         }
+    }
+
+    /// Gives a client another colliding id, since a first try with the present one may be in flight.
+    ///
+    /// That try is executed whenever it arrives, and replaces what a later retry would find.
+    func replaceCollidingID(of client: Int) {
+        self.collisions.withLock { $0[client, default: 0] += 1 }
     }
 }
 
@@ -41,25 +56,47 @@ extension Client {
         guard self.workload.retryPermille > 0, self.number <= self.workload.clients,
             member.deduplicates, self.draw({ $0.chance(permille: self.workload.retryPermille) })
         else { return nil }
-        return self.tokens.next(for: self.number, key: key)
+        let collides = self.draw { $0.chance(permille: 400) }
+        return self.tokens.next(for: self.number, key: key, collides: collides)
     }
 
     /// Executes a write: once without a token, otherwise twice at about the same time and once
-    /// more afterwards.
+    /// more afterwards. A declared first try is executed whenever it arrives, so it is retried only
+    /// after it has taken effect.
     ///
     /// `effect` returns what identifies the change behind a success; nil if there may be none.
+    /// `send` sends one try with its token.
     ///
     /// - Returns: The result of all tries as one operation; nil if its outcome is unknown.
     func execute<Value: Sendable>(
         _ call: Call,
         _ token: ClientToken?,
         effect: (Value) -> String?,
-        _ body: @escaping @Sendable (Coordinator) async throws(ClusterError) -> Value
+        _ send: @escaping @Sendable (Coordinator, ClientToken?) async throws(ClusterError) -> Value
     ) async -> Result<Value, ClusterError>? {
-        guard token != nil else { return await self.execute(call, body) }
-        async let second = self.retry(call, body)
-        let earlier = [await self.execute(call, body), await second]
-        let last = await self.retry(call, body)
+        func body(_ token: ClientToken?)
+            -> @Sendable (Coordinator) async throws(ClusterError) -> Value
+        {
+            { coordinator throws(ClusterError) in try await send(coordinator, token) }
+        }
+        guard var retried = token else { return await self.execute(call, body(nil)) }
+        retried.isFirstTry = false
+        let (first, again) = (body(token), body(retried))
+        let earlier: [Result<Value, ClusterError>?]
+        if token == retried {
+            async let second = self.retry(call, again)
+            earlier = [await self.execute(call, first), await second]
+        } else {
+            let result = await self.execute(call, first)
+            if Self.isUnknown(result) { self.tokens.replaceCollidingID(of: self.number) }
+            guard case .success(let value)? = result, effect(value) != nil else { return result }
+            earlier = [result]
+        }
+        let last = await self.retry(call, again)
+        if token != retried, Self.isUnknown(last) {
+            self.tokens.replaceCollidingID(of: self.number)
+        }
+
         func successes(_ results: [Result<Value, ClusterError>?]) -> [Value] {
             results.compactMap { if case .success(let value)? = $0 { value } else { nil } }
         }

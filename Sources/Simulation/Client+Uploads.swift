@@ -39,8 +39,10 @@ extension Client {
         request.token = self.token(for: key, at: member)
         let effect = { (upload: UploadSummary) in upload.id.description }
         let result = await self.execute(call, request.token, effect: effect) {
-            [request] coordinator throws(ClusterError) in
-            try await coordinator.createUpload(request)
+            [request] coordinator, token throws(ClusterError) in
+            var request = request
+            request.token = token
+            return try await coordinator.createUpload(request)
         }
         if case .success(let summary)? = result {
             self.uploads.add(

@@ -49,7 +49,9 @@ extension Client {
         let start = self.simulator.nanoseconds
         let call = Call(number, "put k\(key) (\(size) B, \(condition))", member, start)
         let result = await self.execute(call, request.token, effect: \ObjectSummary.effect) {
-            [request] coordinator throws(ClusterError) in
+            [request] coordinator, token throws(ClusterError) in
+            var request = request
+            request.token = token
             if isNonAtomic { try await self.evaluate(writeCondition, on: name, coordinator) }
             return try await coordinator.put(request, body: self.inPieces(body))
         }
@@ -73,8 +75,10 @@ extension Client {
             deleted.version?.description ?? (condition == .none ? nil : "deleted")
         }
         let result = await self.execute(call, request.token, effect: effect) {
-            [request] coordinator throws(ClusterError) in
-            try await coordinator.delete(request)
+            [request] coordinator, token throws(ClusterError) in
+            var request = request
+            request.token = token
+            return try await coordinator.delete(request)
         }
         let action = condition == .none ? KeyOperation.Action.delete : .deleteIf(condition)
         switch result {
@@ -177,8 +181,11 @@ extension Client {
         let call = Call(number, what, member, start)
         let timeout = self.copyTimeout()
         let result = await self.execute(call, token, effect: \CopyResult.summary.effect) {
-            [request] coordinator throws(ClusterError) in
-            try await Self.run(within: timeout, simulator) { () throws(ClusterError) in
+            [request] coordinator, token throws(ClusterError) in
+            var request = request
+            request.token = token
+            return try await Self.run(within: timeout, simulator) {
+                [request] () throws(ClusterError) in
                 try await coordinator.copy(request)
             }
         }

@@ -1,7 +1,11 @@
+import Content
+import Register
 import Runtime
 import SimulatedRuntime
 import StorageNode
+import StoreModel
 import Synchronization
+import Wire
 
 extension FaultInjector {
     /// The machine whose disk faults affect: a single one, so that no chunk loses two replicas.
@@ -64,9 +68,9 @@ extension FaultInjector {
 
     /// Rolls a disk back to a snapshot, or empties it.
     ///
-    /// Between snapshot and rollback the machine restarts once, and all others must have seen that
-    /// incarnation: only they can detect the old disk (docs/protocol/registers.md). Only with three
-    /// machines or more: the others must be a majority of any three replicas.
+    /// The snapshot is that of the running node. Only the others can detect the old disk, so all of
+    /// them must have seen something later: a restart, or a heartbeat (docs/protocol/registers.md).
+    /// Only with three machines or more: the others must be a majority of any three replicas.
     func rollBackDisk(until end: UInt64) async {
         guard self.members.count > 2 else { return }
         let victim = self.victim
@@ -75,11 +79,15 @@ extension FaultInjector {
         let crashCounts = victim.machine.crashes
         await self.sleep(microseconds: self.draw { $0.number(in: 1_000...500_000) })
         let isEmpty = self.draw { $0.chance(permille: 300) }
-        self.crash(victim)
+        let restarts = self.draw { $0.chance(permille: 500) }
+        if restarts { self.crash(victim) }
         while self.simulator.nanoseconds < end, !self.state.withLock({ $0.isOver }) {
             await self.sleep(microseconds: 20_000)
-            guard victim.machine.crashes > crashCounts, victim.coordinator != nil,
-                victim.node?.isRestartAcknowledged == true
+            let hasRestarted =
+                victim.machine.crashes > crashCounts && victim.coordinator != nil
+                && victim.node?.isRestartAcknowledged == true
+            guard restarts ? hasRestarted : self.allRemember(victim, after: rows.sequence),
+                !self.state.withLock({ $0.isOver })
             else { continue }
             victim.retire()
             self.crash(victim)
@@ -92,5 +100,54 @@ extension FaultInjector {
             let action = isEmpty ? "emptied" : "rolled back"
             return self.log.record("the disk of \(victim.name) was \(action)")
         }
+    }
+
+    /// Whether all other nodes have stored a mark of a node that is later than a write of it.
+    private func allRemember(_ member: Member, after sequence: UInt64) -> Bool {
+        guard let id = member.id else { return false }
+        return self.members.allSatisfy { other in
+            other.name == member.name || other.node?.progress(of: id)?.sequence ?? 0 > sequence
+        }
+    }
+
+    /// Fills a disk until `end`, in virtual nanoseconds, and records the versions that its node
+    /// still accepts once it has had the time to notice.
+    func fillDisk(of member: Member, until end: UInt64) async {
+        member.machine.disk.adjust { $0.sizeBytes = 0 }
+        self.log.record("the disk of \(member.name) is full")
+        // A paused node notices it later.
+        guard !self.plan.has(.pauses) else { return }
+        await self.sleep(microseconds: 1_200_000)
+        let before = member.storedVersions
+        guard self.simulator.nanoseconds < end else { return }
+        await self.simulator.sleep(nanoseconds: end - self.simulator.nanoseconds - 1)
+        let added = member.storedVersions.subtracting(before).count
+        guard added > 0 else { return }
+        self.state.withLock {
+            $0.violations.append(
+                Violation(
+                    .reserveUsed,
+                    "\(member.name) has stored \(added) versions on a full disk"
+                )
+            )
+        }
+    }
+}
+
+extension Member {
+    /// The objects in the records on its disk, except those that have returned from archive pages.
+    fileprivate var storedVersions: Set<VersionID> {
+        var versions: Set<VersionID> = []
+        for (key, value) in self.machine.engine.rows(of: .rows) {
+            guard case .object? = try? RegisterKey(row: key),
+                let row = try? AcceptorRow(sealed: value, under: key),
+                let record = try? ObjectRecord(row.value)
+            else { continue }
+            let archived = record.archive?.highestArchived
+            for version in record.holders where !version.isMarker {
+                if archived.map({ version.sequence > $0 }) ?? true { versions.insert(version.id) }
+            }
+        }
+        return versions
     }
 }

@@ -13,6 +13,8 @@ final class FaultInjector: Sendable {
         var isOver = false
         /// Machines with a failed sync, past or coming: they must restart.
         var failing: [String] = []
+        /// What nodes have done wrong under a fault.
+        var violations: [Violation] = []
     }
 
     let plan: FaultPlan
@@ -82,8 +84,9 @@ final class FaultInjector: Sendable {
         }
         if self.plan.has(.fullDisks) {
             let full = self.draw { $0.pick(self.members) }
-            full.machine.disk.adjust { $0.sizeBytes = 0 }
-            self.log.record("the disk of \(full.name) is full")
+            self.simulator.environment().background.run {
+                await self.fillDisk(of: full, until: end)
+            }
         }
         self.log.record("heavy phase: \(faults)")
         if self.plan.victimIsHub { self.splitOthers() }

@@ -67,6 +67,9 @@ extension InjectedBug {
         case .idempotencyKeyWithoutUser: .idempotencyKeyWithoutUser
         case .idempotencyKeyPerNode: .idempotencyKeyPerNode
         case .refusalIgnoresFirstTry: .refusalIgnoresFirstTry
+        case .firstTryCountsAsRetry: .firstTryCountsAsRetry
+        case .sealIgnoresFreedParts: .sealIgnoresFreedParts
+        case .creationNotRepeated: .creationNotRepeated
         default: self.archiveBugs
         }
     }
@@ -112,6 +115,8 @@ extension InjectedBug {
         case .eraseIgnoresPromise: .eraseIgnoresPromise
         case .corruptRowIsAbsent: .corruptRowIsAbsent
         case .incarnationByNumber: .incarnationsByNumber
+        case .progressNotCompared: .progressNotCompared
+        case .rowsIgnoreReserve: .rowsIgnoreReserve
         case .repairBelowPromises: .repairBelowPromises
         case .startForgetsPromises: .startForgetsPromises
         case .attachmentsNotReplayed: .attachmentsNotReplayed

@@ -24,6 +24,13 @@ extension InjectedBug {
         case .repairBelowPromises: "a corrupt row is repaired below ballots it may have promised"
         case .rolledBackDiskAccepted: "nodes do not remember each other's incarnations"
         case .incarnationByNumber: "incarnations are compared by their number alone"
+        case .progressNotCompared: "a snapshot of a running node passes, since no start is missing"
+        case .rowsIgnoreReserve: "a node with a full disk goes on storing small objects"
+        case .firstTryCountsAsRetry: "a first try with a known id is taken for a retry (D2)"
+        case .sealIgnoresFreedParts:
+            "a completion seals a replaced part whose chunks are freed (H6)"
+        case .creationNotRepeated:
+            "a write fails if the layout changes while it creates its manifest"
         case .bucketFenceNotStored: "a replica acknowledges a bucket's fence and does not store it"
         case .listingSkipsPartitions: "a listing omits partitions without a majority"
         case .listingWithoutReadRepair: "a listing returns a row that only one replica has"

@@ -14,6 +14,7 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
     case attachmentsNotReplayed
     case ballotsWithoutIncarnation
     case corruptRowIsAbsent, repairBelowPromises, rolledBackDiskAccepted, incarnationByNumber
+    case progressNotCompared, rowsIgnoreReserve
     // Buckets and listings.
     case bucketFenceNotStored, listingSkipsPartitions, listingWithoutReadRepair
     // References to manifests, garbage collection and the orphan search.
@@ -24,11 +25,11 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
     case overwriteWithoutGarbage
     // Multipart uploads.
     case partRowBeforeReference, sealRemovesUploadReference, completionIgnoresSealedParts
-    case replacedPartDeletedEarly, borrowReleasedWhileOpen
+    case replacedPartDeletedEarly, borrowReleasedWhileOpen, sealIgnoresFreedParts
     case noRepair
     // Layout changes.
     case fenceIgnored, migrationBeforeSwitch, noRowMigration, jointQuorumOfNewSet
-    case migrationIgnoresPromises, noContentMigration, contentNotReplicated
+    case migrationIgnoresPromises, noContentMigration, contentNotReplicated, creationNotRepeated
     // Forwarded and combined changes.
     case forwardWithoutDeduplication, combinedCeilingNotRaised
     // Creation and deletion of manifests.
@@ -41,6 +42,7 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
     case renameWithoutFence, renameWithoutSecondRead, writeBeforeRenameFinishes
     // Repeated requests.
     case idempotencyKeyWithoutUser, idempotencyKeyPerNode, refusalIgnoresFirstTry
+    case firstTryCountsAsRetry
     // Archive pages, upload registers and settled tombstones.
     case movedVersionDeletedMeanwhile, editByOldPage
     case returnedVersionDeletedInRecordOnly, allDeletionsForgotten
@@ -82,7 +84,8 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
             .replacedPartDeletedEarly, .noRowMigration, .jointQuorumOfNewSet,
             .migrationBeforeSwitch, .missingDetachedListIsEmpty, .renameWithoutFence,
             .renameWithoutSecondRead, .writeBeforeRenameFinishes, .idempotencyKeyWithoutUser,
-            .idempotencyKeyPerNode, .refusalIgnoresFirstTry:
+            .idempotencyKeyPerNode, .refusalIgnoresFirstTry, .firstTryCountsAsRetry,
+            .progressNotCompared, .rowsIgnoreReserve, .creationNotRepeated:
             true
         default: false
         }

@@ -50,7 +50,7 @@ extension Inspection {
             case .upload(_, _, let id):
                 if (try? UploadRecord(decoding: body))?.isClosed == false { open.insert(id) }
             case .part(_, _, let id, _):
-                let size = Int64((try? PartRecord(decoding: body))?.size ?? 0)
+                let size = Int64((try? PartRecord(decoding: body))?.countedBytes ?? 0)
                 parts[id, default: 0] += size
                 if !id.hasRegister, size > 0 { open.insert(id) }
             case .manifest(let manifest):
@@ -69,9 +69,10 @@ extension Inspection {
 
     private func sizes(of record: ObjectRecord) async -> Usage {
         var usage = Usage.zero
-        for version in record.versions + (await self.archive(of: record)).versions
-        where !version.isMarker {
-            if version.id == record.current?.id {
+        for version in record.versions + (await self.archive(of: record)).versions {
+            if version.isMarker {
+                usage.markers += 1
+            } else if version.id == record.current?.id {
                 (usage.objects, usage.bytes) = (1, Int64(version.size))
             } else {
                 usage.oldVersions += 1

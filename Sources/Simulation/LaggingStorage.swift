@@ -10,6 +10,10 @@ struct LaggingStorage: LocalStorage {
     var clusterFormat: ClusterFormat { .first }
     var rowsScrubbed: HybridTime? { self.node.rowsScrubbed }
 
+    func fence(of bucket: BucketID) -> UInt64 { self.node.fence(of: bucket) }
+
+    func hasRoom(on replicas: [NodeID]) -> Bool { self.node.hasRoom(on: replicas) }
+
     func raiseClusterFormat(to format: ClusterFormat) {}
 
     func takeUnsettledTombstones() -> [RowBallot] { self.node.takeUnsettledTombstones() }

@@ -53,13 +53,22 @@ struct BuggyNode: PeerHandler {
         self.node.tryHandle(request, from: sender)
     }
 
+    func progress(of node: NodeID) -> NodeProgress? {
+        self.bugs.contains(.rolledBackDiskAccepted) ? nil : self.node.progress(of: node)
+    }
+
+    func confirm(_ progress: NodeProgress?, rememberedBy node: NodeID) -> Bool {
+        self.node.confirm(progress, rememberedBy: node)
+    }
+
     func handle(_ request: PeerMessage, from sender: NodeID) async -> PeerMessage {
         guard !self.bugs.isEmpty, let known = try? PeerRequest(request) else {
             return await self.node.handle(request, from: sender)
         }
         switch known {
         case .fence where self.bugs.contains(.bucketFenceNotStored),
-            .announce where self.bugs.contains(.rolledBackDiskAccepted):
+            .announce where self.bugs.contains(.rolledBackDiskAccepted),
+            .heartbeat where self.bugs.contains(.rolledBackDiskAccepted):
             return PeerReply.done(0).message(epoch: request.epoch)
         default:
             return await self.node.handle(request, from: sender)

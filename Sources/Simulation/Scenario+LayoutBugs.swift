@@ -38,6 +38,7 @@ extension Scenario {
             // Machines that have left are scrapped with their chunks.
             self.migrateChunks(under: [])
             self.workload.keys = 8
+        case .creationNotRepeated: self.growWithoutFaults()
         case .contentNotReplicated:
             // Uploads pause after their first chunk, while all its nodes are replaced. The
             // coordinator, which is none of them, remains.
@@ -96,6 +97,22 @@ extension Scenario {
         self.workload.conditionPermille = 200
         self.workload.keepInline()
         self.workload.weights = [(.put, puts), (.get, 100 - puts)]
+    }
+
+    /// Healthy nodes get new members while clients write chunks: no request may fail.
+    package mutating func growWithoutFaults() {
+        self.migrateChunks(under: [])
+        self.faults = .none
+        self.skewsFromStart = false
+        self.injectedDelays = [:]
+        self.layoutChanges?.kinds = [.add]
+        self.checksCleanup = false
+        self.expectsNoFailure = true
+        self.phase = .seconds(1)
+        self.workload.keys = 40
+        self.workload.pauseMicroseconds = 10_000
+        self.workload.copyTimeoutPermille = 0
+        self.workload.weights = [(.put, 60), (.copy, 20), (.get, 10), (.list, 3), (.delete, 5)]
     }
 
     /// Chunks written while machines join, leave and are scrapped.

@@ -144,6 +144,13 @@ extension Scenario {
             self.uploadParts(under: [.lateness])
             self.sparesInFlight = false
             self.delay(at: .accept, 500, 50_000...400_000)
+        case .sealIgnoresFreedParts:
+            // A part is replaced and freed while a completion that has read it waits to seal.
+            self.uploadParts(under: [.lateness])
+            self.workload.clients = 12
+            self.releaseGrace = .zero
+            self.collectionPause = .milliseconds(20)
+            self.delay(at: .reference, 800, 300_000...1_200_000)
         case .completionIgnoresSealedParts:
             self.uploadParts(under: [.lateness])
             self.delay(at: .accept, 700, 50_000...400_000)

@@ -110,6 +110,8 @@ extension Scenario {
             self.workload.keys = 4
         case .rolledBackDiskAccepted:
             self.contendForKeys(under: [.lostDisks, .rollingIsolation, .loss])
+        case .progressNotCompared: self.contendForKeys(under: [.lostDisks])
+        case .rowsIgnoreReserve: self.contendForKeys(under: [.fullDisks])
         case .incarnationByNumber:
             // A machine with a rolled-back disk crashes before another node responds, and restarts.
             self.contendForKeys(under: [.lostDisks, .crashes, .loss])

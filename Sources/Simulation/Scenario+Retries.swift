@@ -14,7 +14,7 @@ extension Scenario {
 
     mutating func exposeRetryBug(_ bug: InjectedBug) -> Bool {
         switch bug {
-        case .idempotencyKeyWithoutUser, .idempotencyKeyPerNode:
+        case .idempotencyKeyWithoutUser, .idempotencyKeyPerNode, .firstTryCountsAsRetry:
             self.contendForKeys(under: [.lateness])
         case .refusalIgnoresFirstTry: self.rename()
         default: return false

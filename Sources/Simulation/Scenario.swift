@@ -48,6 +48,8 @@ package struct Scenario: Sendable {
     package var checksCleanup: Bool
     /// Whether the first node keeps storing uploads in records, as during a rolling upgrade.
     package var hasLaggingNode = false
+    /// Whether every operation must succeed, or be refused for a reason of its own.
+    package var expectsNoFailure = false
     /// Length of each of the three phases, in virtual time.
     package var phase: Duration
 

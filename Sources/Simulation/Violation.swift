@@ -19,6 +19,8 @@ package struct Violation: Hashable, Sendable, CustomStringConvertible {
         case servesRolledBackDisk
         /// A layout change was reported complete by a layout that is older than the change.
         case changeNotInForce
+        /// A node whose disk is full has stored a new version.
+        case reserveUsed
         /// A replica had the row of a manifest before a crash, and has none after its recovery.
         case forgottenAccept
         /// A body, a size or an ETag differs from what was stored.
@@ -61,6 +63,7 @@ extension Violation.Kind {
         case .wrongPage: "a listing skips or repeats objects"
         case .servesRolledBackDisk: "a node with an old disk serves old data"
         case .changeNotInForce: "an operator switches off a node that is still a member"
+        case .reserveUsed: "a disk fills up, and its node can neither delete nor start"
         case .forgottenAccept: "an object loses its content if another node misses it, too"
         case .wrongBytes: "a client reads wrong bytes"
         case .contentAtRisk: "an object loses its content, at once or with the next disk"

@@ -8,6 +8,7 @@ import MetadataClient
 import Runtime
 import SimulatedRuntime
 import StoreModel
+import Synchronization
 
 /// Runs a simulated cluster with clients and faults, and checks its guarantees.
 ///
@@ -200,6 +201,8 @@ package struct World: Sendable {
         await self.runPhases()
         guard await self.waitForNodes() else { return }
         self.checkRetired()
+        self.faults.state.withLock { $0.violations }.forEach(self.history.report)
+        self.checkUninterrupted()
         self.checkReplays()
         await self.readEverything()
         await self.writeEverywhere()
@@ -217,6 +220,15 @@ package struct World: Sendable {
         inspection.checkLayouts()
         await self.checkLeaks(inspection)
         await inspection.checkSizes()
+    }
+
+    /// Checks that no operation has failed, if the scenario has layout changes as its only event.
+    private func checkUninterrupted() {
+        let counts = self.history.counts
+        guard self.scenario.expectsNoFailure, counts.failed + counts.unknown > 0 else { return }
+        self.history.report(
+            Violation(.noProgress, "\(counts.failed + counts.unknown) operations have failed")
+        )
     }
 
     /// Waits for the last layout change and reads everything again.

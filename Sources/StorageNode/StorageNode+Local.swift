@@ -8,6 +8,8 @@ extension StorageNode: LocalStorage {
 
     package var rowsScrubbed: HybridTime? { self.rows.scrubbed }
 
+    package func fence(of bucket: BucketID) -> UInt64 { self.rows.fence(of: bucket) }
+
     package func raiseClusterFormat(to format: ClusterFormat) async throws(PeerCallError) {
         do throws(MetadataError) { try await self.rows.raiseClusterFormat(to: format) } catch {
             throw .failure(PeerFailure(error))

@@ -18,6 +18,8 @@ struct RestartAnnouncement: Sendable {
     /// The operator has been warned that it takes long.
     var isDelayReported = false
     /// Another node has shown that the directory was restored to an earlier state.
+    var isRetiring = false
+    /// The directory is marked as unusable, too.
     var isRetired = false
     /// Connection to the other nodes; nil while there is none.
     var caller: PeerCaller?
@@ -41,10 +43,12 @@ extension StorageNode {
     /// suffice: a restored directory increments them too, past those seen if it crashes often
     /// enough before any node replies.
     ///
+    /// A snapshot of a running node has the right incarnations, and lacks only later writes. That is
+    /// found when a connection is made (``confirm(_:rememberedBy:)``), so the node also waits until
+    /// it has tried to reach every member once.
+    ///
     /// Cost: one message per pair of nodes and restart, none per request. It protects against
-    /// mistakes of operators, not against malicious nodes: the node refuses itself. A restored
-    /// directory goes undetected if all nodes that saw a later incarnation are down until the
-    /// present one is acknowledged.
+    /// mistakes of operators, not against malicious nodes: the node refuses itself.
     func announceRestart() {
         self.environment.background.run {
             var pause = Self.pauses.first
@@ -111,8 +115,8 @@ extension StorageNode {
                     within: Self.announcementTimeout
                 )
                 guard let seen else { return self.wasAcknowledged(by: node) }
-                guard self.rows.hasHistory(of: seen) else {
-                    return await self.retire(seen, by: node)
+                guard self.rows.hasHistory(of: NodeProgress(seen)) else {
+                    return self.retire(NodeProgress(seen), by: node)
                 }
                 // It missed some incarnations: the next announcement follows the one it has seen.
                 let isNews = previous != seen
@@ -125,6 +129,7 @@ extension StorageNode {
                 )
             }
             self.announcement.withLock { _ = $0.contacted.insert(node) }
+            self.completeIfAcknowledged()
             if pause >= Self.reportedPause { self.reportDelay() }
             await self.environment.time.sleep(for: pause)
             pause = min(pause * 2, Self.pauses.longest)
@@ -134,27 +139,37 @@ extension StorageNode {
         if self.isInService, self.otherMembers.contains(node) { self.announceToMembers() }
     }
 
-    /// Takes the node out of service for good: another node has seen an incarnation that is not in
-    /// this directory's history.
-    private func retire(_ seen: NodeIncarnation, by node: NodeID) async {
-        defer { self.announcement.withLock { $0.isRetired = true } }
+    /// Takes the node out of service for good: another node has seen a mark that is not in this
+    /// directory's history.
+    func retire(_ seen: NodeProgress, by node: NodeID) {
+        let isFirst = self.announcement.withLock { announcement in
+            defer { announcement.isRetiring = true }
+            return !announcement.isRetiring
+        }
+        guard isFirst else { return }
         self.instruments.refusedStart()
         self.logger.error(
             "the data directory was restored to an earlier state: start with an empty one instead",
             metadata: [
                 "peer.id": "\(node)",
                 "incarnation": "\(self.incarnation)",
-                "incarnation.seen": "\(seen.incarnation)",
+                "incarnation.seen": "\(seen.start.incarnation)",
+                "sequence.seen": "\(seen.sequence)",
                 "hint": "to restore all nodes from copies, run: triolet recover",
             ]
         )
         self.leaveService(
             PeerFailure(
                 .outOfService,
-                "the data directory was restored to an earlier state:"
-                    + " incarnation \(seen.incarnation) of node \(self.id) is not in its history"
+                "the data directory was restored to an earlier state: it lacks writes of"
+                    + " incarnation \(seen.start.incarnation) of node \(self.id)"
             )
         )
+        self.environment.background.run { await self.markRetired() }
+    }
+
+    private func markRetired() async {
+        defer { self.announcement.withLock { $0.isRetired = true } }
         do throws(MetadataError) { try await self.rows.retire() } catch {
             // The next start finds out again, from the other nodes.
             self.logger.warning(
@@ -173,9 +188,12 @@ extension StorageNode {
     }
 
     private func completeIfAcknowledged() {
-        let needed = (self.otherMembers.count + 1) / 2
+        let others = self.otherMembers
+        let needed = (others.count + 1) / 2
         let isServing = self.announcement.withLock { announcement in
-            guard !announcement.isComplete, announcement.acknowledgedBy.count >= needed else {
+            guard !announcement.isComplete, announcement.acknowledgedBy.count >= needed,
+                announcement.contacted.isSuperset(of: others)
+            else {
                 return false
             }
             announcement.isComplete = true

@@ -41,6 +41,9 @@ package final class StorageNode: PeerHandler {
     /// Whether a task counts the sizes of the rows.
     let isCounting = Atomic(false)
     let announcement = Mutex(RestartAnnouncement())
+    let reserve: DiskReserve
+    /// What this node has exchanged with each other one by heartbeats.
+    let peers = Mutex<[NodeID: PeerDisk]>([:])
     /// Operations of the node's own coordinator, which other nodes can look up.
     package let inFlightOperations = InFlightOperations()
     /// The directory had a layout when it was opened: it may have promises to keep.
@@ -49,6 +52,7 @@ package final class StorageNode: PeerHandler {
     private init(
         rows: MetadataStore,
         chunks: ChunkStore,
+        reserve: DiskReserve,
         environment: Environment,
         settings: StorageNodeSettings,
         logger: Logger
@@ -59,6 +63,7 @@ package final class StorageNode: PeerHandler {
         self.settings = settings
         self.rows = rows
         self.chunks = chunks
+        self.reserve = reserve
         self.instruments = NodeInstruments()
         self.reader = ChunkReader(chunks)
         self.puller = ChunkPuller(
@@ -96,11 +101,12 @@ package final class StorageNode: PeerHandler {
                 logger: logger
             )
         } catch { throw .rows(error) }
+        let reserve = DiskReserve(disk, engine: engine, bytes: settings.chunks.reserveBytes)
         let chunks: ChunkStore
         do throws(ChunkStoreError) {
             let syncs = SyncInstruments(.chunks)
             chunks = try await ChunkStore.open(
-                disk: disk,
+                disk: reserve,
                 engine: engine,
                 environment: environment,
                 settings: settings.chunks,
@@ -113,10 +119,12 @@ package final class StorageNode: PeerHandler {
         let node = StorageNode(
             rows: rows,
             chunks: chunks,
+            reserve: reserve,
             environment: environment,
             settings: settings,
             logger: logger
         )
+        await node.measureSpace()
         logger.info(
             "data directory opened",
             metadata: [
@@ -286,7 +294,7 @@ extension StorageNode {
     /// under different layouts.
     private func refusal(of request: PeerRequest, epoch: UInt64) -> PeerReply? {
         switch request {
-        case .describe, .format, .clock, .pushLayout, .announce: return nil
+        case .describe, .format, .clock, .pushLayout, .announce, .heartbeat: return nil
         default: break
         }
         guard self.announcement.withLock({ $0.isComplete }) else {
@@ -337,7 +345,7 @@ extension StorageNode {
             "out of service: a store has failed",
             metadata: [
                 "failure.text": "\(failure.text)",
-                "hint": "if the disk is damaged, replace the node: docs/operate/recover.md",
+                "hint": "if the disk is damaged, replace the node: triolet layout replace",
             ]
         )
     }
@@ -349,7 +357,7 @@ extension StorageNode {
         do throws(MetadataError) { return try await body() } catch {
             if error == .full, let suppressed = self.fullRowsLog.admit() {
                 self.logger.warning(
-                    "disk full: metadata cannot be written, and writes fail; free some space",
+                    "disk full: this node refuses new metadata; delete objects or add space",
                     metadata: ["suppressed": "\(suppressed)"]
                 )
             }

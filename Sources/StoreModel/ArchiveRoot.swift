@@ -48,6 +48,11 @@ package struct ArchiveRoot: Hashable, Sendable, BinaryRecord {
     /// Each version up to this number, except the null version, has a copy in a page.
     package var highestArchived: UInt64 { self.pages.first?.sequences.upperBound ?? 0 }
 
+    /// Versions and delete markers in the pages that are not deleted.
+    var archivedCount: Int64 {
+        self.pages.reduce(0) { $0 + Int64($1.versions) } - Int64(self.masks.count)
+    }
+
     /// Assigns the next sequence number to a version that is being added.
     package mutating func number(_ version: Version) -> UInt64 {
         let committed = version.modified.milliseconds

@@ -19,6 +19,9 @@ package struct BucketRecord: Hashable, Sendable, BinaryRecord {
     package var created: HybridTime
     package var settings: BucketSettings
 
+    /// Whether a new version leaves the existing ones in place.
+    package var keepsVersions: Bool { self.settings.versioning == .enabled }
+
     package init(
         state: State,
         id: BucketID,

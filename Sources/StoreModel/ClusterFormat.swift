@@ -13,8 +13,10 @@ package struct ClusterFormat: Hashable, Comparable, Sendable, BinaryRecord {
     package static let archives = ClusterFormat(3)
     /// Manifests that travel with their chunk, and volume records that have both.
     package static let attachments = ClusterFormat(4)
+    /// Parts that list their replaced chunks, and quotas of buckets per user.
+    package static let replacedParts = ClusterFormat(5)
     /// The newest one that this release reads.
-    package static let newest = attachments
+    package static let newest = replacedParts
 
     package let number: UInt8
 

@@ -76,6 +76,9 @@ package enum Limit {
     package static let partSizes = 32
     /// Manifests referenced for one part, over all its uploads.
     package static let partBorrows = 16
+    /// Runs of replaced chunks from which a part is not replaced again until they are freed.
+    package static let replacedRuns = 8
+
     /// Open uploads in the record of a key, before ``ClusterFormat/archives``.
     ///
     /// 100 × 31 KiB (headers of at most 7 × 4 KiB, metadata of 2 KiB, ids) fit into one value.
@@ -147,6 +150,9 @@ package enum Limit {
     /// Buckets and users with a quota: one value of at most 90 KB, which each node reads every
     /// second.
     package static let quotas = 1_000
+    /// Buckets of a user other than root, unless a quota allows another number.
+    package static let userBuckets: UInt64 = 1_000
+
     /// Longest id and longest secret of an access key, in bytes.
     ///
     /// Source: AWS Identity and Access Management, AccessKey.

@@ -1,17 +1,18 @@
 /// The record of one part of an upload, in a register of its own, so that concurrent parts do not
 /// conflict.
 ///
-///     version u8 = 1 or 2 | manifest id | etag: text | size u64 | modified u64
+///     version u8 = 1 to 4 | manifest id | etag: text | size u64 | modified u64
 ///     | checksums: u32 count, each
 ///     | segments: u32 count, each | source: manifest id? | borrowed: u32 count, each
-///     | version 2: source range
+///     | versions 2 and 4: source range
+///     | versions 3 and 4: replaced runs: u32 count, each | retained bytes u64
 ///
 /// Version 2 is a part by reference: its segments are all chunks that overlap the range of the
-/// source, and the part may begin and end inside the first and the last of them. All other parts
-/// have version 1, which release 0.1.0 reads.
+/// source, and the part may begin and end inside the first and the last of them. Versions 3 and 4
+/// are 1 and 2 with what earlier uploads of the part have left. Release 0.1.0 reads version 1.
 ///
-/// A part that is uploaded again replaces the record. Chunks that the record no longer lists stay
-/// until the upload is closed, because a concurrent completion may still use them. Source:
+/// A part that is uploaded again replaces the record. Its old chunks are not dropped at once,
+/// because a concurrent completion may still use them. Source:
 /// docs/protocol/content.md, "Multipart uploads".
 package struct PartRecord: Hashable, Sendable, BinaryRecord {
     /// The manifest of the upload.
@@ -33,6 +34,10 @@ package struct PartRecord: Hashable, Sendable, BinaryRecord {
     package var borrowed: [ManifestID]
     /// The referenced range of the source; nil if the segments are exactly the part.
     package var range: SourceRange?
+    /// The upload's own chunks that earlier uploads of the part had, until they are freed.
+    package var replaced: [SegmentRun] = []
+    /// The sizes of the sources of earlier part copies, which stay until the upload is closed.
+    package var retainedBytes: UInt64 = 0
 
     package init(
         of manifest: ManifestID,
@@ -56,6 +61,16 @@ package struct PartRecord: Hashable, Sendable, BinaryRecord {
         self.range = range
     }
 
+    /// What the part counts in sizes and quotas.
+    package var countedBytes: UInt64 { self.size + self.retainedBytes }
+
+    /// Whether the part's source stays on disk for nothing once another part replaces this one.
+    ///
+    /// `source` is the manifest that the other part is copied from.
+    package func retains(whenReplacedFrom source: ManifestID?) -> Bool {
+        self.range.map { $0.manifest != source } ?? false
+    }
+
     /// The byte range of the part in its segments.
     package var content: Range<UInt64> {
         let start = UInt64(self.range?.skippedBytes ?? 0)
@@ -68,7 +83,7 @@ package struct PartRecord: Hashable, Sendable, BinaryRecord {
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         let version: UInt8 = try reader.read()
-        guard version == 1 || version == 2 else { throw .unsupportedVersion(version) }
+        guard (1...4).contains(version) else { throw .unsupportedVersion(version) }
         self.manifest = try ManifestID(from: &reader)
         self.etag = try reader.readString(limit: Version.etagBytes)
         self.size = try reader.read()
@@ -86,11 +101,25 @@ package struct PartRecord: Hashable, Sendable, BinaryRecord {
         self.borrowed = try reader.readList(limit: Limit.partBorrows) {
             reader throws(RecordError) in try ManifestID(from: &reader)
         }
-        guard version == 2 else { return }
-        let range = try SourceRange(from: &reader)
-        guard range.fits(self.segments, size: self.size) else { throw .invalid("source range") }
-        self.range = range
+        if version.isMultiple(of: 2) {
+            let range = try SourceRange(from: &reader)
+            guard range.fits(self.segments, size: self.size) else { throw .invalid("source range") }
+            self.range = range
+        }
+        guard version > 2 else { return }
+        self.replaced = try reader.readList(
+            limit: Limit.replacedRuns + Limit.partRuns,
+            SegmentRun.init(from:)
+        )
+        self.retainedBytes = try reader.read()
+        guard self.hasLeftovers, self.retainedBytes <= Limit.assembledBytes,
+            self.replaced.allSatisfy({
+                $0.manifest == self.manifest && $0.length <= Limit.partBytesMax
+            })
+        else { throw .invalid("replaced part") }
     }
+
+    private var hasLeftovers: Bool { !self.replaced.isEmpty || self.retainedBytes > 0 }
 
     package func encode(into writer: inout ByteWriter) {
         assert(self.etag.utf8.count <= Version.etagBytes, "An ETag is bounded.")
@@ -98,7 +127,7 @@ package struct PartRecord: Hashable, Sendable, BinaryRecord {
         assert(self.checksums.count <= Limit.checksums, "Checksums are bounded.")
         assert(self.segments.count <= Limit.partRuns, "The runs of a part are bounded.")
         assert(self.borrowed.count <= Limit.partBorrows, "Borrowed manifests are bounded.")
-        writer.write(UInt8(self.range == nil ? 1 : 2))
+        writer.write(UInt8((self.range == nil ? 1 : 2) + (self.hasLeftovers ? 2 : 0)))
         self.manifest.encode(into: &writer)
         writer.writeString(self.etag)
         writer.write(self.size)
@@ -108,5 +137,8 @@ package struct PartRecord: Hashable, Sendable, BinaryRecord {
         writer.writeOptional(self.source) { $1.encode(into: &$0) }
         writer.writeList(self.borrowed) { $1.encode(into: &$0) }
         self.range?.encode(into: &writer)
+        guard self.hasLeftovers else { return }
+        writer.writeList(self.replaced) { $1.encode(into: &$0) }
+        writer.write(self.retainedBytes)
     }
 }

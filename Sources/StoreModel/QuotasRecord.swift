@@ -34,10 +34,18 @@ package struct Quota: Hashable, Sendable, BinaryRecord {
     package let subject: QuotaSubject
     /// Of all versions and open uploads.
     package let bytes: UInt64?
-    /// Versions, current or not.
+    /// Versions and delete markers, current or not; open uploads have the same limit of their own.
     package let objects: UInt64?
+    /// Buckets that a user may own; nil is ``Limit/userBuckets``. Stored by ``QuotasRecord``.
+    package fileprivate(set) var buckets: UInt64?
 
-    package init(of subject: QuotaSubject, bytes: UInt64? = nil, objects: UInt64? = nil) {
+    package init(
+        of subject: QuotaSubject,
+        bytes: UInt64? = nil,
+        objects: UInt64? = nil,
+        buckets: UInt64? = nil
+    ) {
+        self.buckets = buckets
         self.subject = subject
         self.bytes = bytes
         self.objects = objects
@@ -55,12 +63,17 @@ package struct Quota: Hashable, Sendable, BinaryRecord {
         writer.writeOptional(self.objects) { $0.write($1) }
     }
 
-    package var isUnlimited: Bool { self.bytes == nil && self.objects == nil }
+    package var isUnlimited: Bool { !self.limitsSizes && self.buckets == nil }
+
+    /// Whether the sizes of its subject have to be measured.
+    package var limitsSizes: Bool { self.bytes != nil || self.objects != nil }
 }
 
 /// All quotas of the cluster: the record of the register `quotas`.
 ///
-///     version u8 = 1 | quotas: u32 count, each
+///     version u8 = 1 or 2 | quotas: u32 count, each: quota | version 2: buckets u64?
+///
+/// Version 2 is written only if a quota limits buckets.
 package struct QuotasRecord: Hashable, Sendable, BinaryRecord {
     /// Sorted by subject, one for each; at most ``Limit/quotas``.
     package let quotas: [Quota]
@@ -72,8 +85,15 @@ package struct QuotasRecord: Hashable, Sendable, BinaryRecord {
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         let version: UInt8 = try reader.read()
-        guard version == 1 else { throw .unsupportedVersion(version) }
-        self.quotas = try reader.readList(limit: Limit.quotas, Quota.init(from:))
+        guard version == 1 || version == 2 else { throw .unsupportedVersion(version) }
+        self.quotas = try reader.readList(limit: Limit.quotas) { reader throws(RecordError) in
+            var quota = try Quota(from: &reader)
+            if version == 2, try reader.readBool() { quota.buckets = try reader.read(UInt64.self) }
+            return quota
+        }
+        guard (version == 2) == self.quotas.contains(where: { $0.buckets != nil }) else {
+            throw .invalid("version of quotas")
+        }
         guard zip(self.quotas, self.quotas.dropFirst()).allSatisfy({ $0.subject < $1.subject })
         else {
             throw .invalid("order of quotas")
@@ -81,7 +101,11 @@ package struct QuotasRecord: Hashable, Sendable, BinaryRecord {
     }
 
     package func encode(into writer: inout ByteWriter) {
-        writer.write(UInt8(1))
-        writer.writeList(self.quotas) { $1.encode(into: &$0) }
+        let limitsBuckets = self.quotas.contains { $0.buckets != nil }
+        writer.write(UInt8(limitsBuckets ? 2 : 1))
+        writer.writeList(self.quotas) { writer, quota in
+            quota.encode(into: &writer)
+            if limitsBuckets { writer.writeOptional(quota.buckets) { $0.write($1) } }
+        }
     }
 }

@@ -19,6 +19,34 @@ package struct IdempotencyKey: Hashable, Sendable, BinaryRecord {
     }
 }
 
+/// One try of a request that a client may repeat.
+///
+///     idempotency key | is first u8
+package struct RequestTry: Hashable, Sendable, BinaryRecord {
+    package let key: IdempotencyKey
+    /// Whether the client says that it has not sent the request before.
+    ///
+    /// Such a try is always executed: if its key is remembered, two requests have the same id.
+    package let isFirst: Bool
+
+    package init(_ key: IdempotencyKey, isFirst: Bool = false) {
+        self.key = key
+        self.isFirst = isFirst
+    }
+
+    package init(from reader: inout ByteReader) throws(RecordError) {
+        self.init(try IdempotencyKey(from: &reader), isFirst: try reader.readBool())
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        self.key.encode(into: &writer)
+        writer.write(self.isFirst)
+    }
+
+    /// The key under which an earlier try may be remembered; nil for a first try.
+    package var retriedKey: IdempotencyKey? { self.isFirst ? nil : self.key }
+}
+
 /// A request that has changed a key, with what its answer needs.
 ///
 ///     idempotency key | time u64 | version id | is null u8 | ETag: u8 length, bytes | effect

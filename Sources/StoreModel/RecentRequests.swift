@@ -52,8 +52,7 @@ package struct RecentRequests: Hashable, Sendable, BinaryRecord {
         at now: HybridTime
     ) throws(RecordError) -> RecentRequest? {
         for start in self.starts {
-            let found = IdempotencyKey(high: self.word(0, of: start), low: self.word(1, of: start))
-            guard found == key, !self.isExpired(start, at: now) else { continue }
+            guard self.key(at: start) == key, !self.isExpired(start, at: now) else { continue }
             let encoded = Array(self.bytes[(start + 1)..<self.end(of: start)])
             let request = try RecentRequest(decoding: encoded)
             if request.etag == etag ?? request.etag { return request }
@@ -61,14 +60,19 @@ package struct RecentRequests: Hashable, Sendable, BinaryRecord {
         return nil
     }
 
-    /// The table without its expired requests, and with a new one, for which the oldest makes room.
+    /// The table without its expired requests, and with a new one.
+    ///
+    /// The new request replaces the one with its key; otherwise the oldest makes room for it.
     package func adding(_ request: RecentRequest?, at now: HybridTime) -> RecentRequests {
-        var start = request != nil && self.count == Limit.recentRequests ? self.end(of: 0) : 0
-        while start < self.bytes.count, self.isExpired(start, at: now) {
-            start = self.end(of: start)
+        var table = self
+        if let request, let old = self.starts.first(where: { self.key(at: $0) == request.key }) {
+            table.bytes.removeSubrange(old..<self.end(of: old))
+        }
+        var start = request != nil && table.count == Limit.recentRequests ? table.end(of: 0) : 0
+        while start < table.bytes.count, table.isExpired(start, at: now) {
+            start = table.end(of: start)
         }
         guard start > 0 || request != nil else { return self }
-        var table = self
         table.bytes.removeFirst(start)
         if let encoded = request?.encoded {
             table.bytes.append(UInt8(encoded.count))
@@ -89,6 +93,10 @@ package struct RecentRequests: Hashable, Sendable, BinaryRecord {
     }
 
     private func end(of start: Int) -> Int { start + 1 + Int(self.bytes[start]) }
+
+    private func key(at start: Int) -> IdempotencyKey {
+        IdempotencyKey(high: self.word(0, of: start), low: self.word(1, of: start))
+    }
 
     private func isExpired(_ start: Int, at now: HybridTime) -> Bool {
         let time = self.word(2, of: start)

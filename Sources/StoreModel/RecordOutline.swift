@@ -22,8 +22,13 @@ package struct RecordOutline: Sendable {
     func usage() throws(RecordError) -> Usage {
         var (reader, usage) = (self.reader, Usage())
         var all: (count: Int64, bytes: Int64) = (0, 0)
+        // Versions and delete markers: those in the pages, and those that only the record has.
+        var entries = self.archive?.archivedCount ?? 0
+        let archived = self.archive?.highestArchived ?? 0
         for index in 0..<self.versions {
-            if self.archive != nil { try reader.skip(8) }
+            let sequence: UInt64 = self.archive == nil ? .max : try reader.read()
+            let isNull = try Version.isNull(at: reader)
+            if sequence > archived || isNull { entries &+= 1 }
             let (size, isInline) = try Version.size(at: reader)
             if index + 1 < self.versions { try Version.skip(&reader) }
             guard let size else { continue }
@@ -35,6 +40,7 @@ package struct RecordOutline: Sendable {
             all = (Int64(bitPattern: totals.count), Int64(bitPattern: totals.bytes))
         }
         (usage.oldVersions, usage.oldBytes) = (all.count &- usage.objects, all.bytes &- usage.bytes)
+        usage.markers = entries &- all.count
         return usage
     }
 
@@ -59,6 +65,13 @@ package struct RecordOutline: Sendable {
 }
 
 extension Version {
+    /// Whether an encoded version is the null version, which is never archived.
+    fileprivate static func isNull(at start: ByteReader) throws(RecordError) -> Bool {
+        var reader = start
+        _ = try VersionID(from: &reader)
+        return try reader.read(UInt8.self) & 1 != 0
+    }
+
     /// The size of an encoded version; nil for a delete marker.
     fileprivate static func size(at start: ByteReader) throws(RecordError) -> (
         bytes: Int64?, isInline: Bool

@@ -1,9 +1,9 @@
 /// Sizes of a set of registers, such as those of a bucket.
 ///
-///     seven counts, u64 each, in the order of the properties
+///     eight counts, u64 each, in the order of the properties
 ///
 /// Bytes are logical: a copy by reference counts in full, and neither replicas nor compression
-/// count. Delete markers are not counted. Arithmetic wraps, since counts come from other nodes.
+/// count. Arithmetic wraps, since counts come from other nodes.
 ///
 /// Source: docs/internals/sizes.md.
 package struct Usage: Hashable, Sendable, BinaryRecord, AdditiveArithmetic {
@@ -20,6 +20,8 @@ package struct Usage: Hashable, Sendable, BinaryRecord, AdditiveArithmetic {
     package var uploadBytes: Int64 = 0
     /// Content that these registers own: inline, or in the own chunks of a sealed manifest.
     package var ownedBytes: Int64 = 0
+    /// Delete markers, current or not.
+    package var markers: Int64 = 0
 
     package init() {}
 
@@ -28,13 +30,13 @@ package struct Usage: Hashable, Sendable, BinaryRecord, AdditiveArithmetic {
         (self.objects, self.bytes) = (try count(), try count())
         (self.oldVersions, self.oldBytes) = (try count(), try count())
         (self.uploads, self.uploadBytes) = (try count(), try count())
-        self.ownedBytes = try count()
+        (self.ownedBytes, self.markers) = (try count(), try count())
     }
 
     package func encode(into writer: inout ByteWriter) {
         for count in [
             self.objects, self.bytes, self.oldVersions, self.oldBytes, self.uploads,
-            self.uploadBytes, self.ownedBytes,
+            self.uploadBytes, self.ownedBytes, self.markers,
         ] {
             writer.write(UInt64(bitPattern: count))
         }
@@ -69,6 +71,7 @@ package struct Usage: Hashable, Sendable, BinaryRecord, AdditiveArithmetic {
         result.uploads = combine(self.uploads, other.uploads)
         result.uploadBytes = combine(self.uploadBytes, other.uploadBytes)
         result.ownedBytes = combine(self.ownedBytes, other.ownedBytes)
+        result.markers = combine(self.markers, other.markers)
         return result
     }
 }
@@ -87,7 +90,7 @@ extension Usage {
         switch key {
         case .object: self = try RecordOutline(of: body).usage()
         case .upload: self.uploads = try UploadRecord(decoding: body).isClosed ? 0 : 1
-        case .part: self.uploadBytes = Int64(try PartRecord(decoding: body).size)
+        case .part: self.uploadBytes = Int64(try PartRecord(decoding: body).countedBytes)
         case .manifest(let manifest): self.ownedBytes = try Self.ownedBytes(of: manifest, in: body)
         case .bucket, .layout, .accessKeys, .quotas: break
         }

@@ -66,6 +66,8 @@ package enum MessageKind: UInt8, Hashable, Sendable, CaseIterable {
     case pullShortChunk = 36
     /// Like `writeChunk`, with the first value of the chunk's manifest → whether that is accepted.
     case writeChunkAndManifest = 37
+    /// What the sender has synced, and whether its disk is full → done.
+    case heartbeat = 38
     /// A forwarded change of a register → changeReply.
     case change = 18
 

@@ -16,7 +16,7 @@ struct RecentRequestsTests {
         after microseconds: UInt64 = 0
     ) -> PutChange.Request {
         let began = HybridTime(microseconds: Self.start.microseconds + microseconds)
-        return PutChange.Request(kind, self.name(number), began: began)
+        return PutChange.Request(kind, RequestTry(self.name(number)), began: began)
     }
 
     private func put(_ number: UInt64, _ condition: WriteCondition = .none) -> PutChange {
@@ -126,8 +126,12 @@ struct RecentRequestsTests {
             let change = PutChange(version(1), condition: .absent, request: request)
             #expect(try PutChange(decoding: change.encoded).request == request)
         }
-        let deletion = DeleteChange(condition: .none, now: Self.start, idempotencyKey: self.name(1))
-        #expect(try DeleteChange(decoding: deletion.encoded).idempotencyKey == self.name(1))
+        let deletion = DeleteChange(
+            condition: .none,
+            now: Self.start,
+            attempt: RequestTry(self.name(1), isFirst: true)
+        )
+        #expect(try DeleteChange(decoding: deletion.encoded).attempt == deletion.attempt)
     }
 
     @Test("Tables with wrong lengths or too many requests are refused")

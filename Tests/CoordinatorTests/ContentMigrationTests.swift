@@ -150,8 +150,14 @@ struct ContentMigrationTests {
             _ = try await cluster[0].put(2, of: upload, Self.small)
             let key = try await cluster.register(object("a")).key
             let open = try await cluster[0].metadata.openUpload(upload).upload
-            let parts = try await cluster[0].metadata.parts(of: open.id, key, nil)
-            let listed = try #require(parts.values.min { $0.size < $1.size })
+            let parts = try await cluster[0].metadata.parts(
+                of: open.id,
+                key,
+                nil,
+                after: nil,
+                limit: 2
+            ).parts
+            let listed = try #require(parts.last?.record)
             let reference = Reference(
                 owner: .version(key, cluster[0].metadata.newVersion()),
                 ceiling: cluster[0].metadata.ceiling(for: key)

@@ -221,6 +221,10 @@ struct CountingStorage: LocalStorage {
     var clusterFormat: ClusterFormat { self.node.clusterFormat }
     var rowsScrubbed: HybridTime? { self.node.rowsScrubbed }
 
+    func fence(of bucket: BucketID) -> UInt64 { self.node.fence(of: bucket) }
+
+    func hasRoom(on replicas: [NodeID]) -> Bool { self.node.hasRoom(on: replicas) }
+
     func raiseClusterFormat(to format: ClusterFormat) async throws(PeerCallError) {
         try await self.node.raiseClusterFormat(to: format)
     }

@@ -237,7 +237,12 @@ struct ReferencePartTests {
             }
             // A completion of both parts that was interrupted after the seal.
             let found = try await cluster[0].metadata.openUpload(upload)
-            let records = try await cluster[0].metadata.parts(of: upload.id, found.target.key, nil)
+            let records = try await cluster[0].metadata.parts(
+                parts.map(\.number),
+                of: upload.id,
+                found.target.key,
+                found.target.bucket
+            )
             let request = CompleteUploadRequest(
                 upload: upload,
                 parts: parts.map { PartClaim($0.number, etag: $0.etag) }

@@ -59,8 +59,10 @@ struct LocalClusterTests {
     func oneNodePerDirectory() throws {
         let directory = try TemporaryDirectory()
         let path = directory.path + "/new/data"
-        let directoryInUse = try DataDirectory.open(path)
-        let failure = #expect(throws: Failure.self) { try DataDirectory.open(path) }
+        let directoryInUse = try DataDirectory.open(path, reserveBytes: 16 << 20)
+        let failure = #expect(throws: Failure.self) {
+            try DataDirectory.open(path, reserveBytes: 16 << 20)
+        }
         #expect(failure?.description.contains("process \(getpid())") == true)
         #expect(try directoryInUse.space().sizeBytes > 0)
     }

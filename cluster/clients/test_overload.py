@@ -3,7 +3,6 @@ seconds would retry, and the nodes would store everything several times."""
 
 import collections
 import os
-import shutil
 import signal
 import subprocess
 import threading
@@ -91,8 +90,6 @@ def versions(cluster):
 
 
 def test_an_overloaded_cluster_refuses_instead_of_storing_twice(cluster):
-    if shutil.which("cpulimit") is None:
-        pytest.skip("cpulimit is not installed")
     stop = threading.Event()
     writers = [Writer(cluster, number, stop) for number in range(WRITERS)]
     with ExitStack() as limits:

@@ -389,7 +389,11 @@ class Site:
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--steps", type=int, help="only the first steps")
-    steps = Site.STEPS[: parser.parse_args().steps]
+    parser.add_argument("--seed", type=int, default=random.getrandbits(30), help="of the clients' choices; random by default")
+    arguments = parser.parse_args()
+    print(f"year: seed {arguments.seed}")
+    random.seed(arguments.seed)
+    steps = Site.STEPS[: arguments.steps]
     for name in ("AWS_CA_BUNDLE", "CURL_CA_BUNDLE"):
         os.environ.pop(name, None)
     directory = Path(tempfile.mkdtemp(prefix="triolet-year-"))

@@ -78,6 +78,13 @@ def test_life_of_the_package(root):
     keys = dict(re.findall(r"export (\w+)=(\S+)", root.run("triolet env")))
     s3 = client(PORT, keys["AWS_ACCESS_KEY_ID"], keys["AWS_SECRET_ACCESS_KEY"])
     s3.create_bucket(Bucket="photos")
+
+    # Only root and the service can read the admin token; commands find it, and the port.
+    assert root.run("stat -c '%a %U' /etc/triolet/admin.token") == "600 triolet\n"
+    token = root.run("cat /etc/triolet/admin.token")
+    assert status(f"http://127.0.0.1:{PORT + 1}/v1/settings") == 401
+    root.run("triolet health --wait && triolet key list")
+    assert "(401)" in root.run("! setpriv --reuid=12345 triolet key list 2>&1")
     s3.put_object(Bucket="photos", Key="a", Body=b"kept")
 
     # systemd restarts the node after a crash.
@@ -87,6 +94,7 @@ def test_life_of_the_package(root):
     # An upgrade restarts the node, and keeps changed settings (apt's default answer) and all data.
     root.run("apt-get install -q -y -o Dpkg::Options::=--force-confold /root/2.deb")
     assert root.run(f"cat {SETTINGS}") == settings
+    assert root.run("cat /etc/triolet/admin.token") == token
     process = wait_for_service(root, previous=process)
     assert s3.get_object(Bucket="photos", Key="a")["Body"].read() == b"kept"
 
@@ -95,7 +103,7 @@ def test_life_of_the_package(root):
     root.run(f"test ! -e /proc/{process}; ! systemctl is-failed triolet")
     root.run(f"test -e {SETTINGS}; test -e /var/lib/triolet/rows")
     root.run("apt-get purge -q -y triolet")
-    root.run(f"test ! -e {SETTINGS}; test -e /var/lib/triolet/rows")
+    root.run(f"test ! -e {SETTINGS}; test ! -e /etc/triolet/admin.token; test -e /var/lib/triolet/rows")
 
     root.run("dpkg --install /root/2.deb")
     root.run("echo 'triolet triolet/purge-data boolean true' | debconf-set-selections")

@@ -17,6 +17,9 @@ void crocksreads_begin(void);
 // Returns false if a read has failed for that reason: RocksDB's result is void then.
 bool crocksreads_end(void);
 
+// Ends the manual compactions of a `rocksdb_t`, and refuses further ones.
+void crocksreads_stop_compactions(void *database);
+
 // Sets an allocator that reuses the buffers of blocks in a `rocksdb_lru_cache_options_t`.
 void crocksreads_recycle_blocks(void *cacheOptions);
 // Makes a new `rocksdb_cache_t` admit few data blocks once it is full.

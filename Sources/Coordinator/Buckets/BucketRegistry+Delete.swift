@@ -70,17 +70,30 @@ extension BucketRegistry {
 
     /// Has a majority of the replicas of every partition refuse writes of older generations.
     ///
+    /// With `outlastingCaches` it also waits until every member has the fence, which invalidates its
+    /// cached bucket, or until the caches of the others have expired.
+    ///
     /// - Returns: the fenced nodes.
     /// - Throws: `quorumUnavailable` if too few nodes reply; some may be fenced.
-    func fence(_ bucket: BucketRecord, by layout: Layout) async throws(ClusterError) -> [NodeID] {
+    func fence(_ bucket: BucketRecord, by layout: Layout, outlastingCaches: Bool = false)
+        async throws(ClusterError) -> [NodeID]
+    {
         let sets = layout.distinctReplicaSets
         func isFenced(_ nodes: [NodeID]) -> Bool {
             sets.allSatisfy { set in set.count { nodes.contains($0) } > set.count / 2 }
         }
+        // Nil stands for the expiry of the caches.
+        let nodes: [NodeID?] = layout.members + (outlastingCaches ? [nil] : [])
         let replies = await gather(
-            from: layout.members,
+            from: nodes,
             background: self.metadata.environment.background,
             request: { node -> Bool? in
+                guard let node else {
+                    await self.metadata.environment.time.sleep(
+                        for: self.metadata.settings.bucketCacheAge
+                    )
+                    return nil
+                }
                 do throws(PeerCallError) {
                     try await self.metadata.caller.raiseFence(
                         of: bucket.id,
@@ -92,9 +105,15 @@ extension BucketRegistry {
                     return true
                 } catch { return nil }
             },
-            enough: { replies in isFenced(replies.filter { $0.reply != nil }.map(\.node)) }
+            enough: { replies in
+                let fenced = replies.filter { $0.reply != nil }.compactMap(\.node)
+                let haveExpired = !outlastingCaches || replies.contains { $0.node == nil }
+                return fenced.count == layout.members.count || haveExpired && isFenced(fenced)
+            }
         )
-        let fenced = replies.filter { $0.reply != nil }.map(\.node)
+        // A cancelled task has not waited for the caches.
+        guard !Task.isCancelled else { throw ClusterError(.cancelled) }
+        let fenced = replies.filter { $0.reply != nil }.compactMap(\.node)
         guard isFenced(fenced) else {
             throw ClusterError(
                 .quorumUnavailable,

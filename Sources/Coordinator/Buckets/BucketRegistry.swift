@@ -9,15 +9,43 @@ import StoreModel
 final class BucketRegistry: Sendable {
     let metadata: MetadataClient
 
+    /// Serializes the creations that count buckets, so that those of one node keep the limit.
+    private let creations = AsyncMutex()
+
     init(metadata: MetadataClient) { self.metadata = metadata }
 
-    func buckets() async throws(ClusterError) -> [BucketSummary] {
-        try await self.metadata.listing().buckets().map {
+    func buckets(keeping kinds: [BucketDocument.Kind]) async throws(ClusterError) -> [BucketSummary]
+    {
+        try await self.metadata.listing().buckets(keeping: kinds).map {
             BucketSummary(name: $0.0, created: $0.1.created, settings: $0.1.settings)
         }
     }
 
+    /// - Throws: `bucketAlreadyOwned`, `tooManyBuckets`, `storageFull`.
     func createBucket(_ name: BucketName, settings: BucketSettings) async throws(ClusterError) {
+        let owner = settings.access.owner
+        let quota = try await self.metadata.quotas().first { $0.subject == .user(owner) }
+        guard let limit = quota?.buckets ?? (owner.isEmpty ? nil : Limit.userBuckets) else {
+            return try await self.create(name, settings: settings)
+        }
+        try await self.creations.run { () async throws(ClusterError) in
+            let buckets = try await self.metadata.listing().buckets()
+            guard !buckets.contains(where: { $0.0 == name }) else {
+                throw ClusterError(.bucketAlreadyOwned)
+            }
+            guard buckets.count(where: { $0.1.settings.access.owner == owner }) < limit else {
+                throw ClusterError(.tooManyBuckets, "the user may own \(limit) buckets")
+            }
+            try await self.create(name, settings: settings)
+        }
+    }
+
+    private func create(_ name: BucketName, settings: BucketSettings) async throws(ClusterError) {
+        do throws(ClusterError) { try self.metadata.checkRoom(in: .system) } catch {
+            // Many tools create their bucket before each command, also before they delete.
+            guard try await self.metadata.read(.bucket(name)).body != nil else { throw error }
+            throw ClusterError(.bucketAlreadyOwned)
+        }
         let record = BucketRecord(
             state: .active,
             id: BucketID(self.metadata.environment.random.next()),
@@ -40,8 +68,9 @@ final class BucketRegistry: Sendable {
     /// Changes a setting of a bucket.
     ///
     /// A setting that binds writes starts a new generation of the bucket. Once this returns, a
-    /// majority of the replicas of every key refuses writes of older generations, so no write
-    /// follows the old setting.
+    /// majority of the replicas of every key refuses writes of older generations, and no node begins
+    /// a write from a cached bucket with the old setting. The second matters, since such a write
+    /// could reach a replica without the fence, and be completed from there.
     ///
     /// - Throws: `outcomeUnknown` also if the setting is stored, but some writes may still follow
     ///   the old one.
@@ -58,7 +87,7 @@ final class BucketRegistry: Sendable {
         guard setting.bindsWrites else { return }
         do throws(ClusterError) {
             _ = try await self.withStableLayout { layout throws(ClusterError) in
-                try await self.fence(record, by: layout)
+                try await self.fence(record, by: layout, outlastingCaches: true)
             }
         } catch { throw error.afterWrite }
     }

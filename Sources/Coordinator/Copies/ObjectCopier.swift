@@ -54,7 +54,7 @@ final class ObjectCopier: Sendable {
     func copy(_ request: CopyRequest) async throws(ClusterError) -> CopyResult {
         do throws(ClusterError) { return try await self.execute(request) } catch {
             let first = try await self.writer.idempotency.firstTry(
-                of: self.idempotencyKey(of: request),
+                of: self.attempt(of: request),
                 at: request.target,
                 after: error
             )
@@ -63,8 +63,8 @@ final class ObjectCopier: Sendable {
         }
     }
 
-    private func idempotencyKey(of request: CopyRequest) -> IdempotencyKey? {
-        self.writer.idempotency.key(request.token, .copy, request.target) {
+    private func attempt(of request: CopyRequest) -> RequestTry? {
+        self.writer.idempotency.attempt(request.token, .copy, request.target) {
             request.condition.encode(into: &$0)
             $0.write(request.source)
             $0.writeString(request.sourceVersion?.description ?? "")
@@ -139,10 +139,7 @@ final class ObjectCopier: Sendable {
                     facts: ["bytes": "\(version.size)", "max": "\(request.sizeMax)"]
                 )
             }
-            let room = try self.metadata.quotaLedger.reserve(
-                .init(bytes: version.size, objects: 1),
-                at: target
-            )
+            let room = try await self.metadata.admitVersion(of: version.size, at: target)
             defer { room?.end(isStored: false) }
             var plan = Plan(
                 request: request,
@@ -251,7 +248,7 @@ final class ObjectCopier: Sendable {
             tags: plan.request.tags ?? plan.version.tags,
             access: plan.request.access
         )
-        let request = self.idempotencyKey(of: plan.request).map {
+        let request = self.attempt(of: plan.request).map {
             PutChange.Request(.copy(source: plan.sourceName), $0, began: plan.began)
         }
         return try await self.manifests.commit(

@@ -1,8 +1,11 @@
 import ChunkClient
 import Cryptography
+import Maintenance
 import Manifests
+import MetadataClient
 import ObjectStore
 import PeerProtocol
+import Runtime
 import StoreModel
 
 /// Parts whose bytes do not pass through the coordinator.
@@ -52,7 +55,7 @@ extension PartCopier {
         var pulls = self.pulls(for: plan)
         var part = CopiedPart(etag: "", segments: [pulls.compose(pieces)])
         plan.progress.plan(.independent, chunks: 1, bytes: plan.size)
-        let stored = try await pulls.run()
+        let stored = try await self.run(pulls)
         guard let digest = stored.digest else {
             throw ClusterError(.internalError, "no replica returned the part's MD5")
         }
@@ -71,8 +74,20 @@ extension PartCopier {
         var part = CopiedPart(etag: Self.etag(plan))
         part.segments = pulls.copy(pieces, of: content.segments)
         plan.progress.plan(.independent, chunks: pulls.chunkCount, bytes: plan.size)
-        self.record(try await pulls.run(), of: pulls, in: &part)
+        self.record(try await self.run(pulls), of: pulls, in: &part)
         return part
+    }
+
+    /// Executes the pulls of a part; if they fail, drops their chunks, which no quota counts.
+    private func run(_ pulls: ChunkPulls) async throws(ClusterError) -> ChunkReplicas.Stored {
+        do throws(ClusterError) { return try await pulls.run() } catch {
+            self.metadata.environment.background.run {
+                await pulls.awaitStragglers()
+                let names = pulls.targets.flatMap { run in (0..<run.count).map(run.chunk) }
+                await self.writer.cleaner.deleteCopies(of: names)
+            }
+            throw error
+        }
     }
 
     private func pulls(for plan: Plan) -> ChunkPulls {

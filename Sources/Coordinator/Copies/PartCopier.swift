@@ -47,7 +47,7 @@ final class PartCopier: Sendable {
     let manifests: ManifestStore
     /// See ``CoordinatorSettings/shortPartBytes``.
     let shortPartBytes: UInt64
-    private let writer: PartWriter
+    let writer: PartWriter
     private let references: UploadReferences
     private let table: CopyTable
 
@@ -92,7 +92,9 @@ final class PartCopier: Sendable {
                 progress: progress,
                 epoch: self.metadata.layouts.epoch
             )
-            let room = try self.metadata.quotaLedger.reserve(.init(bytes: plan.size), at: target)
+            let lender: ManifestID? =
+                if case .manifest(let manifest, _, _, _) = version.content { manifest } else { nil }
+            let room = try await self.metadata.admitPart(of: plan.size, at: place, from: lender)
             defer { room?.end(isStored: false) }
             if let part = try await self.copy(plan) {
                 let result = try await self.store(part, plan, at: place, await promise)

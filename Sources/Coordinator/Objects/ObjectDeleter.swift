@@ -34,17 +34,29 @@ final class ObjectDeleter: Sendable {
             modified: self.metadata.ballots.now(),
             access: AccessList(owner: request.owner)
         )
-        let key = self.idempotency.key(request.token, .delete, request.name) {
+        let attempt = self.idempotency.attempt(request.token, .delete, request.name) {
             request.condition.encode(into: &$0)
             $0.writeString(request.version?.description ?? "")
         }
+        let room: QuotaReservation?
+        do throws(ClusterError) { room = try await self.admitMarker(of: request, at: target) } catch
+        {
+            let first = try await self.idempotency.firstTry(
+                of: attempt,
+                at: request.name,
+                after: error
+            )
+            self.idempotency.countRepetition(.delete)
+            return try Self.result(.repeated(first.request), of: request, in: target.bucket, nil)
+        }
+        defer { room?.end(isStored: false) }
         let terms = WriteTerms(promised: promised)
         func change(in bucket: BucketRecord) -> DeleteChange {
             DeleteChange(
                 Self.deletion(of: request.version, in: bucket, marker),
                 condition: request.condition,
                 now: marker.modified,
-                idempotencyKey: key
+                attempt: attempt
             )
         }
         let outcome = try await self.metadata.makingRoom(at: target) {
@@ -55,8 +67,28 @@ final class ObjectDeleter: Sendable {
         } refusal: {
             if case .refused(let refusal) = $0 { refusal } else { nil }
         }
+        if case .hidden = outcome { room?.end(isStored: true) }
         if case .repeated = outcome { self.idempotency.countRepetition(.delete) }
         return try Self.result(outcome, of: request, in: target.bucket, marker.id)
+    }
+
+    /// Admits the delete marker that a deletion adds, if it does.
+    ///
+    /// A marker that hides an object is never refused. One that hides nothing only adds data.
+    private func admitMarker(of request: DeleteRequest, at target: ObjectLocation)
+        async throws(ClusterError) -> QuotaReservation?
+    {
+        guard request.version == nil, target.bucket.settings.versioning != .never else {
+            return nil
+        }
+        do throws(ClusterError) {
+            return try await self.metadata.admitVersion(of: 0, at: target)
+        } catch {
+            // A node that has not read the quotas yet refuses no deletion.
+            guard error.code != .notReady, try await self.metadata.record(target).current == nil
+            else { return nil }
+            throw error
+        }
     }
 
     func delete(_ requests: [DeleteRequest]) async -> [Result<DeleteResult, ClusterError>] {

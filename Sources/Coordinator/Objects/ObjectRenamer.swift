@@ -44,7 +44,7 @@ final class ObjectRenamer: Sendable {
     func rename(_ request: RenameRequest) async throws(ClusterError) -> ObjectSummary {
         do throws(ClusterError) { return try await self.execute(request) } catch {
             let first = try await self.idempotency.firstTry(
-                of: self.identity(of: request)?.key,
+                of: self.identity(of: request)?.attempt,
                 at: ObjectName(request.bucket, request.source),
                 after: error
             )
@@ -57,16 +57,17 @@ final class ObjectRenamer: Sendable {
     ///
     /// The key of a token that must not be reused leaves out the parameters, so that a reuse finds
     /// the first request.
-    private func identity(of request: RenameRequest) -> (key: IdempotencyKey, parameters: UInt64)? {
+    private func identity(of request: RenameRequest) -> (attempt: RequestTry, parameters: UInt64)? {
         guard let token = request.token else { return nil }
         let parameters = Idempotency.hash {
             $0.writeBytes(request.target.bytes)
             $0.writeConditions(of: token)
         }
-        let key = self.idempotency.key(token, .rename, ObjectName(request.bucket, request.source)) {
+        let source = ObjectName(request.bucket, request.source)
+        let attempt = self.idempotency.attempt(token, .rename, source) {
             if !token.forbidsReuse { $0.write(parameters) }
         }
-        return key.map { ($0, parameters) }
+        return attempt.map { ($0, parameters) }
     }
 
     /// - Throws: `tokenReused` if the first request with the token had other parameters.
@@ -90,6 +91,7 @@ final class ObjectRenamer: Sendable {
                 if let refusal = request.targetCheck(summary) { throw ClusterError(refusal) }
                 return summary
             }
+            try self.metadata.checkRoom(in: plan.target.key.partition)
             if let renamed = try await self.rename(plan) {
                 return renamed.summary(asCurrentOf: plan.target, self.lifecycleDay)
             }

@@ -33,12 +33,14 @@ final class ObjectWriter: Sendable {
             } else {
                 try await self.metadata.prepare(request.name)
             }
-        let key = self.idempotency.key(request.token, .put, request.name) {
+        let attempt = self.idempotency.attempt(request.token, .put, request.name) {
             request.condition.encode(into: &$0)
         }
-        let repeatable = key.map { PutChange.Request(.put, $0, began: self.metadata.ballots.now()) }
-        try await self.checkEarly(request.condition, key, target, promised)
-        let (room, retry) = try await self.reserve(for: request, key, at: target)
+        let repeatable = attempt.map {
+            PutChange.Request(.put, $0, began: self.metadata.ballots.now())
+        }
+        try await self.checkEarly(request.condition, attempt, target, promised)
+        let (room, retry) = try await self.reserve(for: request, attempt, at: target)
         defer { room?.end(isStored: false) }
         let body = room.metering(body, announced: request.announcedBytes)
         // The promise travels while the body arrives.
@@ -83,23 +85,28 @@ final class ObjectWriter: Sendable {
             guard cached != nil, error.code == .bucketNotFound else { throw error }
         }
         room?.end(isStored: false)
-        return try await self.putAgain(put, request, key)
+        return try await self.putAgain(put, request, attempt)
     }
 
-    /// Reserves room in the quotas.
+    /// Checks the disks, and reserves room in the quotas.
     ///
     /// - Returns: `retry` if there is none, but a first try has taken effect, perhaps with the last
     ///   room. The request then needs none, unless its content has another ETag.
-    private func reserve(for request: PutRequest, _ key: IdempotencyKey?, at target: ObjectLocation)
+    private func reserve(for request: PutRequest, _ attempt: RequestTry?, at target: ObjectLocation)
         async throws(ClusterError) -> (
             QuotaReservation?, retry: (etag: String, refusal: ClusterError)?
         )
     {
-        let amount = QuotaLedger.Amount(bytes: request.announcedBytes ?? 0, objects: 1)
         do {
-            return (try self.metadata.quotaLedger.reserve(amount, at: target), nil)
+            return (
+                try await self.metadata.admitVersion(of: request.announcedBytes, at: target), nil
+            )
         } catch {
-            let first = try await self.idempotency.firstTry(of: key, at: request.name, after: error)
+            let first = try await self.idempotency.firstTry(
+                of: attempt,
+                at: request.name,
+                after: error
+            )
             return (nil, (first.version.etag, error))
         }
     }
@@ -130,14 +137,14 @@ final class ObjectWriter: Sendable {
     private func putAgain(
         _ put: PutChange,
         _ request: PutRequest,
-        _ key: IdempotencyKey?
+        _ attempt: RequestTry?
     ) async throws(ClusterError) -> ObjectSummary {
         guard case .inline = put.version.content else {
             _ = try await self.metadata.writableBucket(request.name.bucket)
             throw ClusterError(.busy, "the bucket was deleted and created again")
         }
         let (target, promised) = try await self.metadata.prepare(request.name)
-        let (room, retry) = try await self.reserve(for: request, key, at: target)
+        let (room, retry) = try await self.reserve(for: request, attempt, at: target)
         defer { room?.end(isStored: false) }
         if let retry, put.version.etag != retry.etag { throw retry.refusal }
         let committed = try await self.manifests.commit(
@@ -157,7 +164,7 @@ final class ObjectWriter: Sendable {
     /// otherwise it is read.
     private func checkEarly(
         _ condition: WriteCondition,
-        _ key: IdempotencyKey?,
+        _ attempt: RequestTry?,
         _ target: ObjectLocation,
         _ promised: SharedBallot?
     ) async throws(ClusterError) {
@@ -169,7 +176,7 @@ final class ObjectWriter: Sendable {
         let record: ObjectRecord
         do throws(RecordError) {
             let now = self.metadata.ballots.now()
-            if let key, try value?.recentRequests.find(key, at: now) != nil { return }
+            if try value.firstTry(of: attempt, at: now) != nil { return }
             record = try ObjectRecord(value)
         } catch { throw ClusterError(.internalError, cause: error) }
         guard record.incoming == nil else { return }
@@ -222,6 +229,7 @@ final class ObjectWriter: Sendable {
         ifStill expected: VersionID?
     ) async throws(ClusterError) -> ObjectSummary {
         let (target, promised) = try await self.metadata.prepare(name)
+        if edit != .tags([]) { try self.metadata.checkRoom(in: target.key.partition) }
         let outcome = try await self.metadata.makingRoom(at: target) { () throws(ClusterError) in
             try await self.manifests.archive.change(target, WriteTerms(promised: promised)) { _ in
                 EditChange(version, edit, ifStill: expected)

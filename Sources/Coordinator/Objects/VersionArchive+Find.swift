@@ -125,8 +125,6 @@ extension Version {
 }
 
 extension BucketRecord {
-    /// Whether a new version leaves the existing ones in place.
-    var keepsVersions: Bool { self.settings.versioning == .enabled }
 
     /// Largest content that is stored in the version itself, in bytes: less where a key may have
     /// many versions.

@@ -28,45 +28,72 @@ final class MultipartUploads: Sendable {
     func createUpload(
         _ request: CreateUploadRequest
     ) async throws(ClusterError) -> UploadSummary {
-        let key = self.idempotency.key(request.token, .createUpload, request.name)
+        let attempt = self.idempotency.attempt(request.token, .createUpload, request.name)
         guard self.local.clusterFormat >= .archives else {
-            return try await self.createInRecord(request, key)
+            return try await self.createInRecord(request, attempt)
         }
         let drawn = UploadID(
             at: self.metadata.ballots.now(),
             random: self.metadata.environment.random.next()
         )
-        let (target, id) = try await self.choose(drawn, for: key, request.name)
+        let (target, id, room) = try await self.choose(drawn, for: attempt, request.name)
+        defer { room?.end(isStored: false) }
         if id != drawn { self.idempotency.countRepetition(.createUpload) }
 
         // Each try creates the register, unless another one has.
-        let upload = self.upload(id, request, key, target)
+        let upload = self.upload(id, request, attempt?.key, target)
         let outcome = try await self.create(
             upload,
             of: target,
             from: nil,
             UploadRegisterChange.create(upload)
         )
+        room?.end(isStored: outcome.isApplied)
         if !outcome.isApplied {
             self.manifests.discard(ManifestReference(upload, of: target), of: target)
         }
         return UploadSummary(outcome.record?.upload ?? upload)
     }
 
-    /// Reads the bucket, and the id of the request's first try: `drawn` if this is the first.
-    private func choose(_ drawn: UploadID, for key: IdempotencyKey?, _ name: ObjectName)
-        async throws(ClusterError) -> (ObjectLocation, UploadID)
+    /// Reads the bucket and the id that an earlier try has chosen, `drawn` if there is none, and
+    /// admits the upload unless that try has opened it.
+    private func choose(_ drawn: UploadID, for attempt: RequestTry?, _ name: ObjectName)
+        async throws(ClusterError) -> (ObjectLocation, UploadID, QuotaReservation?)
     {
-        guard let key else {
-            return (
-                ObjectLocation(
-                    name: name,
-                    bucket: try await self.metadata.writableBucket(name.bucket)
-                ), drawn
-            )
+        guard let attempt else {
+            let bucket = try await self.metadata.writableBucket(name.bucket)
+            let target = ObjectLocation(name: name, bucket: bucket)
+            return (target, drawn, try await self.admit(at: target))
         }
         let (target, promised) = try await self.metadata.prepare(name)
-        // The key may have forgotten the request, whose upload is still open.
+        if let open = try await self.openUpload(retriedBy: attempt, at: target) {
+            // Of two requests with one id the later one counts, even if its upload is not open.
+            let value = try await self.metadata.state(target).value
+            let now = self.metadata.ballots.now()
+            let latest = try decoding { try value.firstTry(of: attempt, at: now) }
+            return (target, latest?.upload ?? open, nil)
+        }
+        let room = try await self.admit(at: target)
+        do throws(ClusterError) {
+            let change = ChooseUploadChange(drawn, for: attempt)
+            let id = try await self.metadata.change(target, change, WriteTerms(promised: promised))
+            return (target, id, room)
+        } catch {
+            room?.end(isStored: false)
+            throw error
+        }
+    }
+
+    private func admit(at target: ObjectLocation) async throws(ClusterError) -> QuotaReservation? {
+        try await self.metadata.admit(.init(uploads: 1), at: target) { QuotaLedger.Amount() }
+    }
+
+    /// The newest open upload that an earlier try has created; the key may have forgotten that try.
+    private func openUpload(retriedBy attempt: RequestTry, at target: ObjectLocation)
+        async throws(ClusterError) -> UploadID?
+    {
+        guard let key = attempt.retriedKey else { return nil }
+        let name = target.name
         let oldest = try await self.metadata.uploadListing(
             of: target.bucket,
             name.bucket,
@@ -80,18 +107,11 @@ final class MultipartUploads: Sendable {
             after: nil,
             limit: Limit.uploads
         )
-        for case .row(_, let body) in oldest.entries {
+        for case .row(_, let body) in oldest.entries.reversed() {
             let upload = try decoding { try Upload(decoding: body) }
-            if upload.idempotencyKey == key { return (target, upload.id) }
+            if upload.idempotencyKey == key { return upload.id }
         }
-        return (
-            target,
-            try await self.metadata.change(
-                target,
-                ChooseUploadChange(drawn, for: key),
-                WriteTerms(promised: promised)
-            )
-        )
+        return nil
     }
 
     private func upload(
@@ -136,19 +156,21 @@ final class MultipartUploads: Sendable {
         { _ in change }
     }
 
-    private func createInRecord(_ request: CreateUploadRequest, _ key: IdempotencyKey?)
+    private func createInRecord(_ request: CreateUploadRequest, _ attempt: RequestTry?)
         async throws(ClusterError) -> UploadSummary
     {
         let (target, promised) = try await self.metadata.prepare(request.name)
+        try self.metadata.checkRoom(in: target.key.partition)
         let random = self.metadata.environment.random
         let upload = self.upload(
             UploadID(high: random.next() | 1 << 63, low: random.next()),
             request,
-            key,
+            attempt?.key,
             target
         )
         let reference = ManifestReference(upload, of: target)
-        switch try await self.create(upload, of: target, from: promised, OpenUploadChange(upload)) {
+        let change = OpenUploadChange(upload, isFirstTry: attempt?.isFirst ?? false)
+        switch try await self.create(upload, of: target, from: promised, change) {
         case .opened(let opened): return UploadSummary(opened)
         case .repeated(let first):
             self.manifests.discard(reference, of: target)

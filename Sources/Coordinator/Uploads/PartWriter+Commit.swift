@@ -5,11 +5,14 @@ import Manifests
 import MetadataClient
 import ObjectStore
 import Placement
+import Register
 import Runtime
 import StoreModel
 
 /// Storing the records of parts, and dropping the chunks of those that were not stored.
 extension PartWriter {
+    /// Times that a part is stored after the chunks of earlier uploads of it were freed.
+    private static let crowdedRetriesMax = 8
     /// Stores the record of a part whose chunks are durable and whose source is referenced.
     ///
     /// With `keepsChunks` an existing part with the same bytes keeps its chunks.
@@ -25,12 +28,7 @@ extension PartWriter {
         _ terms: WriteTerms,
         keepsChunks: Bool = false
     ) async throws(ClusterError) -> PartRecord {
-        let change = PartChange(part, keepsChunks: keepsChunks)
-        let stored: PartRecord
-        switch try await self.metadata.change(place, change, terms) {
-        case .stored(let record): stored = record
-        case .full: throw ClusterError(.busy, "the part's record has no room for another source")
-        }
+        let stored = try await self.store(part, at: place, terms, keepsChunks: keepsChunks)
         #if INJECTED_BUGS
         try await self.dropReplacedParts(of: upload, target)
         #endif
@@ -49,6 +47,32 @@ extension PartWriter {
         return stored
     }
 
+    /// Changes the part's register; frees replaced chunks before their time if it has too many.
+    private func store(
+        _ part: PartRecord,
+        at place: ObjectLocation,
+        _ terms: WriteTerms,
+        keepsChunks: Bool
+    ) async throws(ClusterError) -> PartRecord {
+        let change = PartChange(
+            part,
+            keepsChunks: keepsChunks,
+            listsReplaced: self.metadata.clusterFormat >= .replacedParts
+        )
+        for _ in 0..<Self.crowdedRetriesMax {
+            switch try await self.metadata.change(place, change, terms) {
+            case .stored(let record): return record
+            case .full:
+                throw ClusterError(.busy, "the part's record has no room for another source")
+            case .crowded:
+                guard let body = try await self.metadata.state(place).body else { continue }
+                let old = try decoding { try PartRecord(decoding: body) }
+                try await self.cleaner.freeReplaced(of: old, at: place.key, isUrgent: true)
+            }
+        }
+        throw ClusterError(.busy, "the part is replaced too often")
+    }
+
     /// Drops the chunks of a part that was not stored, in the background.
     ///
     /// Otherwise they would stay until the upload is closed, beside those that the client sends
@@ -59,21 +83,8 @@ extension PartWriter {
     func drop(_ writes: ChunkWrites) {
         self.metadata.environment.background.run {
             let names = await writes.finished()
-            self.manifests.chunks.repairs.remove(names)
-            guard let layout = self.metadata.layouts.layout else { return }
-            for start in stride(from: 0, to: names.count, by: Limit.chunkNames) {
-                let page = Array(names[start...].prefix(Limit.chunkNames))
-                _ = await gather(
-                    from: layout.members,
-                    background: self.metadata.environment.background,
-                    request: { node -> Bool? in
-                        // Copies that stay are deleted with the upload.
-                        _ = try? await self.manifests.chunks.deleteCopies(of: page, on: node)
-                        return true
-                    },
-                    enough: { _ in false }
-                )
-            }
+            // Copies that stay are deleted with the upload.
+            await self.cleaner.deleteCopies(of: names)
         }
     }
 }

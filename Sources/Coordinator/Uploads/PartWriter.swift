@@ -29,10 +29,7 @@ final class PartWriter: Sendable {
     ) async throws(ClusterError) -> PartSummary {
         let (target, upload) = try await self.metadata.openUpload(request.upload)
         let place = target.part(request.number, of: upload.id)
-        let room = try self.metadata.quotaLedger.reserve(
-            .init(bytes: request.announcedBytes ?? 0),
-            at: target
-        )
+        let room = try await self.metadata.admitPart(of: request.announcedBytes, at: place)
         defer { room?.end(isStored: false) }
         let body = room.metering(body, announced: request.announcedBytes)
         // The promise travels while the body arrives.

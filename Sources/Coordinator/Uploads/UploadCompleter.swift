@@ -24,11 +24,18 @@ final class UploadCompleter: Sendable {
         let parts: [PartNumber: PartRecord]
         /// The layout in force before any of it was read, if no layout change was in progress.
         var stableEpoch: UInt64?
+        /// The change number that the upload's manifest had before the parts were read.
+        var manifestChange: UInt64 = 1
+    }
+
+    /// The open manifest has changed since the parts were read: some may have been freed.
+    private struct PartsOutdated: Error {
+        let manifestChange: UInt64
     }
 
     /// Attempts of one completion: one to copy what the object cannot share, one to create it, and
     /// some for parts that are replaced meanwhile.
-    private static let attemptsMax = 5
+    private static let attemptsMax = 8
 
     let metadata: MetadataClient
     let manifests: ManifestStore
@@ -56,17 +63,21 @@ final class UploadCompleter: Sendable {
         _ request: CompleteUploadRequest
     ) async throws(ClusterError) -> CompleteUploadOutcome {
         let name = request.upload.object
-        let key = self.idempotency.key(request.token, .completeUpload, name) {
+        let attempt = self.idempotency.attempt(request.token, .completeUpload, name) {
             request.condition.encode(into: &$0)
             request.upload.id.encode(into: &$0)
             $0.writeList(request.parts) { $0.writeString($1.etag) }
         }
         do throws(ClusterError) {
+            // Nothing changes the manifest of most uploads between its creation and its seal.
+            var manifestChange: UInt64 = 1
             for _ in 0..<Self.attemptsMax {
-                if let outcome = try await self.attempt(request, key) { return outcome }
+                if let outcome = try await self.completeOnce(request, attempt, &manifestChange) {
+                    return outcome
+                }
             }
         } catch {
-            let first = try await self.idempotency.firstTry(of: key, at: name, after: error)
+            let first = try await self.idempotency.firstTry(of: attempt, at: name, after: error)
             self.idempotency.countRepetition(.completeUpload)
             return .completed(first.version.summary(in: first.location.bucket))
         }
@@ -75,12 +86,14 @@ final class UploadCompleter: Sendable {
 
     /// - Returns: nil if the upload has to be read again: content was copied, or another request
     ///   has preempted this one.
-    private func attempt(
+    private func completeOnce(
         _ request: CompleteUploadRequest,
-        _ key: IdempotencyKey?
+        _ attempt: RequestTry?,
+        _ manifestChange: inout UInt64
     ) async throws(ClusterError) -> CompleteUploadOutcome? {
         let layout = self.metadata.layouts.layout
         var plan = try await self.plan(request)
+        plan.manifestChange = manifestChange
         if let layout, !layout.isJoint { plan.stableEpoch = layout.epoch }
         guard let upload = plan.upload else {
             let object = try Self.completedObject(request, plan)
@@ -114,7 +127,7 @@ final class UploadCompleter: Sendable {
         }
         let checksums = try request.checksums(UploadSummary(upload), assembly.parts)
         // The parts have taken the room of the bytes.
-        let room = try self.metadata.quotaLedger.reserve(.init(objects: 1), at: plan.target)
+        let room = try await self.metadata.admitVersion(of: 0, at: plan.target)
         defer { room?.end(isStored: false) }
         guard assembly.plan.isEmpty else {
             try await self.materializer.materialize(assembly, of: upload, plan.target)
@@ -139,13 +152,17 @@ final class UploadCompleter: Sendable {
         guard var change = CompleteUploadChange(version, condition: request.condition) else {
             throw ClusterError(.internalError)
         }
-        change.idempotencyKey = key
+        change.attempt = attempt
         change.registered = upload.id.hasRegister ? upload.manifest : nil
         do throws(ClusterError) {
             let stored = try await self.commit(change, upload, assembly, plan)
             room?.end(isStored: true)
             return .completed(stored.summary(asCurrentOf: plan.target, self.lifecycleDay))
         } catch {
+            if let outdated = error.cause as? PartsOutdated {
+                manifestChange = outdated.manifestChange
+                return nil
+            }
             guard error.code == .uploadNotFound || error.cause is UploadRegisters.Preempted else {
                 throw error
             }
@@ -177,7 +194,12 @@ final class UploadCompleter: Sendable {
             try await self.read(request.upload.id, of: target)
         }
         let parts = await outcome { () throws(ClusterError) in
-            try await self.metadata.parts(of: request.upload.id, target.key, bucket)
+            try await self.metadata.parts(
+                request.parts.map(\.number),
+                of: request.upload.id,
+                target.key,
+                bucket
+            )
         }
         let (promised, (record, upload)) = (await promise, try await read.get())
         return Plan(
@@ -320,6 +342,7 @@ final class UploadCompleter: Sendable {
             assembly.segments,
             parts: assembly.list(with: version.checksums.first?.algorithm),
             borrows: assembly.borrows,
+            ifOpenAt: plan.manifestChange,
             for: Reference(owner: reference.owner, ceiling: reference.ceiling)
         )
         #if INJECTED_BUGS
@@ -332,7 +355,15 @@ final class UploadCompleter: Sendable {
         guard try await self.metadata.uploads.find(upload.id, of: plan.target) != nil else {
             throw ClusterError(.uploadNotFound)
         }
-        if outcome == .otherSegments { throw ClusterError(.uploadConflict) }
+        if outcome == .otherSegments {
+            let state = try await self.metadata.read(.manifest(upload.manifest))
+            let record = try decoding { try state.body.map(ManifestRecord.init(decoding:)) }
+            let isSame = record?.list.digest == reference.digest
+            guard record?.state == .open || isSame, let change = state.value?.changeNumber,
+                change != plan.manifestChange
+            else { throw ClusterError(.uploadConflict) }
+            throw ClusterError(.busy, cause: PartsOutdated(manifestChange: change))
+        }
         throw ClusterError(.busy, facts: ["seal": "\(outcome)"])
     }
 
@@ -346,8 +377,14 @@ final class UploadCompleter: Sendable {
         _ plan: Plan
     ) async throws(ClusterError) {
         guard plan.stableEpoch != self.metadata.layouts.epoch else { return }
-        let now = try await self.metadata.parts(of: upload.id, plan.target.key, plan.target.bucket)
-        let replaced = assembly.parts.map(\.number).filter { plan.parts[$0] != now[$0] }
+        let numbers = assembly.parts.map(\.number)
+        let now = try await self.metadata.parts(
+            numbers,
+            of: upload.id,
+            plan.target.key,
+            plan.target.bucket
+        )
+        let replaced = numbers.filter { plan.parts[$0] != now[$0] }
         let segments = replaced.flatMap { plan.parts[$0]?.segments ?? [] }
         guard !segments.isEmpty else { return }
         try await self.manifests.ensureReplicated(

@@ -156,7 +156,8 @@ package final class GarbageCollector: MaintenancePart {
             case .upload: try await self.collectUpload(key, into: &summary)
             case .manifest(let manifest):
                 try await self.collectManifest(manifest, key, into: &summary)
-            case .part, .bucket, .layout, .accessKeys, .quotas: return
+            case .part: try await self.collectPart(key, into: &summary)
+            case .bucket, .layout, .accessKeys, .quotas: return
             }
         } catch {
             self.logger.debug(
@@ -351,6 +352,21 @@ extension GarbageCollector {
         try await self.uploads.clear(id, of: manifest, .object(bucket, object))
         try await self.metadata.changeDespiteFence(key, UploadRegisterChange.remove, generation: 0)
         summary.released += 1
+    }
+
+    /// Frees the chunks of earlier uploads of a part.
+    private func collectPart(_ key: RegisterKey, into summary: inout GarbageSummary)
+        async throws(ClusterError)
+    {
+        let state = try await self.metadata.completed(key)
+        guard let part = try decoding({ try state.body.map(PartRecord.init(decoding:)) }),
+            !part.replaced.isEmpty
+        else { return await self.updateOwnReplica(key, state) }
+        guard self.isDue(part.modified.microseconds, key) else {
+            summary.postponed += 1
+            return
+        }
+        try await self.uploads.freeReplaced(of: part, at: key)
     }
 
     /// Releases the reference of a dropped version or upload.

@@ -65,7 +65,7 @@ package final class LifecycleExpiration: MaintenancePart {
         let start = self.environment.time.now
         var pass = Pass()
         do throws(ClusterError) {
-            for (name, bucket) in try await self.metadata.listing().buckets() {
+            for (name, bucket) in try await self.metadata.listing().buckets(keeping: [.lifecycle]) {
                 guard bucket.settings[.lifecycle] != nil else { continue }
                 await self.expire(in: name, bucket.id, &pass) { .judged(bucket.id, prefix: $0) }
                 await self.expire(in: name, bucket.id, &pass) {

@@ -94,7 +94,24 @@ extension ChunkRepair {
         }
         let outcome = await self.pull(chunk, to: node)
         guard await self.isLive(chunk.manifest, afterCopiesTo: [node]) else { return .notNeeded }
+        if case .withoutSource = outcome, await self.mayBeFreed(chunk) { return .notNeeded }
         return outcome
+    }
+
+    /// Whether the chunk may be one of a replaced part, which is freed while its manifest lives.
+    ///
+    /// If an object gets it after all, the rounds over the manifests find it missing.
+    private func mayBeFreed(_ chunk: ChunkName) async -> Bool {
+        guard chunk.part > 0 else { return false }
+        let state = await self.logger.attempt("read manifest \(chunk.manifest)") {
+            try await self.metadata.read(.manifest(chunk.manifest))
+        }
+        guard let body = state?.body, let record = try? ManifestRecord(decoding: body) else {
+            return false
+        }
+        return !record.segments.contains {
+            $0.manifest == chunk.manifest && $0.part == chunk.part && $0.attempt == chunk.attempt
+        }
     }
 
     /// Has a node pull a chunk unless its own copy is intact; durable on return.

@@ -45,7 +45,9 @@ extension Membership {
             self.log.recordObstacle(joint, up: pass.up)
             return false
         }
-        progress.underReplicated = pass.isTruncated ? nil : pass.underReplicated
+        // The chunks of a replaced part are freed, and only the rows of the parts show that.
+        let needsRows = pass.isTruncated || pass.underReplicated.contains { $0.chunk.part > 0 }
+        progress.underReplicated = needsRows ? nil : pass.underReplicated
         guard pass.isOverdue ? pass.scarce == 0 : pass.underReplicated.isEmpty else {
             self.log.recordObstacle(joint, up: pass.up, missing: pass.underReplicated.count)
             return false
@@ -111,13 +113,16 @@ extension Membership {
             guard let state = await self.read(key) else { return false }
             if let body = state.body { bodies.append(body) }
         }
-        // Records that cannot be read list no chunks; other replicas may have better ones.
+
         switch key {
         case .manifest(let manifest):
             pass.position = manifest.partition
             let records = bodies.compactMap { try? ManifestRecord(decoding: $0) }
             // A deletion may not be chosen: one replica with a sealed manifest is enough.
-            guard let record = records.first(where: { $0.state == .sealed }) else { return true }
+            guard let record = records.first(where: { $0.state == .sealed }) else {
+                return records.count == bodies.count
+                    ? true : await self.migrateStoredChunks(of: manifest, &pass)
+            }
             let isShort = RepairBatch.isShort(record)
             for chunk in record.chunks(of: manifest) {
                 await self.migrate(chunk, as: record.storageClass, isShort: isShort, &pass)
@@ -136,6 +141,39 @@ extension Membership {
             }
         case .object, .upload, .bucket, .layout, .accessKeys, .quotas: break
         }
+        return true
+    }
+
+    /// Migrates the chunks that the nodes have of a manifest whose record cannot be decoded.
+    ///
+    /// Versions have short lists of segments themselves, and so may still be readable.
+    ///
+    /// - Returns: false if a node has stopped responding.
+    private func migrateStoredChunks(of manifest: ManifestID, _ pass: inout ContentPass) async
+        -> Bool
+    {
+        let first = ChunkName(manifest: manifest, part: 0, attempt: 0, index: 0)
+        var names: Set<ChunkName> = []
+        for node in pass.joint.members where pass.up.contains(node) {
+            var after: ChunkName? = first
+            while let last = after {
+                let page = await self.logger.attempt(
+                    "list the chunks of \(manifest) on \(node.short)"
+                ) {
+                    try await self.metadata.caller.chunkNames(
+                        after: last,
+                        on: node,
+                        within: self.chunks.settings.chunkTimeout
+                    )
+                }
+                guard let page else { return false }
+                names.formUnion(page.filter { $0.manifest == manifest })
+                after = page.last?.manifest == manifest ? page.last : nil
+            }
+            // The list begins after the lowest name.
+            if await self.hasIntactCopy(of: first, node) { names.insert(first) }
+        }
+        for chunk in names.sorted() { await self.migrate(chunk, as: .standard, &pass) }
         return true
     }
 

@@ -1,5 +1,6 @@
 import Content
 package import ObjectStore
+import PeerProtocol
 import Register
 import Runtime
 package import StoreModel
@@ -29,12 +30,15 @@ extension MetadataClient {
     }
 
     /// The cached bucket, if it is young enough to be used without a read
-    /// (``MetadataSettings/bucketCacheAge``).
+    /// (``MetadataSettings/bucketCacheAge``), and the own node knows no later generation.
     package func freshCachedBucket(of name: BucketName) -> BucketRecord? {
         let age = self.settings.bucketCacheAge
         guard age > .zero else { return nil }
         let oldest = self.environment.time.now.advanced(by: .zero - age)
-        return self.buckets.activeBucket(name, since: oldest)
+        guard let bucket = self.buckets.activeBucket(name, since: oldest),
+            bucket.generation >= self.local.fence(of: bucket.id)
+        else { return nil }
+        return bucket
     }
 
     /// Runs `work` with the cached bucket while `revalidate` reads it.

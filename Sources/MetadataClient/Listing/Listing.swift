@@ -30,6 +30,9 @@ package struct Listing: Sendable {
     /// Only deleted keys make a page take so many.
     private static let shortPageRounds = 32
 
+    /// Bytes of rows with which a page ends before it is full (2 MiB); ordinary rows take 0.3 KB.
+    private static let pageBytesMax = 2 << 20
+
     /// Growth of the next scan's limit after one with too few entries.
     ///
     /// So a page behind *n* deleted keys takes *n* ÷ 1,000 rounds and three more, however small its
@@ -49,6 +52,8 @@ package struct Listing: Sendable {
         private(set) var entries: [Entry] = []
         /// Entries until the page is full.
         private(set) var left: Int
+        /// Bytes of the rows among the entries.
+        private(set) var bytes = 0
         /// The last common prefix that is known to have a live key or none.
         var decidedGroup: [UInt8]?
         private let weigh: @Sendable ([UInt8]) -> Int
@@ -62,6 +67,7 @@ package struct Listing: Sendable {
             self.entries.append(entry)
             if case .row(_, let record) = entry {
                 self.left -= max(1, self.weigh(record))
+                self.bytes += record.count
             } else {
                 self.left -= 1
             }
@@ -82,7 +88,8 @@ package struct Listing: Sendable {
     /// One page of entries.
     ///
     /// A page that takes too long ends before it is full: with the entries that it has after
-    /// ``shortPageRounds``, and empty after ``MetadataSettings/emptyPageTimeout``.
+    /// ``shortPageRounds``, and empty after ``MetadataSettings/emptyPageTimeout``. So does a page
+    /// whose rows take ``pageBytesMax``.
     ///
     /// - Parameters:
     ///   - subject: The range of rows.
@@ -106,7 +113,9 @@ package struct Listing: Sendable {
             if gathered.left <= 0 { break }
             guard let next = stop ?? round.horizon else { return (gathered.entries, nil) }
             after = gathered.start(behind: next, scan)
-            let isShort = number >= Self.shortPageRounds && !gathered.entries.isEmpty
+            let isShort =
+                number >= Self.shortPageRounds && !gathered.entries.isEmpty
+                || gathered.bytes >= Self.pageBytesMax
             if isShort || self.environment.time.now >= deadline { break }
             rows = min(Limit.scanRows, rows * Self.scanGrowth)
         }
@@ -168,11 +177,18 @@ package struct Listing: Sendable {
 
     // MARK: - Buckets
 
-    /// All buckets that exist, in order of name.
-    package func buckets() async throws(ClusterError) -> [(BucketName, BucketRecord)] {
+    /// All buckets that exist, in order of name, with their documents of these kinds only.
+    ///
+    /// The documents of one bucket can take a megabyte.
+    package func buckets(keeping kinds: [BucketDocument.Kind] = []) async throws(ClusterError) -> [(
+        BucketName, BucketRecord
+    )] {
         var buckets: [(BucketName, BucketRecord)] = []
         var after: [UInt8]?
-        for _ in 0..<Self.roundsMax {
+        var rounds = 0
+        // Each bucket that exists allows a further round, so that large ones hide no others.
+        while rounds < Self.roundsMax + buckets.count {
+            rounds += 1
             let round = try await self.round(
                 ScanRequest(.buckets, after: after, limit: Limit.scanRows)
             )
@@ -182,7 +198,11 @@ package struct Listing: Sendable {
                     case .bucket(let name) = round.key(index)
                 else { continue }
                 do throws(RecordError) {
-                    buckets.append((name, try BucketRecord(decoding: record)))
+                    var bucket = try BucketRecord(decoding: record)
+                    for kind in BucketDocument.Kind.allCases where !kinds.contains(kind) {
+                        bucket.settings[kind] = nil
+                    }
+                    buckets.append((name, bucket))
                 } catch { throw ClusterError(.internalError, "damaged: \(name)", cause: error) }
             }
             guard let horizon = round.horizon else { return buckets }

@@ -4,23 +4,25 @@ package import Register
 package import StoreModel
 
 extension MetadataClient {
-    /// All parts of an upload, as a majority of their replicas has them.
+    /// Visits all parts of an upload in order, as a majority of their replicas has them.
+    ///
+    /// One page is in memory at a time: all parts together can take 400 MB.
     ///
     /// - Parameters:
     ///   - upload: The upload, open or not.
     ///   - key: The register of its object.
     ///   - bucket: Its generation completes parts that only a minority of replicas has; nil stands
     ///     for the bucket's present generation, if the bucket still exists.
-    /// - Returns: the parts by number.
-    /// - Throws: `quorumUnavailable`.
-    package func parts(
+    ///   - visit: Gets each part with its number.
+    /// - Throws: `quorumUnavailable`, or the error of `visit`.
+    package func forEachPart(
         of upload: UploadID,
         _ key: RegisterKey,
-        _ bucket: BucketRecord?
-    ) async throws(ClusterError) -> [PartNumber: PartRecord] {
-        var all: [PartNumber: PartRecord] = [:]
+        _ bucket: BucketRecord?,
+        visit: (PartNumber, PartRecord) throws(ClusterError) -> Void
+    ) async throws(ClusterError) {
         var after: PartNumber?
-        while true {
+        repeat {
             let page = try await self.parts(
                 of: upload,
                 key,
@@ -28,10 +30,34 @@ extension MetadataClient {
                 after: after,
                 limit: Limit.listEntries
             )
-            for (number, record) in page.parts { all[number] = record }
-            guard let next = page.next else { return all }
-            after = next
+            for (number, record) in page.parts { try visit(number, record) }
+            after = page.next
+        } while after != nil
+    }
+
+    /// The parts with these numbers, which are to become one object.
+    ///
+    /// - Throws: `tooFragmented` as soon as they have more runs than an object can; so they take
+    ///   a few megabytes at most.
+    package func parts(
+        _ numbers: [PartNumber],
+        of upload: UploadID,
+        _ key: RegisterKey,
+        _ bucket: BucketRecord
+    ) async throws(ClusterError) -> [PartNumber: PartRecord] {
+        let wanted = Set(numbers)
+        // The object joins at most the two runs at the ends of each part with their neighbours.
+        var runsLeft = Limit.segmentRuns + 2 * wanted.count
+        var parts: [PartNumber: PartRecord] = [:]
+        try await self.forEachPart(of: upload, key, bucket) { number, part throws(ClusterError) in
+            guard wanted.contains(number) else { return }
+            runsLeft -= part.segments.count
+            guard runsLeft >= 0 else { throw ClusterError(.tooFragmented) }
+            parts[number] = part
+            // They are no part of the object.
+            parts[number]?.replaced = []
         }
+        return parts
     }
 
     /// One page of the parts; `next` is the number to continue after, nil at the end.

@@ -29,7 +29,7 @@ extension MetadataClient {
     /// - Throws: if either is not available. The last ones stay in force then.
     package func measureQuotas() async throws(ClusterError) {
         self.quotaLedger.beginMeasurement()
-        let quotas = try await self.quotas()
+        let quotas = try await self.quotas().filter(\.limitsSizes)
         var sizes: [QuotaSubject: Usage]?
         defer { self.quotaLedger.endMeasurement(quotas, sizes: sizes) }
         guard !quotas.isEmpty else { return }

@@ -13,20 +13,24 @@ package final class QuotaLedger: Sendable {
     package struct Amount: Hashable, Sendable {
         package var bytes: Int64 = 0
         package var objects: Int64 = 0
+        package var uploads: Int64 = 0
 
-        package init(bytes: UInt64 = 0, objects: Int64 = 0) {
+        package init(bytes: UInt64 = 0, objects: Int64 = 0, uploads: Int64 = 0) {
+            self.uploads = uploads
             self.bytes = Int64(min(bytes, 1 << 56))
             self.objects = objects
         }
 
         package init(_ usage: Usage) {
             self.bytes = usage.bytes &+ usage.oldBytes &+ usage.uploadBytes
-            self.objects = usage.objects &+ usage.oldVersions
+            self.objects = usage.objects &+ usage.oldVersions &+ usage.markers
+            self.uploads = usage.uploads
         }
 
         mutating func add(_ other: Amount, times: Int64 = 1) {
             self.bytes &+= other.bytes &* times
             self.objects &+= other.objects &* times
+            self.uploads &+= other.uploads &* times
         }
     }
 
@@ -39,19 +43,26 @@ package final class QuotaLedger: Sendable {
         var recent = Amount()
         var inFlight = Amount()
 
-        /// The limit that the amount would exceed; nil if it fits.
-        func limit(exceededBy amount: Amount) -> String? {
-            var total = amount
+        /// The limit that `more` would exceed; nil if it fits.
+        ///
+        /// The write has reserved `held` before, and frees `replaced` when it takes effect. A write
+        /// that does not grow the account always fits.
+        func limit(exceededBy more: Amount, held: Amount, replaced: Amount) -> String? {
+            var (growth, total) = (more, more)
+            growth.add(held)
             for part in [self.measured, self.settling, self.recent, self.inFlight] {
                 total.add(part)
             }
-            if let bytes = self.quota.bytes, amount.bytes > 0, total.bytes > bytes {
-                return "\(bytes) bytes"
+            growth.add(replaced, times: -1)
+            total.add(replaced, times: -1)
+            func exceeds(_ count: KeyPath<Amount, Int64>, _ limit: UInt64?) -> Bool {
+                more[keyPath: count] > 0 && growth[keyPath: count] > 0
+                    && total[keyPath: count] > limit ?? .max
             }
-            if let objects = self.quota.objects, amount.objects > 0, total.objects > objects {
-                return "\(objects) objects"
-            }
-            return nil
+            let (bytes, objects) = (self.quota.bytes, self.quota.objects)
+            if exceeds(\.bytes, bytes) { return "\(bytes ?? 0) bytes" }
+            if exceeds(\.objects, objects) { return "\(objects ?? 0) objects" }
+            return exceeds(\.uploads, objects) ? "\(objects ?? 0) open uploads" : nil
         }
     }
 
@@ -66,9 +77,16 @@ package final class QuotaLedger: Sendable {
 
     /// Reserves room for a write; the caller ends the reservation.
     ///
+    /// The write keeps all of `amount` until the next measurement, although it may have needed
+    /// less: what it replaces can be deleted meanwhile.
+    ///
     /// - Returns: nil if no quota applies.
     /// - Throws: `quotaExceeded`; `notReady` while the node starts.
-    package func reserve(_ amount: Amount, at target: ObjectLocation) throws(ClusterError)
+    package func reserve(
+        _ amount: Amount,
+        at target: ObjectLocation,
+        replacing replaced: Amount = Amount()
+    ) throws(ClusterError)
         -> QuotaReservation?
     {
         guard self.isInitialized else { throw ClusterError(.notReady, "quotas are being read") }
@@ -79,15 +97,25 @@ package final class QuotaLedger: Sendable {
             { accounts[$0] != nil }
         }
         guard !subjects.isEmpty else { return nil }
-        let reservation = QuotaReservation(of: subjects, in: self)
+        let reservation = QuotaReservation(of: subjects, replacing: replaced, in: self)
         try reservation.add(amount)
         return reservation
     }
 
-    func reserve(_ amount: Amount, of subjects: [QuotaSubject]) throws(ClusterError) {
+    fileprivate func reserve(
+        _ amount: Amount,
+        held: Amount,
+        replaced: Amount,
+        of subjects: [QuotaSubject]
+    ) throws(ClusterError) {
         try self.accounts.withLock { accounts throws(ClusterError) in
             for subject in subjects {
-                guard let limit = accounts[subject]?.limit(exceededBy: amount) else { continue }
+                let limit = accounts[subject]?.limit(
+                    exceededBy: amount,
+                    held: held,
+                    replaced: replaced
+                )
+                guard let limit else { continue }
                 let holder =
                     if case .bucket = subject { "the bucket" } else { "the bucket's owner" }
                 throw ClusterError(.quotaExceeded, "\(holder) has a quota of \(limit)")
@@ -104,6 +132,7 @@ package final class QuotaLedger: Sendable {
                 // The quota may have been removed and set again meanwhile.
                 account.inFlight.bytes = max(0, account.inFlight.bytes)
                 account.inFlight.objects = max(0, account.inFlight.objects)
+                account.inFlight.uploads = max(0, account.inFlight.uploads)
                 if isStored { account.recent.add(amount) }
                 accounts[subject] = account
             }
@@ -146,17 +175,24 @@ package final class QuotaLedger: Sendable {
 /// The room that one write takes in the quotas of its bucket and its owner.
 package final class QuotaReservation: Sendable {
     private let subjects: [QuotaSubject]
+    private let replaced: QuotaLedger.Amount
     private let ledger: QuotaLedger
     private let amount = Mutex(QuotaLedger.Amount())
 
-    fileprivate init(of subjects: [QuotaSubject], in ledger: QuotaLedger) {
+    fileprivate init(
+        of subjects: [QuotaSubject],
+        replacing replaced: QuotaLedger.Amount,
+        in ledger: QuotaLedger
+    ) {
+        self.replaced = replaced
         self.subjects = subjects
         self.ledger = ledger
     }
 
     /// - Throws: `quotaExceeded`; the reservation stays as it was.
     package func add(_ more: QuotaLedger.Amount) throws(ClusterError) {
-        try self.ledger.reserve(more, of: self.subjects)
+        let held = self.amount.withLock { $0 }
+        try self.ledger.reserve(more, held: held, replaced: self.replaced, of: self.subjects)
         self.amount.withLock { $0.add(more) }
     }
 

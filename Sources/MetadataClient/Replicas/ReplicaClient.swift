@@ -42,7 +42,7 @@ final class ReplicaClient: Sendable {
     let selector: ReplicaSelector
     let hedgeTimer: HedgeTimer
     let own: NodeID
-    private let local: any LocalStorage
+    let local: any LocalStorage
     private let health: NodeHealth
     private let detachedLists: DetachedListCache
 

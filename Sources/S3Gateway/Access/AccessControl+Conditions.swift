@@ -26,7 +26,12 @@ extension AccessControl {
         default: return
         }
         guard comparesObject else { return }
-        try await self.checkReading(of: request.object, version: request.version(), request)
+        try await self.checkReading(
+            of: request.object,
+            version: request.version(),
+            request,
+            request.policyContext(version: nil)
+        )
     }
 
     /// Throws unless the sender may read the object, or may know that there is none.
@@ -37,15 +42,18 @@ extension AccessControl {
     func checkReading(
         of name: ObjectName,
         version: VersionName?,
-        _ request: GatewayRequest
+        _ request: GatewayRequest,
+        _ context: PolicyContext
     ) async throws(S3Error) {
         guard let access = try request.sender.bound(by: request.access) else { return }
         let (action, authority) = S3Operation.getObject.access(request, hasVersion: version != nil)
+        var context = context
+        context["s3:VersionId"] = version.map { [$0.description] }
         let authorization = try access.authorization(
             action,
             authority,
             key: name.key,
-            try request.policyContext(version: version?.description)
+            context
         )
         guard authorization.verdict == .open else { return }
         let object: any ObjectHandle

@@ -39,6 +39,10 @@ final class AccessControl: StoreClient {
         let access = await self.access(of: request.sender, to: try await self.bucket(request))
         // The keys of a DeleteObjects are authorized one by one, a part together with its upload.
         guard operation != .deleteObjects, operation != .getPart else {
+            if operation == .deleteObjects, request.sender.user == nil, !access.hasPolicy {
+                // No key can be allowed without this: the body need not be waited for.
+                _ = try access.authorization(action, authority, key: nil, PolicyContext())
+            }
             return request.with(.none, access: access)
         }
         let authorization = try access.authorization(
@@ -57,50 +61,67 @@ final class AccessControl: StoreClient {
         await BucketAccess(sender, bucket) { await self.credentials.users() }
     }
 
-    /// Authorizes reading the source of a copy or rename, by the same rules as GetObject.
+    /// Authorizes reading the source of a part copy, by the same rules as GetObject.
     func authorizeSource(
         _ source: CopySource,
         _ request: GatewayRequest
     ) async throws(S3Error) -> Authorization {
-        guard !request.sender.isRoot else { return .root }
-        var subject = request.subject
-        subject.source = source
-        let bucket: BucketSummary
-        if let own = request.access?.bucket, own.name == source.bucket {
-            bucket = own
-        } else {
-            bucket = try await self.withS3Errors(subject) { () throws(ClusterError) in
-                do throws(ClusterError) {
-                    return try await self.store.bucket(source.bucket)
-                } catch {
-                    guard error.code == .bucketNotFound else { throw error }
-                    throw ClusterError(.sourceBucketNotFound)
-                }
-            }
-        }
-        let hasVersion = source.version != nil
-        let (action, authority) = S3Operation.getObject.access(request, hasVersion: hasVersion)
-        return try await self.access(of: request.sender, to: bucket).authorization(
+        try Self.authorization(toRead: source, try await self.access(to: source, request), request)
+    }
+
+    /// `access` is that of the source's bucket, or nil for the root user.
+    static func authorization(
+        toRead source: CopySource,
+        _ access: BucketAccess?,
+        _ request: GatewayRequest,
+        as operation: S3Operation = .getObject,
+        also further: [String] = []
+    ) throws(S3Error) -> Authorization {
+        guard let access else { return .root }
+        let (action, authority) = operation.access(request, hasVersion: source.version != nil)
+        return try access.authorization(
             action,
+            also: further,
             authority,
             key: source.key,
             try request.policyContext(version: source.version)
         )
     }
 
+    /// The access control of the source's bucket; nil for the root user.
+    func access(to source: CopySource, _ request: GatewayRequest) async throws(S3Error)
+        -> BucketAccess?
+    {
+        guard !request.sender.isRoot else { return nil }
+        if let own = request.access, own.bucket.name == source.bucket { return own }
+        var subject = request.subject
+        subject.source = source
+        let bucket = try await self.withS3Errors(subject) { () throws(ClusterError) in
+            do throws(ClusterError) {
+                return try await self.store.bucket(source.bucket)
+            } catch {
+                guard error.code == .bucketNotFound else { throw error }
+                throw ClusterError(.sourceBucketNotFound)
+            }
+        }
+        return await self.access(of: request.sender, to: bucket)
+    }
+
     /// Authorizes the deletion of one key: in a DeleteObjects, or as the source of a rename.
     ///
-    /// `etag` is its condition, as the client wrote it.
+    /// `etag` is its condition, as the client wrote it, and `context` that of the request.
     func checkDeletion(
         of key: ObjectKey,
         version: String?,
         ifMatch etag: String?,
-        _ request: GatewayRequest
+        _ request: GatewayRequest,
+        _ context: PolicyContext
     ) throws(S3Error) {
         guard let access = try request.sender.bound(by: request.access) else { return }
         let hasVersion = version != nil
         let (action, authority) = S3Operation.deleteObject.access(request, hasVersion: hasVersion)
-        var context = try request.policyContext(version: version)
+        var context = context
+        context["s3:VersionId"] = version.map { [$0] }
         context["s3:if-match"] = etag.map { [$0] }
         _ = try access.authorization(action, authority, key: key, context)
     }
@@ -240,7 +261,7 @@ final class AccessControl: StoreClient {
         }
     }
 
-    private static func grants(
+    static func grants(
         _ canned: String,
         _ owner: String,
         _ bucketOwner: String?

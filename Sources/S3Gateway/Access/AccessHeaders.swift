@@ -26,7 +26,7 @@ enum AccessHeaders: Hashable, Sendable {
         "bucket-owner-read", "bucket-owner-full-control", "log-delivery-write",
     ]
 
-    private static let permissions: [(header: String, permission: Permission)] = [
+    static let permissions: [(header: String, permission: Permission)] = [
         ("x-amz-grant-read", .read), ("x-amz-grant-write", .write),
         ("x-amz-grant-read-acp", .readAccess), ("x-amz-grant-write-acp", .writeAccess),
         ("x-amz-grant-full-control", .fullControl),

@@ -41,6 +41,8 @@ struct Authorization: Sendable {
     let hasSignature: Bool
     var verdict: Verdict
     /// Whether the sender may list the bucket, and so may learn which keys exist.
+    ///
+    /// False unless the action is one on an existing object.
     var mayList: Bool
     /// Whether the bucket ignores public grants (`IgnorePublicAcls`).
     let ignoresPublicGrants: Bool
@@ -65,7 +67,7 @@ struct Authorization: Sendable {
             request.context.add(existingTags: object.tags)
             switch deferred.access.decision(on: request) {
             case .allowed: verdict = .allowed
-            case .denied: throw S3Error(.accessDenied)
+            case .denied: throw deferred.access.denial
             case .silent: break
             }
         }

@@ -1,6 +1,7 @@
 import ObjectStore
 import S3Protocol
 import StoreModel
+import Synchronization
 
 /// Access control of a bucket for one sender: ACL, policy and settings combined.
 ///
@@ -12,6 +13,10 @@ final class BucketAccess: Sendable {
     private let policy: BucketPolicy?
     private let block: PublicAccessBlock
     private let isOfOwnersAccount: Bool
+    private let dependsOnTags: Bool
+    /// Whether the policy is public, and so applies only to users of the owner's account.
+    private let isRestricted: Bool
+    private let stepsLeft = Atomic(PolicyBudget.requestSteps)
 
     /// `users` is called only if the settings make the owner's account count.
     init(
@@ -25,11 +30,28 @@ final class BucketAccess: Sendable {
         self.policy = bucket.settings[.policy].map {
             BucketPolicy(stored: $0, bucket: bucket.name.text)
         }
+        self.dependsOnTags = self.policy?.dependsOnTags ?? false
+        self.isRestricted = self.block.restrictsPublicBuckets && self.policy?.isPublic == true
         var isOfOwnersAccount = false
         if self.block.restrictsPublicBuckets, let account = sender.user?.account {
             isOfOwnersAccount = await users().account(of: bucket.settings.access.owner) == account
         }
         self.isOfOwnersAccount = isOfOwnersAccount
+    }
+
+    var hasPolicy: Bool { self.policy != nil }
+
+    /// The steps of ``PolicyBudget`` that the decisions have taken so far.
+    var stepsSpent: Int { PolicyBudget.requestSteps - self.stepsLeft.load(ordering: .relaxed) }
+
+    /// The error for a request that the policy has denied.
+    var denial: S3Error {
+        guard self.stepsSpent > PolicyBudget.requestSteps else { return S3Error(.accessDenied) }
+        return S3Error(
+            .accessDenied,
+            "The bucket policy takes too many steps for this request. Send fewer keys or "
+                + "shorter headers, or simplify the policy."
+        )
     }
 
     var ownership: ObjectOwnership { ObjectOwnership(of: self.bucket.settings) }
@@ -54,15 +76,18 @@ final class BucketAccess: Sendable {
             sender: self.sender.recordID,
             hasSignature: self.sender.user != nil,
             verdict: .open,
-            mayList: self.mayList(context),
+            mayList: false,
             ignoresPublicGrants: self.block.ignoresPublicAcls,
             enforcedOwner: self.ownership == .enforced ? self.owner : nil
         )
         let decision = self.decision(on: request)
-        if case .object = authority, let policy = self.policy, policy.dependsOnTags {
+        if case .object = authority { authorization.mayList = self.mayList(context) }
+        if case .object = authority, let policy = self.policy, self.dependsOnTags {
             // Decisions that depend on tags are made when the object is known. Without an object
             // there are no tags.
-            guard !policy.deniesRegardlessOfTags(request) else { throw S3Error(.accessDenied) }
+            guard !self.withBudget({ policy.deniesRegardlessOfTags(request, &$0) }) else {
+                throw self.denial
+            }
             authorization.deferred = .init(access: self, request: request)
             authorization.mayList = authorization.mayList && decision != .denied
             return authorization
@@ -70,7 +95,7 @@ final class BucketAccess: Sendable {
         switch decision {
         case .allowed: authorization.verdict = .allowed
         case .denied where self.isOwner && Self.ofPolicies.contains(action): break
-        case .denied: throw S3Error(.accessDenied)
+        case .denied: throw self.denial
         case .silent: break
         }
         switch authority {
@@ -114,14 +139,25 @@ final class BucketAccess: Sendable {
     /// The policy's decision, limited by the bucket's public access block.
     func decision(on request: BucketPolicy.DecisionRequest) -> BucketPolicy.Decision {
         guard let policy = self.policy else { return .silent }
-        let decision = policy.decision(on: request)
+        let decision = self.withBudget { policy.decision(on: request, &$0) }
         // A public policy applies only to users of the owner's account (`RestrictPublicBuckets`).
-        if decision == .allowed, self.block.restrictsPublicBuckets, policy.isPublic,
-            !self.isOwner, !self.isOfOwnersAccount
-        {
+        if decision == .allowed, self.isRestricted, !self.isOwner, !self.isOfOwnersAccount {
             return .silent
         }
         return decision
+    }
+
+    /// Runs one evaluation; one that exceeds its budget uses up that of the request.
+    private func withBudget<Value>(_ evaluate: (inout PolicyBudget) -> Value) -> Value {
+        let left = self.stepsLeft.load(ordering: .relaxed)
+        let granted = min(left, PolicyBudget.decisionSteps)
+        var budget = PolicyBudget(steps: granted)
+        let value = evaluate(&budget)
+        self.stepsLeft.store(
+            budget.isExceeded ? -1 : left - granted + budget.steps,
+            ordering: .relaxed
+        )
+        return value
     }
 
     private func request(

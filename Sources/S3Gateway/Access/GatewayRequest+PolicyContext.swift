@@ -54,6 +54,12 @@ extension GatewayRequest {
         of operation: S3Operation
     ) throws(S3Error) -> PolicyContext {
         var context = try self.policyContext(version: version)
+        context.pending = self.inheritance(of: operation)
+        // A header that the operation ignores satisfies no condition.
+        if operation == .renameObject || self.isForm {
+            context[PolicyConditionKey.copySource] = nil
+            context["s3:x-amz-metadata-directive"] = nil
+        }
         switch operation {
         case .putObject, .copyObject, .completeMultipartUpload, .renameObject:
             context["s3:ObjectCreationOperation"] = ["true"]
@@ -67,6 +73,15 @@ extension GatewayRequest {
         default: break
         }
         return context
+    }
+
+    /// What the object that the operation creates takes from its source, whatever the headers say.
+    func inheritance(of operation: S3Operation) -> Set<PolicyContext.Inheritance> {
+        switch operation {
+        case .renameObject: [.tags, .accessList, .storageClass, .websiteRedirect]
+        case .copyObject where self.headers.first("x-amz-tagging-directive") != "REPLACE": [.tags]
+        default: []
+        }
     }
 
     private func add(_ verified: VerifiedSignature, _ user: S3User, to context: inout PolicyContext)

@@ -88,8 +88,9 @@ extension S3Operation {
         case .putObject, .copyObject, .createMultipartUpload:
             let names = request.headers.map(\.name)
             let hasACL = names.contains { $0 == "x-amz-acl" || $0.hasPrefix("x-amz-grant-") }
+            let hasTags = names.contains("x-amz-tagging") && request.inheritance(of: self).isEmpty
             return (hasACL ? ["s3:PutObjectAcl"] : [])
-                + (names.contains("x-amz-tagging") ? ["s3:PutObjectTagging"] : [])
+                + (hasTags ? ["s3:PutObjectTagging"] : [])
         default: return []
         }
     }

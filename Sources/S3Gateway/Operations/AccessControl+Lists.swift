@@ -22,6 +22,13 @@ extension AccessControl {
     func setAccessList(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
         let headers = try AccessHeaders.read(request.headers)
         let body = try await request.wholeBody(bytesMax: Self.bytesMax)
+        if headers != nil, !body.isEmpty, request.access?.hasPolicy == true {
+            // The policy has judged the headers, but the list of the body would take effect.
+            throw S3Error(
+                .invalidRequest,
+                "Specify the ACL in headers or in the body, not in both."
+            )
+        }
         let settings = try await self.bucket(request).settings
         let ownership = ObjectOwnership(of: settings)
         if ownership == .enforced {
@@ -45,6 +52,7 @@ extension AccessControl {
             )
         } else {
             list = try await self.list(parsing: body, owner: owner)
+
         }
         try Self.check(list, PublicAccessBlock(of: settings))
         let version = try request.version()

@@ -15,15 +15,26 @@ extension CopyOperations {
         }
         let source = CopySource(target.bucket, key)
         request.record.update { $0.source = "\(source.bucket)/\(source.key)" }
-        let authorization = try await self.accessControl.authorizeSource(source, request)
+        let authorization = try await SourceAuthorization(
+            of: .renameObject,
+            from: source,
+            request,
+            self.accessControl
+        )
         let etag = request.headers.first("x-amz-rename-source-if-match")
-        try self.accessControl.checkDeletion(of: key, version: nil, ifMatch: etag, request)
+        try self.accessControl.checkDeletion(
+            of: key,
+            version: nil,
+            ifMatch: etag,
+            request,
+            request.policyContext(version: nil)
+        )
         var subject = request.subject
         subject.source = source
         var rename = Self.renameRequest(key, request, authorization)
         rename.token = request.renameToken
         subject.condition = RenameConditions.first(of: request.headers)
-        _ = try await self.withS3Errors(subject, redactedFor: authorization) {
+        _ = try await self.withS3Errors(subject, redactedFor: authorization.reading) {
             () throws(ClusterError) in
             try await self.store.rename(rename)
         }
@@ -33,7 +44,7 @@ extension CopyOperations {
     private static func renameRequest(
         _ key: ObjectKey,
         _ request: GatewayRequest,
-        _ authorization: Authorization
+        _ authorization: SourceAuthorization
     ) -> RenameRequest {
         let target = request.object
         let now = request.now
@@ -45,7 +56,7 @@ extension CopyOperations {
             in: target.bucket,
             sourceCheck: { summary throws(ClusterError) in
                 do throws(S3Error) {
-                    try authorization.check(.read, on: summary)
+                    try authorization.check(summary)
                     try ofSource.checkCopy(of: summary, now: now)
                 } catch {
                     throw ClusterError(.sourcePreconditionFailed, cause: error)

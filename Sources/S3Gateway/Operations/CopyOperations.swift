@@ -29,13 +29,18 @@ final class CopyOperations: StoreClient {
         var subject = request.subject
         subject.source = directives.source
         subject.condition = directives.condition.header
-        let authorization = try await self.accessControl.authorizeSource(directives.source, request)
+        let authorization = try await SourceAuthorization(
+            of: .copyObject,
+            from: directives.source,
+            request,
+            self.accessControl
+        )
         var copy = self.copyRequest(directives, request, authorization)
         copy.access = try await self.accessControl.newObjectAccess(request)
         let keepAlive = KeepAliveResponse(self.store, self.settings, request, identity)
         return try await keepAlive.respond(root: "CopyObjectResult", stopping: .withClient) {
             [subject, copy] () async throws(S3Error) in
-            let copied = try await self.withS3Errors(subject, redactedFor: authorization) {
+            let copied = try await self.withS3Errors(subject, redactedFor: authorization.reading) {
                 () throws(ClusterError) in
                 try await request.record.recordingCancellation { () throws(ClusterError) in
                     try await self.store.copy(copy)
@@ -52,7 +57,7 @@ final class CopyOperations: StoreClient {
     private func copyRequest(
         _ directives: CopyDirectives,
         _ request: GatewayRequest,
-        _ authorization: Authorization
+        _ authorization: SourceAuthorization
     ) -> CopyRequest {
         let source = ObjectName(directives.source.bucket, directives.source.key)
         let target = request.object
@@ -69,7 +74,7 @@ final class CopyOperations: StoreClient {
             sizeMax: sizeMax,
             sourceCheck: { summary throws(ClusterError) in
                 do throws(S3Error) {
-                    try authorization.check(.read, on: summary)
+                    try authorization.check(summary)
                     try directives.sourceConditions.checkCopy(of: summary, now: now)
                     if isSelfCopy, !directives.changesSomething { throw CopyDirectives.selfCopy }
                     guard summary.size <= sizeMax else { throw CopyDirectives.tooLarge(sizeMax) }

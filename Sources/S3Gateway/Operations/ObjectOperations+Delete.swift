@@ -1,6 +1,7 @@
 import HTTPServer
 import NIOHTTP1
 import ObjectStore
+import Runtime
 import S3Protocol
 import StoreModel
 
@@ -33,14 +34,15 @@ extension ObjectOperations {
             parsing: try await request.wholeBody(bytesMax: DeleteList.bodyBytes)
         )
         _ = try await self.bucket(request)
-        let results = await self.delete(list.entries, request)
+        let results = try await self.delete(list.entries, request)
         let document = XMLWriter.document("DeleteResult") { writer in
             for (entry, result) in zip(list.entries, results) {
                 switch result {
                 case .failure(let failure):
                     writer.element("Error") { writer in
-                        writer.element("Key", entry.key)
-                        writer.element("VersionId", ifPresent: entry.version)
+
+                        writer.element("Key", Self.shortened(entry.key))
+                        writer.element("VersionId", ifPresent: entry.version.map(Self.shortened))
                         writer.element("Code", failure.code.rawValue)
                         writer.element("Message", failure.message)
                     }
@@ -63,15 +65,32 @@ extension ObjectOperations {
         return .xml(document)
     }
 
+    /// Cuts an invalid name, which can be as long as the body, and six times that when escaped.
+    private static func shortened(_ name: String) -> String {
+        String(decoding: name.utf8.prefix(2 * Limit.keyBytes), as: UTF8.self)
+    }
+
     /// Deletes the authorized entries together; returns the results of all entries in order.
-    private func delete(_ entries: [DeleteList.Entry], _ request: GatewayRequest) async -> [Result<
-        DeleteResult, S3Error
-    >] {
+    private func delete(_ entries: [DeleteList.Entry], _ request: GatewayRequest)
+        async throws(S3Error) -> [Result<
+            DeleteResult, S3Error
+        >]
+    {
         var results: [Result<DeleteResult, S3Error>] = []
         var deletions: [(place: Int, deletion: DeleteRequest)] = []
+        let context =
+            try request.access == nil ? PolicyContext() : request.policyContext(version: nil)
+        var pausedAt = 0
         for (place, entry) in entries.enumerated() {
+            if let steps = request.access?.stepsSpent, steps - pausedAt > PolicyBudget.decisionSteps
+            {
+                // The event loop serves others meanwhile, and notices a closed connection.
+                pausedAt = steps
+                await request.record.time.sleep(for: .milliseconds(1))
+                if await request.exchange.body.isAbandoned() { throw S3Error(.requestTimeout) }
+            }
             do throws(S3Error) {
-                deletions.append((place, try await self.deletion(entry, request)))
+                deletions.append((place, try await self.deletion(entry, request, context)))
                 results.append(.failure(S3Error(.internalError)))
             } catch {
                 results.append(.failure(error))
@@ -88,7 +107,8 @@ extension ObjectOperations {
     /// Authorizes an entry, and translates it for the store.
     private func deletion(
         _ entry: DeleteList.Entry,
-        _ request: GatewayRequest
+        _ request: GatewayRequest,
+        _ context: PolicyContext
     ) async throws(S3Error) -> DeleteRequest {
         let version = entry.version.flatMap { VersionName($0) }
         guard version != nil || entry.version == nil else { throw S3Error(.noSuchVersion) }
@@ -97,10 +117,11 @@ extension ObjectOperations {
             of: name.key,
             version: entry.version,
             ifMatch: entry.etag,
-            request
+            request,
+            context
         )
         if entry.condition.comparesObject {
-            try await self.accessControl.checkReading(of: name, version: version, request)
+            try await self.accessControl.checkReading(of: name, version: version, request, context)
         }
         return DeleteRequest(
             name: name,

@@ -15,7 +15,9 @@ extension S3Service {
     /// PutObject.
     func postObject(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
         let reader = try Self.reader(of: request)
-        let (fields, filename) = try await reader.fields()
+        let (fields, filename) = try await self.forms.pending(request.exchange) {
+            () throws(S3Error) in try await reader.fields()
+        }
         let form = try PostForm(fields, filename: filename)
         request.record.recordContentBegin()
         request.record.update {

@@ -19,11 +19,21 @@ extension BucketPolicy.Statement {
                 )
             }
         }
-        for pattern in self.actions.patterns { try self.check(pattern) }
+        let kinds = [PolicyAction.Resource.bucket, .object].filter(self.mayMatch)
+        // Keys with the same actions pass or fail together, and there are few such groups.
+        var groups: Set<Set<String>> = []
+        let keys = self.conditions.map(\.key).filter {
+            !$0.actions.isEmpty && groups.insert($0.actions).inserted
+        }
+        for pattern in self.actions.patterns { try self.check(pattern, on: kinds, with: keys) }
     }
 
-    private func check(_ pattern: PolicyPattern) throws(S3Error) {
-        let actions = PolicyAction.matching(Wildcard(pattern.text))
+    private func check(
+        _ pattern: PolicyPattern,
+        on kinds: [PolicyAction.Resource],
+        with keys: [PolicyConditionKey]
+    ) throws(S3Error) {
+        let actions = PolicyAction.matching(pattern.text)
         guard !actions.isEmpty else {
             throw .malformedPolicy(
                 "Policy has invalid action: \"\(pattern.text)\" matches no action of S3 on buckets "
@@ -31,14 +41,14 @@ extension BucketPolicy.Statement {
             )
         }
         guard !self.actions.isNegated else { return }
-        let reachable = actions.filter { self.mayMatch($0.resource) }
+        let reachable = actions.filter { kinds.contains($0.resource) }
         guard !reachable.isEmpty else {
             throw .malformedPolicy(
                 "Action does not apply to any resource(s) in statement: \"\(pattern.text)\" is for "
                     + (actions.contains { $0.resource == .bucket } ? "the bucket" : "objects")
             )
         }
-        for key in self.conditions.map(\.key) {
+        for key in keys {
             guard reachable.contains(where: { key.applies(to: $0.name) }) else {
                 throw .malformedPolicy(
                     "Conditions do not apply to combination of actions and resources in statement: "

@@ -55,30 +55,85 @@ struct BucketPolicy: Hashable, Sendable {
         ///
         /// A pattern with a variable that has no value in the request matches nothing. Whether its
         /// negation matches is undefined in S3: here it does in a `Deny` statement only.
-        func contains(_ text: String, in context: PolicyContext, isDenying: Bool) -> Bool {
-            let results = self.patterns.map { pattern in
-                pattern.elements(in: context).map { Wildcard.matches($0, text) }
+        func contains(
+            _ text: [Wildcard.Element],
+            in context: PolicyContext,
+            isDenying: Bool,
+            _ budget: inout PolicyBudget
+        ) -> Bool {
+            var isUndefined = false
+            for pattern in self.patterns {
+                guard let elements = pattern.elements(in: context, &budget) else {
+                    isUndefined = true
+                    continue
+                }
+                if Wildcard.matches(elements, text, &budget) { return !self.isNegated }
             }
-            if results.contains(true) { return !self.isNegated }
-            return self.isNegated && (isDenying || !results.contains(nil))
+            return self.isNegated && (isDenying || !isUndefined)
         }
     }
 
     var statements: [Statement]
 
     /// Evaluates all statements: an explicit denial takes precedence.
-    func decision(on request: DecisionRequest) -> Decision {
-        if self.statements.contains(where: { $0.denies(request) }) { return .denied }
-        let isAllowed = self.statements.contains { $0.isAllowing && $0.matches(request) }
-        return isAllowed ? .allowed : .silent
+    ///
+    /// - Returns: `denied` also if the budget is exceeded.
+    func decision(on request: DecisionRequest, _ budget: inout PolicyBudget) -> Decision {
+        if Self.denies(request, by: self.statements, &budget) { return .denied }
+        let isAllowed = Self.matches(request, self.statements.lazy.filter(\.isAllowing), &budget)
+        return budget.isExceeded ? .denied : isAllowed ? .allowed : .silent
+    }
+
+    private static func denies(
+        _ request: DecisionRequest,
+        by statements: [Statement],
+        _ budget: inout PolicyBudget
+    ) -> Bool {
+        ([request.action] + request.furtherActions).contains { action in
+            var request = request
+            request.action = action
+            return Self.matches(request, statements.lazy.filter { !$0.isAllowing }, &budget)
+        } || budget.isExceeded
+    }
+
+    /// Whether one of the statements matches the request.
+    private static func matches(
+        _ request: DecisionRequest,
+        _ statements: some Sequence<Statement>,
+        _ budget: inout PolicyBudget
+    ) -> Bool {
+        let action = Wildcard.characters(request.action.lowercased())
+        let resource = Wildcard.characters(request.resource)
+        let context = request.context
+        return budget.spend(resource.count)
+            && statements.contains { statement in
+                let isDenying = !statement.isAllowing
+                return budget.spend(16 + 8 * statement.principals.names.count)
+                    && statement.principals.contains(request.principal)
+                    && statement.actions.contains(
+                        action,
+                        in: context,
+                        isDenying: isDenying,
+                        &budget
+                    )
+                    && statement.resources.contains(
+                        resource,
+                        in: context,
+                        isDenying: isDenying,
+                        &budget
+                    )
+                    && statement.conditions.allSatisfy {
+                        $0.holds(for: request, isDenying: isDenying, &budget)
+                    }
+            }
     }
 
     /// Whether a decision may depend on tags that the object has or that the request gives it.
     var dependsOnTags: Bool { self.statements.contains(where: \.dependsOnTags) }
 
     /// Whether the request is denied regardless of tags.
-    func deniesRegardlessOfTags(_ request: DecisionRequest) -> Bool {
-        self.statements.contains { !$0.dependsOnTags && $0.denies(request) }
+    func deniesRegardlessOfTags(_ request: DecisionRequest, _ budget: inout PolicyBudget) -> Bool {
+        Self.denies(request, by: self.statements.filter { !$0.dependsOnTags }, &budget)
     }
 
     /// Whether a statement allows something to the public.
@@ -97,23 +152,6 @@ extension BucketPolicy.Statement {
         self.conditions.contains { $0.key.dependsOnTags }
     }
 
-    fileprivate func denies(_ request: BucketPolicy.DecisionRequest) -> Bool {
-        guard !self.isAllowing else { return false }
-        return ([request.action] + request.furtherActions).contains { action in
-            var request = request
-            request.action = action
-            return self.matches(request)
-        }
-    }
-
-    fileprivate func matches(_ request: BucketPolicy.DecisionRequest) -> Bool {
-        let isDenying = !self.isAllowing
-        let (action, resource, context) = (request.action, request.resource, request.context)
-        return self.principals.contains(request.principal)
-            && self.actions.contains(action.lowercased(), in: context, isDenying: isDenying)
-            && self.resources.contains(resource, in: context, isDenying: isDenying)
-            && self.conditions.allSatisfy { $0.holds(for: request, isDenying: isDenying) }
-    }
 }
 
 extension S3Error {

@@ -13,9 +13,12 @@ struct PolicyAction: Hashable, Sendable {
     let resource: Resource
 
     /// The actions that a pattern matches; `pattern` in lower case, with `s3:` or `*`.
-    static func matching(_ pattern: Wildcard) -> [PolicyAction] {
-        Self.all.filter { pattern.matches("s3:\($0.name)") }
+    static func matching(_ pattern: String) -> [PolicyAction] {
+        let elements = Wildcard.elements(pattern)
+        return zip(Self.all, Self.texts).filter { Wildcard.matches(elements, $1) }.map(\.0)
     }
+
+    private static let texts = Self.all.map { Wildcard.characters("s3:\($0.name)") }
 
     private static let all: [PolicyAction] =
         Self.ofBuckets.split(whereSeparator: \.isWhitespace)

@@ -23,11 +23,20 @@ struct PolicyCondition: Hashable, Sendable {
     ///
     /// The result can be undefined: a variable without a value, or two tags whose keys differ only
     /// in case. Then the condition holds in a `Deny` statement only.
-    func holds(for request: BucketPolicy.DecisionRequest, isDenying: Bool) -> Bool {
+    /// A condition on a key whose value is not known yet holds in an `Allow` statement only.
+    func holds(
+        for request: BucketPolicy.DecisionRequest,
+        isDenying: Bool,
+        _ budget: inout PolicyBudget
+    ) -> Bool {
+        guard budget.spend(256 + 4 * self.key.name.utf8.count) else { return false }
+        if request.context.isPending(self.key) { return !isDenying }
         let found =
             self.key.applies(to: request.actionName)
             ? request.context[self.key.name] : nil
-        if self.comparison.kind == .null { return self.values.contains(.bool(found == nil)) }
+        if self.comparison.kind == .null {
+            return budget.spend(8 * self.values.count) && self.values.contains(.bool(found == nil))
+        }
         let quantifier = self.comparison.quantifier
         guard let found, quantifier == .one || found.contains(where: { !$0.isEmpty }) else {
             return switch quantifier {
@@ -37,7 +46,7 @@ struct PolicyCondition: Hashable, Sendable {
             }
         }
         func holds(_ text: String) -> Bool {
-            let results = self.values.map { self.matches(text, $0, request.context) }
+            let results = self.matches(text, request.context, &budget)
             if results.contains(true) { return !self.comparison.isNegated }
             return self.comparison.isNegated && (isDenying || !results.contains(nil))
         }
@@ -45,32 +54,66 @@ struct PolicyCondition: Hashable, Sendable {
             ? found.contains(where: holds) : found.allSatisfy(holds)
     }
 
-    /// - Returns: nil if a variable of the value has none in this request.
-    private func matches(_ text: String, _ value: Value, _ context: PolicyContext) -> Bool? {
-        switch (value, self.comparison.kind) {
-        case (.pattern(let pattern), let kind):
-            guard let elements = pattern.elements(in: context) else { return nil }
-            if kind == .arn { return Self.matchesARN(text, elements) }
-            return Wildcard.matches(elements, text, ignoringCase: kind == .stringIgnoringCase)
-        case (.number(let number), .number(let order)):
-            return Self.number(text).map { order.holds($0, number) } ?? false
-        case (.date(let date), .date(let order)):
-            return Self.date(text).map { order.holds($0, date) } ?? false
-        case (.bool(let bool), _): return text.lowercased() == String(bool)
-        case (.address(let range), _): return AddressRange(text).map(range.contains) ?? false
-        default: preconditionFailure("\(value) does not belong to \(self.comparison)")
+    /// For each value of the condition, whether the text matches it; nil if a variable of the value
+    /// has none in this request.
+    private func matches(_ text: String, _ context: PolicyContext, _ budget: inout PolicyBudget)
+        -> [Bool?]
+    {
+        guard budget.spend(8 * (text.utf8.count + self.values.count)) else { return [] }
+        switch self.comparison.kind {
+        case .number(let order):
+            let found = Self.number(text)
+            return self.values.map {
+                if case .number(let value) = $0, let found {
+                    order.holds(found, value)
+                } else {
+                    false
+                }
+            }
+        case .date(let order):
+            let found = Self.date(text)
+            return self.values.map {
+                if case .date(let value) = $0, let found {
+                    order.holds(found, value)
+                } else {
+                    false
+                }
+            }
+        case .bool, .null:
+            let found = Bool(text.lowercased()).map(Value.bool)
+            return self.values.map { $0 == found }
+        case .address:
+            let found = AddressRange(text)
+            return self.values.map {
+                if case .address(let range) = $0, let found { range.contains(found) } else { false }
+            }
+        case .string, .stringIgnoringCase, .stringLike, .arn:
+            let ignoresCase = self.comparison.kind == .stringIgnoringCase
+            let found = Wildcard.characters(ignoresCase ? text.lowercased() : text)
+            return self.values.map { value in
+                guard case .pattern(let pattern) = value,
+                    let elements = pattern.elements(in: context, &budget)
+                else { return nil }
+                if self.comparison.kind == .arn { return Self.matchesARN(found, elements, &budget) }
+                guard ignoresCase else { return Wildcard.matches(elements, found, &budget) }
+                return budget.spend(32 * elements.count) && elements.flatMap(\.lowercased) == found
+            }
         }
     }
 
-    private static func matchesARN(_ text: String, _ elements: [Wildcard.Element]) -> Bool {
-        let patterns = elements.split(
-            separator: .exactly(":"),
-            maxSplits: 5,
-            omittingEmptySubsequences: false
-        )
-        let parts = text.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false)
-        return patterns.count == parts.count
-            && zip(patterns, parts).allSatisfy { Wildcard.matches(Array($0), $1) }
+    private static func matchesARN(
+        _ text: [Wildcard.Element],
+        _ pattern: [Wildcard.Element],
+        _ budget: inout PolicyBudget
+    ) -> Bool {
+        guard budget.spend(256 + text.count + pattern.count) else { return false }
+        let sides = [pattern, text].map {
+            $0.split(separator: .exactly(":"), maxSplits: 5, omittingEmptySubsequences: false)
+        }
+        return sides[0].count == sides[1].count
+            && zip(sides[0], sides[1]).allSatisfy {
+                Wildcard.matches(Array($0), Array($1), &budget)
+            }
     }
 
     /// Keys that identify the sender or its network: a fixed value for one of them makes a

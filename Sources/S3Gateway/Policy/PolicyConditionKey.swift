@@ -15,26 +15,33 @@ struct PolicyConditionKey: Hashable, Sendable {
 
     /// In lower case.
     let name: String
+    /// The actions whose requests may have the key, as in ``applies(to:)``; empty for all.
+    let actions: Set<String>
+    /// Whether the value depends on the object's tags, which are read after the bucket's policy.
+    let dependsOnTags: Bool
 
     /// - Returns: nil for an unknown key.
     init?(_ name: String) {
         let name = name.lowercased()
         let family = Self.family(of: name)
-        guard Self.actions[family] != nil, !family.hasSuffix("/") || name != family else {
+        guard let actions = Self.actions[family], !family.hasSuffix("/") || name != family else {
             return nil
         }
         self.name = name
+        self.actions = actions
+        self.dependsOnTags = family.hasPrefix("s3:") && family.contains("objecttag")
     }
 
     var isMultivalued: Bool { self.name == Self.requestTagKeys }
 
-    /// Whether the value depends on the object's tags, which are read after the bucket's policy.
-    var dependsOnTags: Bool { self.name.hasPrefix("s3:") && self.name.contains("objecttag") }
-
     /// Whether requests for an action may have the key; `action` in lower case, without `s3:`.
     func applies(to action: String) -> Bool {
-        guard let actions = Self.actions[Self.family(of: self.name)] else { return false }
-        return actions.isEmpty || actions.contains(action)
+        self.actions.isEmpty || self.actions.contains(action)
+    }
+
+    /// Whether the key describes the access control list of a new object.
+    var isOfAccessList: Bool {
+        self.name == "s3:x-amz-acl" || self.name.hasPrefix("s3:x-amz-grant-")
     }
 
     /// Names of all keys of the same service as `name`, for errors.

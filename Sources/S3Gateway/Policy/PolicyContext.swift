@@ -5,7 +5,27 @@ struct PolicyContext: Hashable, Sendable {
     /// By names in lower case: condition keys are not case-sensitive.
     private var values: [String: [String]] = [:]
 
+    /// What the new object inherits from a source that has not been read yet.
+    var pending: Set<Inheritance> = []
+
+    /// A property that a copy or a rename takes from its source.
+    enum Inheritance: Hashable, Sendable {
+        case tags, accessList, storageClass, websiteRedirect
+    }
+
     init() {}
+
+    /// Whether the value of the key is not known yet.
+    func isPending(_ key: PolicyConditionKey) -> Bool {
+        self.pending.contains { inherited in
+            switch inherited {
+            case .tags: key.dependsOnTags
+            case .accessList: key.isOfAccessList
+            case .storageClass: key.name == "s3:x-amz-storage-class"
+            case .websiteRedirect: key.name == "s3:x-amz-website-redirect-location"
+            }
+        }
+    }
 
     /// The values of a key; nil if the request has none.
     subscript(key: String) -> [String]? {

@@ -72,7 +72,10 @@ struct PolicyElements {
         let own = "arn:aws:s3:::\(bucket)"
         return try self.patterns("Resource") { text throws(S3Error) in
             let name = String(text.prefix { $0 != "/" })
-            guard text == "*" || text.hasPrefix("arn:aws:s3:::") && Wildcard(name).matches(own)
+            guard
+                text == "*"
+                    || text.hasPrefix("arn:aws:s3:::")
+                        && Wildcard.matches(Wildcard.elements(name), Wildcard.characters(own))
             else {
                 throw .malformedPolicy(
                     "Policy has invalid resource: \"\(text)\" (valid: \(own), \(own)/KEY, "

@@ -21,7 +21,7 @@ struct PolicyPattern: Hashable, Sendable {
         func elements(_ text: Substring) -> Part {
             .elements(
                 hasWildcards
-                    ? Wildcard.elements(text) : text.unicodeScalars.map(Wildcard.Element.exactly)
+                    ? Wildcard.elements(text) : Wildcard.characters(text)
             )
         }
         while hasVariables, let start = rest.firstRange(of: "${") {
@@ -67,15 +67,22 @@ struct PolicyPattern: Hashable, Sendable {
     /// Whether the pattern has neither wildcards nor variables, as S3 defines a fixed value.
     var isFixed: Bool { !self.text.contains { "*?".contains($0) } && !self.text.contains("${") }
 
-    /// The pattern with its variables replaced; nil if one of them has no value in the request.
-    func elements(in context: PolicyContext) -> [Wildcard.Element]? {
+    /// The pattern with its variables replaced; nil if one of them has no value in the request, or
+    /// if the budget is exceeded.
+    func elements(in context: PolicyContext, _ budget: inout PolicyBudget) -> [Wildcard.Element]? {
+        guard budget.spend(8) else { return nil }
+        if self.parts.count == 1, case .elements(let all) = self.parts[0] { return all }
         var elements: [Wildcard.Element] = []
         for part in self.parts {
             switch part {
-            case .elements(let some): elements += some
+            case .elements(let some):
+                guard budget.spend(16 + some.count) else { return nil }
+                elements += some
             case .variable(let name, let fallback):
-                guard let value = context[name]?.first ?? fallback else { return nil }
-                elements += value.unicodeScalars.map(Wildcard.Element.exactly)
+                guard budget.spend(128), let value = context[name]?.first ?? fallback,
+                    budget.spend(4 * value.utf8.count)
+                else { return nil }
+                elements += Wildcard.characters(value)
             }
         }
         return elements

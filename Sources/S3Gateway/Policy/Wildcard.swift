@@ -1,46 +1,50 @@
-/// Wildcard pattern of a policy or a CORS rule: `*` matches any number of characters, `?` one.
-struct Wildcard: Hashable, Sendable {
-    /// One element of a pattern.
-    enum Element: Hashable, Sendable {
-        case exactly(Unicode.Scalar)
-        case one
+/// Wildcard pattern of a policy: `*` matches any number of characters, `?` one.
+enum Wildcard {
+    /// One element of a pattern, or one character of a text.
+    struct Element: Hashable, Sendable {
+        /// A Unicode scalar, or a number above all of them.
+        private let value: UInt32
+
+        static let one = Element(value: .max - 1)
         /// Any number of characters.
-        case any
+        static let any = Element(value: .max)
+
+        static func exactly(_ scalar: Unicode.Scalar) -> Element { Element(value: scalar.value) }
+
+        var lowercased: [Element] {
+            guard let scalar = Unicode.Scalar(self.value) else { return [self] }
+            return scalar.properties.lowercaseMapping.unicodeScalars.map(Self.exactly)
+        }
     }
 
-    let text: String
-
-    init(_ text: String) { self.text = text }
-
+    /// The elements of a pattern.
     static func elements(_ text: some StringProtocol) -> [Element] {
         text.unicodeScalars.map { $0 == "*" ? .any : $0 == "?" ? .one : .exactly($0) }
     }
 
-    /// Whether the pattern matches the whole text.
-    func matches(_ other: String, ignoringCase: Bool = false) -> Bool {
-        Self.matches(Self.elements(self.text), other, ignoringCase: ignoringCase)
+    /// The characters of a text, in which `*` and `?` stand for themselves.
+    static func characters(_ text: some StringProtocol) -> [Element] {
+        text.unicodeScalars.map(Element.exactly)
     }
 
-    /// Whether the elements match the whole text.
+    /// Whether the pattern matches the whole text; false if the budget is exceeded.
     ///
     /// - Complexity: both lengths multiplied.
     static func matches(
-        _ elements: [Element],
-        _ other: some StringProtocol,
-        ignoringCase: Bool = false
+        _ pattern: [Element],
+        _ text: [Element],
+        _ budget: inout PolicyBudget
     ) -> Bool {
-        let pattern = ignoringCase ? elements.flatMap(\.lowercased) : elements
-        let text = Array((ignoringCase ? other.lowercased() : String(other)).unicodeScalars)
         var (index, at) = (0, 0)
         // Backtracking point: the last star, and the end of its current match.
         var star: (index: Int, at: Int)?
         while at < text.count {
+            guard budget.spend(1) else { return false }
             if index < pattern.count, pattern[index] == .any {
+                if index == pattern.count - 1 { return true }
                 star = (index, at)
                 index += 1
-            } else if index < pattern.count,
-                pattern[index] == .exactly(text[at]) || pattern[index] == .one
-            {
+            } else if index < pattern.count, pattern[index] == text[at] || pattern[index] == .one {
                 index += 1
                 at += 1
             } else if let last = star {
@@ -51,13 +55,12 @@ struct Wildcard: Hashable, Sendable {
                 return false
             }
         }
-        return pattern[index...].allSatisfy { $0 == .any }
+        return pattern[index...].allSatisfy { $0 == .any && budget.spend(1) }
     }
-}
 
-extension Wildcard.Element {
-    fileprivate var lowercased: [Wildcard.Element] {
-        guard case .exactly(let scalar) = self else { return [self] }
-        return scalar.properties.lowercaseMapping.unicodeScalars.map(Self.exactly)
+    /// Whether the pattern matches a short text that the sender has not chosen.
+    static func matches(_ pattern: [Element], _ text: [Element]) -> Bool {
+        var budget = PolicyBudget(steps: .max)
+        return Self.matches(pattern, text, &budget)
     }
 }

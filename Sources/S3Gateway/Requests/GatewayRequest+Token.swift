@@ -3,19 +3,34 @@ import S3Protocol
 
 /// Client tokens: the headers by which a retry is recognized.
 ///
-/// `amz-sdk-request` is not used, since HTTP libraries repeat `attempt=1` on their own; nor is the
-/// signature, which two writers of one lock can share. Source: docs/reference/retries.md.
+/// The signature is not used: two writers of one lock can share it.
+/// Source: docs/reference/retries.md.
 extension GatewayRequest {
-    /// The id that the SDKs of AWS send in all tries of a request.
-    var invocationID: ClientToken? { self.token(in: "amz-sdk-invocation-id", forbidsReuse: false) }
+    /// The id that the SDKs of AWS send in all tries of a request; nil if it may not be unique.
+    var invocationID: ClientToken? {
+        guard var token = self.token(in: "amz-sdk-invocation-id", forbidsReuse: false) else {
+            return nil
+        }
+        switch RequestIDSource(self.headers) {
+        case .program: break
+        case .uniqueSDK(let isFirstTry): token.isFirstTry = isFirstTry
+        case .collidingSDK, .unknownSDK: return nil
+        }
+        return token
+    }
 
-    /// The token of a RenameObject.
+    /// The token of a RenameObject, which counts for every try, as in S3.
     var renameToken: ClientToken? {
-        self.token(in: "x-amz-client-token", forbidsReuse: true) ?? self.invocationID
+        guard let token = self.token(in: "x-amz-client-token", forbidsReuse: true) else {
+            return self.invocationID
+        }
+        return RequestIDSource(self.headers) == .collidingSDK ? nil : token
     }
 
     private func token(in header: String, forbidsReuse: Bool) -> ClientToken? {
-        guard !self.isForm, let text = self.headers.first(header), !text.isEmpty else { return nil }
+        guard self.recognizesRetries, !self.isForm, let text = self.headers.first(header),
+            !text.isEmpty
+        else { return nil }
         let accessKey =
             if case .user(let verified, _) = self.sender { verified.accessKey } else { "" }
         let conditions = self.headers.filter(\.isCondition).map { "\($0.name):\($0.value)" }

@@ -25,6 +25,8 @@ final class GatewayRequest: Sendable {
     let authorization: Authorization
     /// Whether it is a POST form, whose fields are the headers.
     let isForm: Bool
+    /// See ``S3Settings/recognizesRetries``.
+    let recognizesRetries: Bool
 
     init(
         method: HTTPMethod,
@@ -38,7 +40,8 @@ final class GatewayRequest: Sendable {
         receivedBody: ReceivedBody? = nil,
         access: BucketAccess? = nil,
         authorization: Authorization? = nil,
-        isForm: Bool = false
+        isForm: Bool = false,
+        recognizesRetries: Bool = false
     ) {
         self.method = method
         self.target = target
@@ -52,6 +55,7 @@ final class GatewayRequest: Sendable {
         self.access = access
         self.authorization = authorization ?? (sender.isRoot ? .root : .none)
         self.isForm = isForm
+        self.recognizesRetries = recognizesRetries
     }
 
     /// The same request with the result of its authorization.
@@ -68,7 +72,8 @@ final class GatewayRequest: Sendable {
             receivedBody: self.receivedBody,
             access: access,
             authorization: authorization,
-            isForm: self.isForm
+            isForm: self.isForm,
+            recognizesRetries: self.recognizesRetries
         )
     }
 

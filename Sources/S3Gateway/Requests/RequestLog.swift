@@ -57,6 +57,11 @@ extension RequestRecord.Fields {
         line.add("remote", untrusted: remote)
         line.add("request_id", text: requestID)
         line.add("source", untrusted: self.source)
-        line.add("user_agent", untrusted: userAgent)
+        line.add(
+            "user_agent",
+            untrusted: userAgent.map {
+                $0.utf8.count <= 1_024 ? $0 : String(decoding: $0.utf8.prefix(1_024), as: UTF8.self)
+            }
+        )
     }
 }

@@ -30,7 +30,7 @@ extension S3Error {
         }
         let (code, message): (Code, String?) = Self.row(error.code)
         self = S3Error(code, message, Self.elements(error.code, subject))
-        if error.code == .quotaExceeded, !error.detail.isEmpty {
+        if error.code == .quotaExceeded || error.code == .tooManyBuckets, !error.detail.isEmpty {
             self = S3Error(code, "Nothing was written: \(error.detail).")
         }
         if self.status >= 500 { self.cause = "\(error)" }
@@ -106,6 +106,7 @@ extension S3Error {
             (.serviceUnavailable, "The copy was cancelled; nothing was changed. Please try again.")
         case .notReady: (.serviceUnavailable, "The cluster is starting. Please try again.")
         case .quotaExceeded: (.quotaExceeded, nil)
+        case .tooManyBuckets: (.tooManyBuckets, nil)
         case .storageFull:
             (
                 .slowDown,

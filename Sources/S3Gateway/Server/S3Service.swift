@@ -23,6 +23,9 @@ package final class S3Service: HTTPResponder {
     private let multipart: MultipartOperations
     private let instruments: S3Instruments
     private let slots: RequestSlots
+    /// The share of ``slots`` of all senders without a key, divided among their addresses.
+    private let anonymousSlots: RequestSlots
+    let forms: PendingForms
     private let shedder = LoadShedder()
     private let dates = DateHeader()
     private let overload: OverloadLog
@@ -67,6 +70,8 @@ package final class S3Service: HTTPResponder {
         )
         self.instruments = S3Instruments()
         self.slots = RequestSlots(count: settings.requestsMax)
+        self.anonymousSlots = RequestSlots(count: max(1, settings.requestsMax * 3 / 4))
+        self.forms = PendingForms(countMax: max(8, settings.requestsMax / 4))
         self.overload = OverloadLog(requestsMax: settings.requestsMax, logger: logger)
         self.logger = logger
         self.requestLog = requestLog
@@ -104,20 +109,26 @@ package final class S3Service: HTTPResponder {
         }
     }
 
+    private static let noSlot = S3Error(
+        .slowDown,
+        "This user has too many requests in progress. Please reduce your request rate."
+    )
+
     /// Answers a request if its user has a free slot.
     private func answer(
         _ request: GatewayRequest,
         _ identity: ResponseIdentity,
         from started: MonotonicInstant
     ) async throws(S3Error) {
-        let user = request.sender.user?.id ?? request.exchange.client.limitKey
         let share = self.shedder.share(at: started)
         self.overload.update(isSlow: share < .max)
-        guard self.slots.take(for: user, atMost: share) else {
-            throw S3Error(
-                .slowDown,
-                "This user has too many requests in progress. Please reduce your request rate."
-            )
+        // All senders without a key count as one user, since addresses are cheap.
+        let address = request.sender.user == nil ? request.exchange.client.limitKey : nil
+        if let address, !self.anonymousSlots.take(for: address, atMost: share) { throw Self.noSlot }
+        defer { address.map(self.anonymousSlots.release) }
+        let user = request.sender.user?.id ?? ""
+        guard self.slots.take(for: user, atMost: address == nil ? share : .max) else {
+            throw Self.noSlot
         }
         defer { self.slots.release(for: user) }
         do throws(S3Error) {
@@ -211,7 +222,8 @@ package final class S3Service: HTTPResponder {
             exchange: exchange,
             record: record,
             received: received,
-            receivedBody: receivedBody
+            receivedBody: receivedBody,
+            recognizesRetries: self.settings.recognizesRetries
         )
     }
 

@@ -16,6 +16,8 @@ package struct S3Settings: Sendable {
     package var copyBytesMax = Limit.objectBytes
     /// Whether the disks of all nodes are encrypted: then SSE-S3 is accepted and reported.
     package var hasEncryptedDisks = false
+    /// Whether a retry gets the answer of its first try; otherwise every request is executed.
+    package var recognizesRetries = true
     /// The `Server` header.
     package var serverName = "Triolet"
     /// Delay after which the response to a copy or completion begins (``KeepAliveResponse``).

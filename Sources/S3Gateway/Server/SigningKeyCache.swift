@@ -15,6 +15,8 @@ final class SigningKeyCache: Sendable {
     var count: Int { self.keys.withLock { $0.count } }
 
     func key(for secret: SecretKey, _ scope: CredentialScope) -> SigningKey {
+        // The sender chooses the region, of any length if every region is accepted.
+        guard scope.region.utf8.count <= 64 else { return SigningKey(secret, scope) }
         let name = Name(secret: secret, scope: scope)
         if let key = self.keys.withLock({ $0.value(for: name) }) { return key }
         let key = SigningKey(secret, scope)

@@ -9,17 +9,46 @@ import StoreModel
 /// Source: S3 User Guide, "Using cross-origin resource sharing (CORS)"; Fetch Standard, section
 /// 3.2.
 struct CORSRules: Hashable, Sendable {
+    /// An origin or the name of a header, with one `*` at most.
+    struct Pattern: Hashable, Sendable {
+        let text: String
+        private let prefix: [UInt8]
+        /// What follows the `*`; nil without one.
+        private let suffix: [UInt8]?
+
+        init(_ text: String, ignoringCase: Bool) {
+            self.text = text
+            let parts = Array((ignoringCase ? text.lowercased() : text).utf8).split(
+                separator: 0x2A,
+                maxSplits: 1,
+                omittingEmptySubsequences: false
+            )
+            self.prefix = Array(parts[0])
+            self.suffix = parts.count == 2 ? Array(parts[1]) : nil
+        }
+
+        /// - Complexity: the length of the pattern.
+        func matches(_ bytes: [UInt8]) -> Bool {
+            guard let suffix = self.suffix else { return bytes == self.prefix }
+            return bytes.count >= self.prefix.count + suffix.count
+                && bytes.starts(with: self.prefix)
+                && bytes.suffix(suffix.count).elementsEqual(suffix)
+        }
+    }
+
     struct Rule: Hashable, Sendable {
         var id: String?
-        var origins: [Wildcard] = []
+        var origins: [Pattern] = []
         var methods: [String] = []
-        var headers: [Wildcard] = []
+        var headers: [Pattern] = []
         var exposed: [String] = []
         var maxAgeSeconds: Int?
     }
 
     /// Source: S3 API Reference, "PutBucketCors".
     private static let rulesMax = 100
+    /// Most headers that a preflight request may name: no request can have more.
+    private static let headersMax = 256
     private static let methods: Set<String> = ["GET", "PUT", "HEAD", "POST", "DELETE"]
 
     private(set) var rules: [Rule] = []
@@ -47,7 +76,8 @@ struct CORSRules: Hashable, Sendable {
                     )
                 }
                 rule.methods.append(child.text)
-            case "AllowedHeader": rule.headers.append(try Self.pattern(child.text))
+            case "AllowedHeader":
+                rule.headers.append(try Self.pattern(child.text, ignoringCase: true))
             case "ExposeHeader": rule.exposed.append(try Self.headerName(child.text))
             case "MaxAgeSeconds":
                 guard let seconds = Int(child.text), seconds >= 0 else {
@@ -63,14 +93,16 @@ struct CORSRules: Hashable, Sendable {
         return rule
     }
 
-    private static func pattern(_ text: String) throws(S3Error) -> Wildcard {
+    private static func pattern(_ text: String, ignoringCase: Bool = false) throws(S3Error)
+        -> Pattern
+    {
         guard text.utf8.count(where: { $0 == 0x2A }) <= 1 else {
             throw S3Error(
                 .invalidRequest,
                 "AllowedOrigin or AllowedHeader \"\(text)\" can not have more than one wildcard."
             )
         }
-        return Wildcard(try Self.headerValue(text))
+        return Pattern(try Self.headerValue(text), ignoringCase: ignoringCase)
     }
 
     /// A value that will be part of a header: no control characters.
@@ -116,11 +148,12 @@ struct CORSRules: Hashable, Sendable {
         method: String,
         headers: [String] = []
     ) -> ResponseHeaders? {
+        guard headers.count <= Self.headersMax else { return nil }
+        let (site, names) = (Array(origin.utf8), headers.map { Array($0.lowercased().utf8) })
         for rule in self.rules where rule.methods.contains(method) {
             guard
-                let pattern = rule.origins.first(where: { $0.matches(origin) }),
-                headers.allSatisfy({ header in
-                    rule.headers.contains { $0.matches(header, ignoringCase: true) }
+                let pattern = rule.origins.first(where: { $0.matches(site) }),
+                names.allSatisfy({ name in rule.headers.contains { $0.matches(name) }
                 })
             else { continue }
             let isOpen = pattern.text == "*"
@@ -132,8 +165,8 @@ struct CORSRules: Hashable, Sendable {
             ]
             if !isOpen { response.add(name: "Access-Control-Allow-Credentials", value: "true") }
             if !headers.isEmpty {
-                let names = headers.map { $0.lowercased() }.joined(separator: ", ")
-                response.add(name: "Access-Control-Allow-Headers", value: names)
+                let list = headers.map { $0.lowercased() }.joined(separator: ", ")
+                response.add(name: "Access-Control-Allow-Headers", value: list)
             }
             if !rule.exposed.isEmpty {
                 let names = rule.exposed.joined(separator: ", ")

@@ -39,7 +39,8 @@ enum LifecycleDocument {
         }
         var taken = Set(given)
         var rules: [LifecycleRule] = []
-        for rule in parsed { rules.append(rule.rule(taken: &taken)) }
+        var hashes: [UInt64: StableHash] = [:]
+        for rule in parsed { rules.append(rule.rule(taken: &taken, hashes: &hashes)) }
         return LifecycleRules(rules, variesByStorageClass: try Self.varies(headers))
     }
 
@@ -245,8 +246,8 @@ private struct ParsedLifecycleRule {
 
     /// The rule; without an id it gets one from a hash of its content.
     ///
-    /// The id is added to `taken`.
-    func rule(taken: inout Set<String>) -> LifecycleRule {
+    /// The id is added to `taken`. `hashes` has where the search for an id ended for equal rules.
+    func rule(taken: inout Set<String>, hashes: inout [UInt64: StableHash]) -> LifecycleRule {
         func rule(_ id: String) -> LifecycleRule {
             LifecycleRule(
                 id: id,
@@ -260,6 +261,9 @@ private struct ParsedLifecycleRule {
         if let id = self.id { return rule(id) }
         var hash = StableHash()
         hash.combine(rule("").encoded)
+        let content = hash.value
+        hash = hashes[content] ?? hash
+        defer { hashes[content] = hash }
         var id = ""
         repeat {
             hash.combine([0])

@@ -61,6 +61,9 @@ enum TagSet {
 
     /// Parses an element with a `Tag` for each tag.
     static func read(_ set: XMLNode, of subject: Subject) throws(S3Error) -> [Tag] {
+        guard set.children.count <= subject.tagsMax else {
+            throw S3Error(.badRequest, subject.tooMany)
+        }
         var tags: [Tag] = []
         for node in set.children {
             guard node.name == "Tag", let key = node["Key"], let value = node["Value"] else {

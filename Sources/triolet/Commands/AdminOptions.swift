@@ -13,8 +13,9 @@ protocol AdminOptions {
 
 /// The admin port as an option, for commands that have other arguments.
 struct AdminOption: ParsableArguments, AdminOptions {
-    @Option(help: "The admin address of a node.")
-    var admin = "127.0.0.1:7331"
+    @OptionGroup var node: AdminAddress
+
+    var admin: String { self.node.text }
 
     @Option(help: AdminClient.tokenFileHelp)
     var tokenFile: String?

@@ -15,15 +15,15 @@ struct ClusterCommand: AsyncParsableCommand {
 
     struct Location: ParsableArguments {
         @Option(help: "Directory of the cluster: settings, secrets, data and logs.")
-        var directory = ".triolet"
+        var directory = ClusterDirectory.standard
 
         func open() throws -> LocalCluster { try .open(ClusterDirectory(self.directory)) }
     }
 
     /// Size and ports of a new cluster.
     struct Shape: ParsableArguments {
-        @Option(help: "Number of nodes (1 to \(ClusterPlan.nodesMax)).")
-        var nodes = 3
+        @Option(help: "Number of nodes (1 to \(ClusterPlan.nodesMax)). Default: 3, for the demo 4.")
+        var nodes: Int?
 
         @Option(
             help: ArgumentHelp(
@@ -33,9 +33,9 @@ struct ClusterCommand: AsyncParsableCommand {
         var basePort = 7_330
 
         func validate() throws {
-            guard (1...ClusterPlan.nodesMax).contains(self.nodes) else {
+            if let nodes, !(1...ClusterPlan.nodesMax).contains(nodes) {
                 throw ValidationError(
-                    "invalid --nodes \(self.nodes) (valid: 1 to \(ClusterPlan.nodesMax))"
+                    "invalid --nodes \(nodes) (valid: 1 to \(ClusterPlan.nodesMax))"
                 )
             }
             guard (1...65_000).contains(self.basePort) else {
@@ -45,11 +45,16 @@ struct ClusterCommand: AsyncParsableCommand {
 
         func openOrCreate(
             _ directory: ClusterDirectory,
-            host: String? = nil
+            host: String? = nil,
+            standardNodes: Int = 3
         ) throws -> LocalCluster {
             try .openOrCreate(
                 directory,
-                plan: ClusterPlan(nodes: self.nodes, basePort: self.basePort, host: host),
+                plan: ClusterPlan(
+                    nodes: self.nodes ?? standardNodes,
+                    basePort: self.basePort,
+                    host: host
+                ),
                 environment: ProcessInfo.processInfo.environment
             )
         }

@@ -1,20 +1,21 @@
 import ArgumentParser
+import Foundation
 import FoundationEssentials
 
 struct DemoCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "demo",
-        abstract: "Start three nodes; store, copy and read an object, and measure it."
+        abstract: "Start four nodes; store, copy and read a file, also with one node killed."
     )
 
     @Flag(help: "Stop the nodes at the end.")
     var once = false
 
-    @Option(help: "Size of the generated object.")
-    var size = "64MiB"
-
-    @Option(help: "Store this file instead of generated content.")
+    @Option(help: "The file to store. Default: this program.")
     var file: String?
+
+    @Option(help: "Store generated content of this size instead.")
+    var size: String?
 
     @OptionGroup var location: ClusterCommand.Location
     @OptionGroup var shape: ClusterCommand.Shape
@@ -22,10 +23,11 @@ struct DemoCommand: AsyncParsableCommand {
     func run() async throws {
         let content = try self.content()
         let directory = ClusterDirectory(self.location.directory)
-        let cluster = try self.shape.openOrCreate(directory)
+        let cluster = try self.shape.openOrCreate(directory, standardNodes: 4)
         do {
             try await cluster.up()
             try await Demo(cluster: cluster, content: content, title: self.location.directory).run()
+            if !self.once { try await cluster.up() }
         } catch {
             if self.once { await cluster.down() }
             throw Failure("the demo failed: \(error)")
@@ -33,20 +35,22 @@ struct DemoCommand: AsyncParsableCommand {
         if self.once {
             await cluster.down()
         } else {
-            Terminal.print(
-                "Admin    http://\(cluster.plan.admin(1))/v1/cluster"
-                    + "      clients: eval \"$(triolet env)\""
-            )
-            Terminal.print("The nodes are still running; stop them with: triolet cluster down")
+            let program = CommandLine.arguments[0]
+            let place =
+                self.location.directory == ClusterDirectory.standard
+                ? "" : " --directory \(self.location.directory)"
+            Terminal.print("All nodes run; their status is at http://\(cluster.plan.admin(1))/")
+            Terminal.print("  configure clients:  eval \"$(\(program) env\(place))\"")
+            Terminal.print("  stop the nodes:     \(program) cluster down\(place)")
         }
     }
 
     private func content() throws -> DemoContent {
-        if let file = self.file {
-            do { return try DemoContent(file: file) } catch {
-                throw Failure("cannot read \(file): \(error)", .usage)
-            }
+        if let size { return .generated(bytes: try ByteSize.argument(size)) }
+        let file =
+            self.file ?? URL(fileURLWithPath: "/proc/self/exe").resolvingSymlinksInPath().path
+        do { return try DemoContent(file: file) } catch {
+            throw Failure("cannot read \(file): \(error)", .usage)
         }
-        return .generated(bytes: try ByteSize.argument(self.size))
     }
 }

@@ -7,14 +7,25 @@ struct HealthCommand: AsyncParsableCommand {
         abstract: "Check whether a node is ready. Exit code 3 if it is not."
     )
 
-    @Option(help: "The admin address of a node.")
-    var admin = "127.0.0.1:7331"
+    @OptionGroup var node: AdminAddress
+
+    @Flag(help: "Wait until the node is ready.")
+    var wait = false
+
+    @Option(help: "Longest wait, in seconds.")
+    var timeout: UInt16 = 60
 
     @Argument(help: ArgumentHelp("The same, as in release 0.1.0.", visibility: .hidden))
     var address: String?
 
     func run() async throws {
-        let address = try SocketName(argument: self.address ?? self.admin)
+        let address = try SocketName(argument: self.address ?? self.node.text)
+        let deadline = ContinuousClock.now + .seconds(self.wait ? Int(self.timeout) : 0)
+        while ContinuousClock.now < deadline,
+            (try? await HTTPClient.admin(address).get("/health/ready"))?.status != 200
+        {
+            try await Task.sleep(for: .milliseconds(100))
+        }
         let answer: (status: Int, text: String)
         do {
             answer = try await HTTPClient.admin(address).get("/health/ready")

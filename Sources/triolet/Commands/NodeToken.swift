@@ -20,15 +20,26 @@ struct NodeToken {
         environment: [String: String],
         file: String = Self.standardFile
     ) {
-        let exists = FileManager.default.fileExists(atPath: file)
-        let sources = SettingSources(
-            flags: [],
-            environment: environment,
-            file: environment["TRIOLET_CONFIG"] ?? (exists ? file : nil)
-        )
-        var reader = SettingReader(sources)
+        var reader = SettingReader.ofThisMachine(environment, file: file)
         guard address.isLoopback || address == reader.address("admin.listen") else { return }
         self.text = reader.secret("admin.token", file: "admin.token_file")?.text
         if self.text == nil { self.error = reader.errors.last }
+    }
+}
+
+extension SettingReader {
+    /// A reader of the environment, and of the YAML file of `TRIOLET_CONFIG` or else `file`.
+    static func ofThisMachine(
+        _ environment: [String: String],
+        file: String = NodeToken.standardFile
+    ) -> SettingReader {
+        let exists = FileManager.default.fileExists(atPath: file)
+        return SettingReader(
+            SettingSources(
+                flags: [],
+                environment: environment,
+                file: environment["TRIOLET_CONFIG"] ?? (exists ? file : nil)
+            )
+        )
     }
 }

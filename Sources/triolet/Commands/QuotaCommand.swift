@@ -38,13 +38,23 @@ struct QuotaCommand: AsyncParsableCommand {
                 let quota = account.quota
                 return [quota.bucket == nil ? "user" : "bucket", quota.bucket ?? quota.user ?? ""]
                     + BucketText.cells(account.usage)
-                    + [quota.objects.map { "\($0)" } ?? "-", quota.bytes.map(ByteSize.text) ?? "-"]
+                    + ["\(account.usage.deleteMarkers ?? 0)"] + Self.cells(quota)
             }
             try self.port.print(
                 accounts,
-                [["scope", "name"] + BucketText.sizeColumns + ["max objects", "max size"]] + rows,
+                [["scope", "name"] + BucketText.sizeColumns + Self.columns] + rows,
                 empty: "no buckets"
             )
+        }
+
+        private static let columns = ["markers", "max objects", "max size", "max buckets"]
+
+        private static func cells(_ quota: QuotaReport) -> [String] {
+            [
+                quota.objects?.description, quota.bytes.map(ByteSize.text),
+                quota.buckets?.description,
+            ]
+            .map { $0 ?? "-" }
         }
     }
 
@@ -58,14 +68,17 @@ struct QuotaCommand: AsyncParsableCommand {
         @Option(help: "Most bytes of all versions and open uploads, for example 500GiB.")
         var bytes: String?
 
-        @Option(help: "Most versions, current or not.")
+        @Option(help: "Most versions and delete markers together, and most open uploads.")
         var objects: UInt64?
+
+        @Option(help: "Most buckets that a user may own; 0 denies CreateBucket.")
+        var buckets: UInt64?
 
         @OptionGroup var port: AdminOption
 
         func validate() throws {
-            guard self.bytes != nil || self.objects != nil else {
-                throw ValidationError("no limit given (valid: --bytes, --objects)")
+            guard self.bytes != nil || self.objects != nil || self.buckets != nil else {
+                throw ValidationError("no limit given (valid: --bytes, --objects, --buckets)")
             }
         }
 
@@ -74,14 +87,18 @@ struct QuotaCommand: AsyncParsableCommand {
                 bucket: self.subject.bucket,
                 user: self.subject.user,
                 bytes: try self.bytes.map(ByteSize.argument),
-                objects: self.objects
+                objects: self.objects,
+                buckets: self.buckets
             )
             try await self.port.put(quota, to: "/v1/quotas")
             let size = quota.bytes.map(ByteSize.text) ?? "any size"
             let count = quota.objects.map { "\($0)" } ?? "any number of"
+            let buckets = quota.buckets.map { " in \($0) buckets" } ?? ""
             try self.port.print(
                 quota,
-                ["quota set to \(size) and \(count) objects; all nodes apply it within 2 s"]
+                [
+                    "quota set to \(size) and \(count) objects\(buckets); all nodes apply it within 2 s"
+                ]
             )
         }
     }

@@ -60,7 +60,8 @@ struct RecoverCommand: AsyncParsableCommand {
                 report: output.report
             )
             Terminal.print(
-                "The new cluster has the data. Start this node, then run: triolet status"
+                "The new cluster has the data\(summary.losses > 0 ? " that is not listed" : "")."
+                    + " Start this node, then run: triolet status"
             )
             try output.finish(summary)
         } catch let error as ClusterError where error.code == .bucketAlreadyOwned {

@@ -102,7 +102,12 @@ enum StatusText {
         lines +=
             [""]
             + TextTable.lines(
-                [["node", "state", "version", "zone", "chunks", "used", "free", "full on"]]
+                [
+                    [
+                        "node", "state", "version", "zone", "chunks", "used", "free", "reserve",
+                        "full on",
+                    ]
+                ]
                     + report.nodes.map(self.row)
             )
         if !report.tasks.isEmpty { lines += [""] + report.tasks.map(self.line) }
@@ -136,14 +141,15 @@ enum StatusText {
             : node.status?.notReady != nil
                 ? "not ready" : layout.state == .member ? "up" : layout.state.rawValue
         guard let status = node.status else {
-            return [layout.name, state, layout.up ? "0.1.0" : "-", layout.zone, "-", "-", "-", "-"]
+            return [layout.name, state, layout.up ? "0.1.0" : "-", layout.zone]
+                + [String](repeating: "-", count: 5)
         }
         let sizes = [
             status.chunkBytes, status.diskBytes - min(status.diskBytes, status.freeBytes),
             status.freeBytes,
         ]
         return [layout.name, state, status.version, layout.zone] + sizes.map(ByteSize.text) + [
-            status.fullAt.map(self.day) ?? "-"
+            status.reserveLeftBytes.map(ByteSize.text) ?? "-", status.fullAt.map(self.day) ?? "-",
         ]
     }
 

@@ -34,6 +34,7 @@ struct NodeConfiguration: Sendable {
         var copyBytesMax: UInt64
         /// Declared by the operator, for all nodes.
         var hasEncryptedDisks: Bool
+        var recognizesRetries: Bool
     }
 
     struct TLS: Hashable, Sendable {
@@ -169,7 +170,10 @@ struct NodeConfiguration: Sendable {
         let requests = reader.count("s3.requests")
         let copyLimit = reader.limit("s3.copy_limit")
         let encryptedDisks = reader.choice("s3.encrypted_disks")
-        guard let listen, let connections, let requests, let copyLimit, let encryptedDisks else {
+        let retries = reader.choice("s3.recognize_retries")
+        guard let listen, let connections, let requests, let copyLimit, let encryptedDisks,
+            let retries
+        else {
             return nil
         }
         return S3(
@@ -181,7 +185,8 @@ struct NodeConfiguration: Sendable {
             proxies: proxies,
             requestsMax: requests,
             copyBytesMax: copyLimit,
-            hasEncryptedDisks: encryptedDisks == "true"
+            hasEncryptedDisks: encryptedDisks == "true",
+            recognizesRetries: retries == "true"
         )
     }
 

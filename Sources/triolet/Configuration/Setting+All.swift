@@ -102,6 +102,13 @@ extension Setting {
                 + "at any size."
         ),
         Setting(
+            "s3.recognize_retries",
+            .choice(["false", "true"]),
+            "true",
+            "Whether a retried write gets the answer of its first try. With false every request "
+                + "is executed, whatever ids it has."
+        ),
+        Setting(
             "s3.encrypted_disks",
             .choice(["false", "true"]),
             "false",
@@ -332,7 +339,8 @@ extension Setting {
             "tuning.disk_reserve",
             .size((16 << 20)...(1 << 40)),
             ByteSize.setting(bytes: ChunkStoreSettings().reserveBytes),
-            "Free disk space that chunks leave for metadata and deletes; uploads then get 503."
+            "Free disk space that is kept for deletions; with less, writes get 503. A ballast file "
+                + "takes half as much again, at most 128MiB."
         ),
     ]
 

@@ -1,11 +1,13 @@
 import Cryptography
 import FoundationEssentials
+import Glibc
 import NIOCore
 import S3Client
 import S3Protocol
 import StoreModel
 
-/// Stores an object, copies it by reference and independently, reads all back, and measures it.
+/// Stores an object, copies it by reference and independently, reads all back, and measures it;
+/// then does so again with a killed node.
 ///
 /// The steps use different nodes. Times are measured here; bytes are differences of the nodes'
 /// metrics.
@@ -28,15 +30,28 @@ struct Demo: Sendable {
         Terminal.print("  " + nodes.joined(separator: "   "))
         try await self.client(1).createBucket(Self.bucket)
         let hash = try self.content.hash()
-        try await self.put(hash)
-        try await self.copyByReference()
-        try await self.copyIndependently()
-        for key in ["original", "copy", "reduced"] { try await self.get(key, hash) }
+        if case .file(let path, _) = self.content { Terminal.print("  the file is \(path)") }
+        let stored = try await self.put(hash)
+        try await self.copyByReference(to: "copy")
+        try await self.copyIndependently(to: "own", stored: stored)
+        var copies = ["copy", "own"]
+        for key in copies { try await self.get(key, hash) }
+        if count >= 3, let process = self.cluster.process(count) {
+            process.send(SIGKILL)
+            _ = await process.ended(within: .seconds(5))
+            Terminal.print("kill -9 n\(count)")
+            try await self.copyByReference(to: "copy2")
+            try await self.copyIndependently(to: "own2", stored: stored)
+            copies += ["copy2", "own2"]
+            for key in copies.suffix(2) { try await self.get(key, hash) }
+        }
+        Terminal.print("All \(copies.count) copies equal the original.")
     }
 
     // MARK: Steps
 
-    private func put(_ hash: [UInt8]) async throws {
+    /// - Returns: the bytes of one replica, after compression.
+    private func put(_ hash: [UInt8]) async throws -> UInt64 {
         let source = Mutable(try self.content.reader())
         let (moved, time) = try await self.measured {
             try await self.client(1).put(
@@ -47,40 +62,36 @@ struct Demo: Sendable {
                 body: { try source.value.next() }
             )
         }
-        let chunks = (self.content.bytes + UInt64(Limit.chunkBytes) - 1) / UInt64(Limit.chunkBytes)
-        let replicas = min(3, self.cluster.plan.nodes)
+        let replicas = UInt64(min(3, self.cluster.plan.nodes))
+        // A small object has no chunks.
+        let stored = moved.written == 0 ? self.content.bytes : moved.written / replicas
         self.say(
             "PUT",
             "original",
-            "\(chunks) chunks x \(replicas) replicas,"
-                + " \(ByteSize.text(bytes: moved.onTheWire)) on the wire",
+            "compressed to \(ByteSize.text(bytes: stored)), x \(replicas) replicas",
             time
         )
+        return stored
     }
 
-    private func copyByReference() async throws {
+    private func copyByReference(to key: String) async throws {
         let (moved, time) = try await self.measured {
-            try await self.client(2).copy(
-                "original",
-                in: Self.bucket,
-                to: "copy",
-                in: Self.bucket
-            )
+            try await self.client(2).copy("original", in: Self.bucket, to: key, in: Self.bucket)
         }
-        guard moved.through + moved.pulled + moved.onTheWire == 0 else {
+        guard moved.through + moved.pulled == 0 else {
             throw Failure("a copy by reference moved content: \(moved)")
         }
-        self.say("COPY", "copy", "by reference: 0 bytes moved", time)
+        self.say("COPY", key, "by reference: 0 bytes moved", time)
     }
 
-    private func copyIndependently() async throws {
+    private func copyIndependently(to key: String, stored: UInt64) async throws {
         let (moved, time) = try await self.measured {
-            try await self.client(3).copy(
+            try await self.client(1).copy(
                 "original",
                 in: Self.bucket,
-                to: "reduced",
+                to: key,
                 in: Self.bucket,
-                headers: [HeaderField("x-amz-storage-class", "REDUCED_REDUNDANCY")]
+                headers: [HeaderField("x-triolet-copy-mode", "independent")]
             )
         }
         guard moved.through == 0 else {
@@ -88,9 +99,9 @@ struct Demo: Sendable {
         }
         self.say(
             "COPY",
-            "reduced",
-            "independent, REDUCED_REDUNDANCY: \(moved.pulls) pulls,"
-                + " \(ByteSize.text(bytes: moved.onTheWire)) on the wire",
+            key,
+            "independent: compressed \(ByteSize.text(bytes: stored)), "
+                + "\(ByteSize.text(bytes: moved.onTheWire)) from node to node",
             time
         )
     }
@@ -118,8 +129,8 @@ struct Demo: Sendable {
         let pulled: UInt64
         /// Between processes, in all directions.
         let onTheWire: UInt64
-        /// Pull requests to replicas, which read from each other or from their own disk.
-        let pulls: UInt64
+        /// By all replicas together.
+        let written: UInt64
 
         var description: String {
             "\(self.through) bytes through a coordinator, \(self.pulled) between replicas,"
@@ -134,7 +145,7 @@ struct Demo: Sendable {
         let started = ContinuousClock.now
         _ = try await step()
         let time = ContinuousClock.now - started
-        let after = try await MetricSample.take(from: self.cluster)
+        let after = try await self.quiescentSample()
         func more(_ name: String, _ labels: [String: String] = [:]) -> UInt64 {
             after.more(than: before, "triolet_" + name, labels)
         }
@@ -143,7 +154,7 @@ struct Demo: Sendable {
                 through: more("coordinator_chunk_bytes_total"),
                 pulled: more("copy_chunk_bytes_pulled_total"),
                 onTheWire: more("peer_body_bytes_total", ["direction": "sent"]),
-                pulls: more("node_messages_total", ["kind": "pullChunk"])
+                written: more("node_chunk_bytes_written_total")
             ),
             time: time
         )
@@ -174,7 +185,7 @@ struct Demo: Sendable {
         let size = ByteSize.text(bytes: self.content.bytes)
         Terminal.print(
             column(verb, 6) + column("\(Self.bucket)/\(key)", 16) + column(size, 11)
-                + column(what, 64) + DurationText.text(time)
+                + column(what, 62) + DurationText.text(time)
         )
     }
 }

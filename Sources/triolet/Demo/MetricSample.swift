@@ -1,13 +1,13 @@
 import S3Client
 
-/// The sum of all nodes' metrics.
+/// The sum of the metrics of all nodes that run.
 struct MetricSample: Sendable {
     /// By name and labels as exported: `triolet_copy_bytes_total{how="pulled"}`.
     private(set) var values: [String: Double] = [:]
 
     static func take(from cluster: LocalCluster) async throws -> MetricSample {
         var sample = MetricSample()
-        for number in cluster.plan.numbers {
+        for number in cluster.plan.numbers where cluster.process(number) != nil {
             sample.add(try await HTTPClient.admin(cluster.plan.admin(number)).get("/metrics").text)
         }
         return sample

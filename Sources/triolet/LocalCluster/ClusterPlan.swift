@@ -67,6 +67,9 @@ struct ClusterPlan: Codable, Hashable, Sendable {
 
 /// Paths in the directory of a local cluster.
 struct ClusterDirectory: Hashable, Sendable {
+    /// The default path, below the working directory.
+    static let standard = ".triolet"
+
     /// Absolute.
     let path: String
 

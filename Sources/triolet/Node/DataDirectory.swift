@@ -7,6 +7,7 @@ import Glibc
 /// process exits.
 struct DataDirectory: Sendable {
     let path: String
+    let ballast: Ballast
     private let lock: PlainFile
 
     /// The metadata store.
@@ -18,7 +19,7 @@ struct DataDirectory: Sendable {
     ///
     /// - Throws: ``Failure`` with the command that solves the problem, since most first starts in
     ///   containers fail here.
-    static func open(_ path: String) throws -> DataDirectory {
+    static func open(_ path: String, reserveBytes: UInt64) throws -> DataDirectory {
         let path = URL(fileURLWithPath: path).standardizedFileURL.path
         do {
             try PlainFile.createDirectory(path, mode: 0o700)
@@ -40,9 +41,11 @@ struct DataDirectory: Sendable {
                 "\(path) is in use by another node\(process); each node needs its own directory"
             )
         }
+        let ballast = Ballast(in: path, reserveBytes: reserveBytes)
+        ballast.makeRoom()
         ftruncate(lock.descriptor, 0)
-        try lock.write("\(getpid())\n")
-        let directory = DataDirectory(path: path, lock: lock)
+        do { try lock.write("\(getpid())\n") } catch { throw Self.failure(path, error) }
+        let directory = DataDirectory(path: path, ballast: ballast, lock: lock)
         for part in [directory.rows, directory.chunks] {
             try PlainFile.createDirectory(part, mode: 0o700)
         }
@@ -58,15 +61,17 @@ struct DataDirectory: Sendable {
                     + " \(getuid()); run:\n  chown -R \(getuid()):\(getgid()) \(path)"
             )
         case EROFS: return Failure("\(path) is on a file system that is mounted read-only")
-        case ENOSPC: return Failure("no space left on the file system of \(path)")
+        case ENOSPC: return .noRoom(path)
         default: return Failure("cannot write to \(path): \(error)")
         }
     }
 
     /// Size and free space of the file system.
-    func space() throws -> (sizeBytes: UInt64, freeBytes: UInt64) {
+    func space() throws -> (sizeBytes: UInt64, freeBytes: UInt64) { try Self.space(of: self.path) }
+
+    static func space(of path: String) throws -> (sizeBytes: UInt64, freeBytes: UInt64) {
         var found = statvfs()
-        guard unsafe statvfs(self.path, &found) == 0 else { throw SystemError() }
+        guard unsafe statvfs(path, &found) == 0 else { throw SystemError() }
         let unit = UInt64(found.f_frsize)
         return (sizeBytes: UInt64(found.f_blocks) * unit, freeBytes: UInt64(found.f_bavail) * unit)
     }

@@ -28,14 +28,18 @@ extension Failure {
         self.init(
             "cannot serve from \(path): it was restored to an earlier state, and lacks writes"
                 + " that it has acknowledged\n"
-                + "To restore all nodes from copies, run triolet recover: docs/operate/backup.md\n"
-                + "Otherwise move the directory away and replace the node: docs/operate/recover.md",
+                + "To restore all nodes from copies, see: triolet recover --help\n"
+                + "Otherwise move the directory away, start the node, and run on another one:"
+                + " triolet layout replace NAME",
             .unusable
         )
     }
 
-    private static func noRoom(_ path: String) -> Failure {
-        Failure("no space left on the file system of \(path)")
+    static func noRoom(_ path: String) -> Failure {
+        Failure(
+            "no space left on the file system of \(path): remove other files or enlarge it"
+                + " (128 MiB are enough); do not delete files of the node"
+        )
     }
 
     private static func unusable(_ path: String, _ reason: String) -> Failure {
@@ -43,7 +47,7 @@ extension Failure {
             "cannot serve from \(path): \(reason)\n"
                 + "If files are corrupt, do not repair them: the node may have lost acknowledged"
                 + " writes.\nThe other nodes have all acknowledged data. Move the directory away"
-                + " and replace the node: docs/operate/recover.md",
+                + " and replace the node: triolet layout replace NAME",
             .unusable
         )
     }

@@ -11,7 +11,7 @@ extension NodeAccess {
     func buckets() async throws(AdminError) -> BucketList {
         let roster = try await self.roster()
         let buckets = try await self.mapErrors { () throws(ClusterError) in
-            try await self.store.buckets()
+            try await self.store.bucketsWithDocuments()
         }
         let sizes = await self.bucketSizes()
         return BucketList(

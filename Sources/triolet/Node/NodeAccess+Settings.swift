@@ -12,7 +12,7 @@ extension NodeAccess {
         try await self.mapErrors { () throws(ClusterError) in
             SettingsDocument(
                 try await self.store.accessKeys(),
-                try await self.store.buckets().map { ($0.name, $0.settings) },
+                try await self.store.bucketsWithDocuments().map { ($0.name, $0.settings) },
                 try await self.store.metadata.quotas()
             )
         }

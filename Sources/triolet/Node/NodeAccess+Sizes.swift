@@ -73,11 +73,14 @@ extension NodeAccess {
     ///
     /// With `isUserKnown` a user is named by a canonical id, which is not looked up.
     func set(_ quota: QuotaReport, isUserKnown: Bool = false) async throws(AdminError) {
-        guard self.clusterFormat() >= .archives else {
+        guard self.clusterFormat() >= (quota.buckets == nil ? .archives : .replacedParts) else {
             throw AdminError(
                 .conflict,
                 "quotas need release 0.2.0 on all nodes: finish the upgrade"
             )
+        }
+        guard quota.buckets == nil || quota.bucket == nil else {
+            throw AdminError(.invalid, "only the quota of a user can limit buckets")
         }
         let subject: QuotaSubject
         switch (quota.bucket, quota.user) {
@@ -89,7 +92,12 @@ extension NodeAccess {
         }
         let isSet = try await self.mapErrors { () throws(ClusterError) in
             try await self.store.metadata.set(
-                Quota(of: subject, bytes: quota.bytes, objects: quota.objects)
+                Quota(
+                    of: subject,
+                    bytes: quota.bytes,
+                    objects: quota.objects,
+                    buckets: quota.buckets
+                )
             )
         }
         guard isSet else {
@@ -104,13 +112,14 @@ extension UsageReport {
         (self.objects, self.bytes) = (usage.objects, usage.bytes)
         (self.oldVersions, self.oldBytes) = (usage.oldVersions, usage.oldBytes)
         (self.uploads, self.uploadBytes) = (usage.uploads, usage.uploadBytes)
+        self.deleteMarkers = usage.markers
     }
 }
 
 extension QuotaReport {
     /// A user is named as in records.
     init(_ quota: Quota) {
-        self.init(bytes: quota.bytes, objects: quota.objects)
+        self.init(bytes: quota.bytes, objects: quota.objects, buckets: quota.buckets)
         switch quota.subject {
         case .bucket(let name): self.bucket = name.text
         case .user(let id): self.user = id

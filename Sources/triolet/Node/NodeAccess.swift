@@ -19,7 +19,7 @@ struct NodeAccess: AccessAdmin {
         var key = try roster.key(name)
         guard key.source != .root else { return key }
         let buckets = try await self.mapErrors { () throws(ClusterError) in
-            try await self.store.buckets()
+            try await self.store.bucketsWithDocuments()
         }
         key.grants = buckets.flatMap { bucket in
             Self.grants(of: bucket, roster).filter { $0.user.id == key.user.id }

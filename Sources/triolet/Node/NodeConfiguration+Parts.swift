@@ -26,14 +26,16 @@ extension NodeConfiguration {
         return settings
     }
 
-    func peering(own: NodeID) throws -> PeeringSettings {
+    func peering(of node: StorageNode) throws -> PeeringSettings {
         // Without a cluster secret no peer can authenticate.
         let secret = self.peer.secret ?? SecretFile.random(43)
         guard let secret = ClusterSecret(secret.text) else {
             throw Failure("the cluster secret needs at least 16 characters", .usage)
         }
         let listen = PeerAddress(host: self.peer.listen.host, port: self.peer.listen.port)
-        return PeeringSettings(secret: secret, own: own, listen: listen)
+        var settings = PeeringSettings(secret: secret, own: node.id, listen: listen)
+        settings.detector = node
+        return settings
     }
 
     var adminServer: AdminServer.Settings {
@@ -86,6 +88,7 @@ extension NodeConfiguration {
         settings.domains = self.s3.domains
         settings.copyBytesMax = self.s3.copyBytesMax
         settings.hasEncryptedDisks = self.s3.hasEncryptedDisks
+        settings.recognizesRetries = self.s3.recognizesRetries
         settings.limits.connectionsMax = self.s3.connectionsMax
         settings.limits.connectionsPerClient = self.s3.connectionsPerClient
         settings.proxies = self.s3.proxies

@@ -41,8 +41,9 @@ final class NodeMonitor: Sendable {
         status.version = ProductVersion.text
         if case .notReady(let reason) = await self.admin.readiness() { status.notReady = reason }
         let now = (ContinuousClock.now - self.started) / .seconds(1)
-        // A disk that hangs must not block an event loop.
-        if let space = await WorkerThreads.shared.run({ try? self.admin.directory.space() }) {
+        if let space = await self.admin.node.diskSpace() {
+            status.reserveBytes = self.configuration.diskReserveBytes
+            status.reserveLeftBytes = min(space.freeBytes, self.configuration.diskReserveBytes)
             let free = space.freeBytes - min(space.freeBytes, self.configuration.diskReserveBytes)
             (status.diskBytes, status.freeBytes) = (space.sizeBytes, free)
             status.fullAt = self.trends.withLock { $0.disk.secondsLeft(freeBytes: free, at: now) }

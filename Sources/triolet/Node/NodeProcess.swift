@@ -46,7 +46,10 @@ enum NodeProcess {
         let group = MultiThreadedEventLoopGroup.singleton
 
         // Storage.
-        let directory = try DataDirectory.open(configuration.node.data)
+        let directory = try DataDirectory.open(
+            configuration.node.data,
+            reserveBytes: configuration.diskReserveBytes
+        )
         let root =
             try configuration.root
             ?? RootKeyFile.readOrCreate(in: directory.path, print: configuration.printsNewRootKey)
@@ -56,7 +59,7 @@ enum NodeProcess {
         let node = try await self.openNode(directory, engine, environment, configuration)
 
         // Connections between nodes.
-        let peering = try configuration.peering(own: node.id)
+        let peering = try configuration.peering(of: node)
         let layouts = node.layouts
         let remote = PeerNetwork(peering, group: group, logger: Logger(label: "triolet.peering")) {
             layouts.layout?.address(of: $0)
@@ -147,6 +150,7 @@ enum NodeProcess {
         var services = ServiceGroupConfiguration(
             services: [
                 .init(service: MemoryService(engine: engine)),
+                .init(service: WorkService { await node.runHeartbeats() }),
                 .init(service: PeerService(server: peers)),
                 .init(service: configuration.admin.service(admin)),
                 .init(service: membership),
@@ -157,7 +161,8 @@ enum NodeProcess {
                 .init(service: RetirementService(node: node, path: directory.path)),
                 .init(
                     service: NodeStateService(
-                        directory: directory,
+                        node: node,
+                        ballast: directory.ballast,
                         reserveBytes: configuration.diskReserveBytes,
                         logger: logger
                     )
@@ -191,6 +196,8 @@ enum NodeProcess {
         logger.info("node started", metadata: configuration.summary(of: node.id))
         let outcome = await Result { try await ServiceGroup(configuration: services).run() }
 
+        // The last heartbeat, so that the others remember the writes of the last second, too.
+        await node.measureSpace()
         let abandoned = await background.finish(within: self.backgroundTimeout)
         node.detach()
         await remote.shutdown()
@@ -223,11 +230,19 @@ enum NodeProcess {
     ) async throws -> RocksEngine {
         let path = directory.rows
         let syncs = SyncInstruments(.rows)
-        let settings = RocksSettings(blockCacheBytes: configuration.rowCacheBytes)
+        var settings = RocksSettings(blockCacheBytes: configuration.rowCacheBytes)
+        settings.fit(reserveBytes: configuration.diskReserveBytes)
+        let ballast = directory.ballast
         // Opening replays the write-ahead log, which must not block an event loop.
-        let opened = await WorkerThreads.shared.run {
-            Result { () throws(EngineError) in
-                try RocksEngine(path: path, settings: settings) { syncs.synced(writes: $0) }
+        let opened = await WorkerThreads.shared.run { [settings] in
+            defer { ballast.restore() }
+            return Result { () throws(EngineError) in
+                try RocksEngine(
+                    path: path,
+                    settings: settings,
+                    makeRoom: { ballast.makeRoom(for: $0) },
+                    onSync: { syncs.synced(writes: $0) }
+                )
             }
         }
         switch opened {

@@ -152,13 +152,13 @@ struct MembershipService: Service {
         ]
         guard let member else {
             metadata["hint"] =
-                "run: triolet layout add \(self.own.address); see docs/operate/recover.md"
+                "run: triolet layout add \(self.own.address)"
             return self.logger.warning("not a member of the cluster", metadata: metadata)
         }
         metadata["member.id"] = "\(member.id)"
         metadata["member.name"] = "\(member.name)"
         metadata["hint"] =
-            "run: triolet layout replace \(member.name); see docs/operate/recover.md"
+            "run: triolet layout replace \(member.name)"
         self.logger.warning(
             "not a member of the cluster: the member at this address has another data directory",
             metadata: metadata

@@ -1,12 +1,14 @@
 import Logging
 import Platform
 import ServiceLifecycle
+import StorageNode
 
-/// Logs changes of the free disk space while the node runs, and the start of its shutdown.
+/// Keeps the ballast file, and logs changes of the free disk space and the start of the shutdown.
 struct NodeStateService: Service {
     private static let interval = Duration.seconds(10)
 
-    let directory: DataDirectory
+    let node: StorageNode
+    let ballast: Ballast
     let reserveBytes: UInt64
     let logger: Logger
 
@@ -15,8 +17,11 @@ struct NodeStateService: Service {
             var log = DiskSpaceLog(reserveBytes: self.reserveBytes)
             repeat {
                 // A disk that hangs must not block an event loop.
-                let space = await WorkerThreads.shared.run { try? self.directory.space() }
-                if let space {
+                await WorkerThreads.shared.run {
+                    self.ballast.makeRoom()
+                    self.ballast.restore()
+                }
+                if let space = await self.node.diskSpace() {
                     log.next(freeBytes: space.freeBytes, sizeBytes: space.sizeBytes)?
                         .write(to: self.logger)
                 }

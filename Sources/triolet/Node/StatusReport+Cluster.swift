@@ -86,7 +86,9 @@ extension StatusReport {
         }
         let space = "delete objects, or add a node: triolet layout add"
         if status.freeBytes < UInt64(Limit.chunkBytes) * 2 {
-            add("is full", space)
+            let left = ByteSize.text(bytes: status.reserveLeftBytes ?? 0)
+            let reserve = ByteSize.text(bytes: status.reserveBytes ?? 0)
+            add("is full: \(left) of its reserve of \(reserve) are left for deletions", space)
         } else if let time = status.fullAt, time - now < Self.notice {
             add("is full on \(StatusText.day(time))", space)
         }
@@ -154,7 +156,7 @@ extension StatusReport {
             warnings.append(
                 Warning(
                     "nodes run different releases",
-                    cure: "upgrade the others: docs/operate/upgrade.md"
+                    cure: "upgrade the others, one at a time"
                 )
             )
         }

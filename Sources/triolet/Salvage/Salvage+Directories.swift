@@ -115,6 +115,12 @@ extension Salvage {
         if !coverage.hasSettings {
             lines.append("- Buckets, keys and policies may lack changes: check them afterwards.")
         }
+        for source in self.sources {
+            lines += source.volumes.unreadable.map {
+                "- Unreadable in \(source.name)/chunks: \($0)."
+            }
+        }
+        lines += self.undecodable.map { "- Missing, because the record is damaged: \($0)." }
         return lines + ["- Open multipart uploads are not restored."]
     }
 
@@ -150,6 +156,9 @@ struct SalvageOutput {
         guard summary.losses == 0 else {
             throw Failure("\(summary.losses) items are missing, as listed", .degraded)
         }
+        guard !summary.lacksSettings else {
+            throw Failure("settings are missing, as listed", .degraded)
+        }
         guard summary.damaged.isEmpty else { throw Failure("keys may be missing", .degraded) }
     }
 
@@ -162,6 +171,7 @@ struct SalvageOutput {
         case .content(let version): "the content of version \(version)"
         case .replacedByOlder(let time):
             "the newest content; that of \(KeyText.time(Double(time.seconds))) takes its place"
+        case .refused(let version, let reason): "not restored from version \(version) on: \(reason)"
         case .record: "its record is damaged"
         case .nameTooLong: "not written, the key is too long with its prefix"
         case .archivedVersions(let count): "up to \(count) old versions"

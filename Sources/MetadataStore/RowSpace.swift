@@ -1,0 +1,59 @@
+import Register
+import StoreModel
+import Synchronization
+
+/// What the rows do to the free space of the disk, and whether they may still grow.
+///
+/// Source: docs/internals/full-disk.md.
+package final class RowSpace: Sendable {
+    private let exhausted = Atomic(false)
+    private let written = Atomic(0)
+    private let obsolete = Atomic(0)
+
+    /// Whether the space that is left belongs to deletions and garbage collection.
+    package var isExhausted: Bool {
+        get { self.exhausted.load(ordering: .relaxed) }
+        set { self.exhausted.store(newValue, ordering: .relaxed) }
+    }
+
+    /// Bytes of all values that were written since the start.
+    package var writtenBytes: Int { self.written.load(ordering: .relaxed) }
+
+    /// Bytes of all values that were replaced since the start; a compaction frees them.
+    package var obsoleteBytes: Int { self.obsolete.load(ordering: .relaxed) }
+
+    func record(_ after: AcceptorRow, replacing before: AcceptorRow) {
+        self.written.add(after.value?.byteCount ?? 0, ordering: .relaxed)
+        self.obsolete.add(before.value?.byteCount ?? 0, ordering: .relaxed)
+    }
+}
+
+extension MetadataStore {
+    /// Bytes by which a deletion can lengthen a record: a delete marker, a mask or a fence.
+    private static let deletionBytesMax = 512
+
+    /// Whether a change of a row adds data, so that a node with an exhausted reserve refuses it.
+    func refusesInReserve(_ key: RegisterKey, from before: AcceptorRow, to after: AcceptorRow)
+        -> Bool
+    {
+        #if INJECTED_BUGS
+        if self.injects(.rowsIgnoreReserve) { return false }
+        #endif
+        // A few bounded rows, without which an operator could not add a node.
+        guard key.partition != .system else { return false }
+        // A promise alone adds a row that nothing removes if the accept is refused.
+        guard let value = after.value else { return !PromiseTable.covers(key) }
+        guard let body = value.body, body != before.value?.body else { return false }
+        let old = before.value?.body
+        let isMuchLonger = body.count > (old?.count ?? 0) + Self.deletionBytesMax
+        guard case .object = key else { return isMuchLonger || old == nil && !value.hasGarbage }
+        guard let record = try? ObjectRecord(decoding: body) else { return true }
+        let known = old.flatMap { try? ObjectRecord(decoding: $0) }
+        let versions = Set(known?.holders.map(\.id) ?? [])
+        let archived = known?.archive?.highestArchived ?? 0
+        let added = record.holders.filter { !$0.isMarker && !versions.contains($0.id) }
+        // A deletion of the newest version brings the next one back from the archive.
+        guard archived > 0, !added.isEmpty else { return isMuchLonger || !added.isEmpty }
+        return added.contains { $0.sequence > archived }
+    }
+}
