@@ -26,6 +26,9 @@ struct FuzzTarget: Sendable {
         FuzzTarget("object-reads", ObjectReadTarget.check),
         FuzzTarget("form", FormTarget.check),
         FuzzTarget("proxies", ProxyTarget.check),
+        FuzzTarget("slow-policy", bytesMax: 1_024, SlowRuleTarget.checkPolicy),
+        FuzzTarget("slow-cors", bytesMax: 1_024, SlowRuleTarget.checkCORS),
+        FuzzTarget("slow-lifecycle", bytesMax: 1_024, SlowRuleTarget.checkLifecycle),
     ]
 
     /// Input from peers and disks.

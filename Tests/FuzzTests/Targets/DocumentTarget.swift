@@ -106,13 +106,15 @@ enum DocumentTarget {
         context["s3:prefix"] = ["a/b"]
         for principal in [nil, user] {
             for action in ["s3:GetObject", "s3:PutObject", "s3:ListBucket"] {
+                var budget = PolicyBudget()
                 _ = policy.decision(
                     on: BucketPolicy.DecisionRequest(
                         principal: principal,
                         action: action,
                         resource: "arn:aws:s3:::\(Self.bucket)/a",
                         context: context
-                    )
+                    ),
+                    &budget
                 )
             }
         }
