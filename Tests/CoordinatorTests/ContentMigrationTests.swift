@@ -122,6 +122,28 @@ struct ContentMigrationTests {
         }
     }
 
+    /// Replaces a record by one of an unknown version.
+    private struct Garble: RegisterChange {
+        func apply(to value: RegisterValue?, ballot: Ballot) -> ChangeDecision<Bool> {
+            .write(body: [0xFF], hasGarbage: false, true)
+        }
+    }
+
+    @Test("The chunks of a manifest that no replica can decode are migrated")
+    func undecodable() throws {
+        try Self.run { cluster in
+            try await cluster[0].put(object("a"), Self.large)
+            await cluster.wait()
+            let manifest = try #require(await Self.chunks(cluster.nodes[0]).first).manifest
+            _ = try await cluster[0].metadata.writer.change(.manifest(manifest), Garble())
+            let (third, new) = (cluster.nodes[2].storage, cluster.nodes[3].storage)
+            _ = try await cluster[0].membership.changeLayout(
+                .replace(third.id, by: new.description)
+            )
+            #expect(await Self.copies(cluster, [0, 1, 3]) == [3, 3, 3])
+        }
+    }
+
     @Test("Parts of an open upload are migrated")
     func parts() throws {
         try Self.run { cluster in

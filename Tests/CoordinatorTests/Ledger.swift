@@ -109,6 +109,7 @@ final class Ledger: Sendable {
             }
         case .scan: return "scan"
         case .fence: return "fence"
+        case .heartbeat: return "heartbeat"
         case .writeChunk: return "write chunk"
         case .writeChunkAndManifest: return "write chunk and manifest"
         case .readChunk: return "read chunk"

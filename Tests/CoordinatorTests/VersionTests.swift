@@ -1,4 +1,5 @@
 import Coordinator
+import MetadataClient
 import NIOCore
 import ObjectStore
 import Runtime
@@ -361,6 +362,18 @@ struct VersionTests {
             try TestCluster.run(seed: 1_000 + seed) { cluster in
                 try await Self.race(cluster, seed)
             }
+        }
+    }
+
+    @Test("A node that has missed the fence does not write by the old rules once versioning is set")
+    func missedFence() throws {
+        try TestCluster.run { cluster in
+            try await cluster[2].put(Self.key, content(10))
+            let (setter, missing) = (cluster.nodes[0].machine, cluster.nodes[2].machine)
+            cluster.network.cut(from: setter, to: missing)
+            try await cluster[0].set(.versioning(.enabled), of: photos)
+            // Its own replica would accept such a write, which a read could complete later.
+            #expect(cluster[2].metadata.freshCachedBucket(of: photos)?.keepsVersions != false)
         }
     }
 

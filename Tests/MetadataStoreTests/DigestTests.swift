@@ -259,16 +259,16 @@ struct DigestTests {
                 #expect(store.previousStart == starts.last)
                 starts.append(store.start)
             }
-            #expect(starts.allSatisfy { store.hasHistory(of: $0) })
+            #expect(starts.allSatisfy { store.hasHistory(of: NodeProgress($0)) })
             for start in starts.suffix(3) {
                 let other = NodeIncarnation(
                     incarnation: start.incarnation,
                     number: start.number ^ 1
                 )
-                #expect(!store.hasHistory(of: other))
+                #expect(!store.hasHistory(of: NodeProgress(other)))
             }
             let next = NodeIncarnation(incarnation: store.incarnation + 1, number: 1)
-            #expect(!store.hasHistory(of: next))
+            #expect(!store.hasHistory(of: NodeProgress(next)))
             let kept = try await subject.engine.scan(
                 .node,
                 from: NodeRow.ownStarts,

@@ -68,7 +68,7 @@ private final class SyncGate: Sendable {
     var isHolding: Bool { self.state.withLock { $0.isHolding } }
 
     func engine(_ path: String) throws -> RocksEngine {
-        try RocksEngine(path: path) { _ in self.pass() }
+        try RocksEngine(path: path, onSync: { _ in self.pass() })
     }
 
     /// Closes the gate for the next sync, until `mayOpen`; for a minute at most.

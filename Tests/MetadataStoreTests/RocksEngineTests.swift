@@ -42,9 +42,10 @@ struct RocksEngineTests {
     func syncs() async throws {
         let served = Mutex<[Int]>([])
         let directory = try TemporaryDirectory()
-        let engine = try RocksEngine(path: directory.path) { count in
-            served.withLock { $0.append(count) }
-        }
+        let engine = try RocksEngine(
+            path: directory.path,
+            onSync: { count in served.withLock { $0.append(count) } }
+        )
         try await withThrowingTaskGroup(of: Void.self) { group in
             for number in 0..<200 {
                 group.addTask {

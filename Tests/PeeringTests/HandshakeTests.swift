@@ -51,6 +51,49 @@ struct HandshakeTests {
         #expect(end == .finished(AuthenticatedPeer(node: Self.listener, version: 1), last: []))
     }
 
+    /// Remembers one mark of every node, and has the marks up to a sequence number itself.
+    private final class Detector: RollbackDetector {
+        private static let start = NodeIncarnation(incarnation: 3, number: 7)
+        let synced: UInt64
+        let remembered: UInt64
+
+        init(synced: UInt64, remembered: UInt64) {
+            (self.synced, self.remembered) = (synced, remembered)
+        }
+
+        func progress(of node: NodeID) -> NodeProgress? {
+            NodeProgress(Self.start, sequence: self.remembered)
+        }
+
+        func confirm(_ progress: NodeProgress?, rememberedBy node: NodeID) -> Bool {
+            progress.map { $0.start == Self.start && $0.sequence <= self.synced } ?? false
+        }
+    }
+
+    @Test(
+        "An end that lacks the mark which the other one remembers ends the handshake",
+        arguments: [nil, HandshakeRole.dialer, .listener]
+    )
+    func marks(behind: HandshakeRole?) throws {
+        let key = try #require(ClusterSecret(PeerPair.secret)).handshakeKey(cluster: "")
+        var ends = [(HandshakeRole.listener, Self.listener), (.dialer, Self.dialer)].map {
+            role,
+            node in
+            var end = Handshake(role: role, own: node, key: key, nonce: Handshake.freshNonce())
+            end.detector = Detector(synced: role == behind ? 9 : 10, remembered: 10)
+            return end
+        }
+        var (message, failure): ([UInt8], HandshakeError?) = (ends[1].opening, nil)
+        for turn in 0..<4 where failure == nil {
+            do throws(HandshakeError) {
+                switch try self.step(&ends[turn % 2], message) {
+                case .send(let next), .finished(_, let next): message = next
+                }
+            } catch { failure = error }
+        }
+        #expect(failure == (behind == nil ? nil : .rolledBack))
+    }
+
     @Test("A hello or proof with any bit changed is refused", arguments: UInt64(0)..<64)
     func changedBits(seed: UInt64) throws {
         let page = try DocumentedBytes(page: "docs/protocol/frames.md")

@@ -1,5 +1,6 @@
 """Runs a cluster of real node processes with `triolet cluster`, for the tests of this directory."""
 
+import contextlib
 import hashlib
 import json
 import os
@@ -14,6 +15,7 @@ from pathlib import Path
 
 import boto3
 from botocore.config import Config
+from botocore.exceptions import ClientError
 
 REPOSITORY = Path(__file__).resolve().parents[2]
 BINARY = os.environ.get("TEST_BINARY", str(REPOSITORY / ".build/release/triolet"))
@@ -262,6 +264,38 @@ class Cluster:
                 **({"connect_timeout": 5, "read_timeout": 60} | config),
             ),
         )
+
+    def user(self, name, node=1):
+        """Creates a user without any grant; returns its client, which does not retry, and its id."""
+        new = json.loads(self.command("key", "create", "--user", name, "--json").stdout)
+        return self.s3(node, 1, new["key"]["id"], new["secret_key"]), new["key"]["user"]["id"]
+
+
+@contextlib.contextmanager
+def small_disks(cluster, size, nodes=None):
+    """Runs a cluster whose nodes, or some, each have a file system of their own, such as "100m"."""
+    mounted = []
+    try:
+        for node in nodes or range(1, cluster.nodes + 1):
+            cluster.data(node).mkdir(parents=True)
+            subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size},mode=700", "none", cluster.data(node)], check=True)
+            mounted.append(cluster.data(node))
+        cluster.up()
+        yield cluster
+    finally:
+        if (cluster.directory / "cluster.json").exists():
+            cluster.down()
+        for path in mounted:
+            subprocess.run(["umount", "--lazy", path], check=True)
+
+
+def code(call, **parameters):
+    """The error code that a call of boto3 is answered with; None for a success."""
+    try:
+        call(**parameters)
+    except ClientError as error:
+        return error.response["Error"]["Code"]
+    return None
 
 
 def started(directory, **options):

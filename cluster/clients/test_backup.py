@@ -2,12 +2,13 @@
 
 import hashlib
 import json
+import os
 import shutil
 import subprocess
 
 import pytest
 
-from cluster import content, started
+from cluster import QUICK, Cluster, code, content, small_disks, started, wait_until
 
 MIB = 1 << 20
 POLICY = {
@@ -109,7 +110,7 @@ def test_a_plain_start_of_the_copies_is_refused_for_good(backup):
         assert cluster.serve(1).wait(60) == 5
     finally:
         cluster.down()
-    assert (cluster.directory / "n1/log").read_text().count("run triolet recover") == 2
+    assert (cluster.directory / "n1/log").read_text().count("triolet recover --help") == 2
     assert "belongs to the old cluster" in recover(cluster, backup["copies"], "--accept-data-loss").stderr
 
 
@@ -221,3 +222,50 @@ def test_salvage_writes_to_a_bucket_and_settings_are_imported(backup, fresh_clus
         assert (got["Body"].read(), got["Metadata"], got["TagCount"]) == (content(size, size), {"kind": "test"}, 1)
     listed = s3.list_object_versions(Bucket="rescue", Prefix="old/versions/")
     assert (len(listed["Versions"]), len(listed["DeleteMarkers"])) == (80, 1)
+
+
+def copy_parts(s3, key, sources):
+    """Makes an object of part copies, each given as its source and range."""
+    upload = {"Bucket": "parts", "Key": key}
+    upload["UploadId"] = s3.create_multipart_upload(**upload)["UploadId"]
+    parts = []
+    for number, (source, start, end) in enumerate(sources, 1):
+        copied = s3.upload_part_copy(**upload, PartNumber=number, CopySource=f"parts/{source}", CopySourceRange=f"bytes={start}-{end - 1}")
+        parts.append({"PartNumber": number, "ETag": copied["CopyPartResult"]["ETag"]})
+    s3.complete_multipart_upload(**upload, MultipartUpload={"Parts": parts})
+
+
+def test_recover_shares_parts_again_and_goes_on_behind_what_does_not_fit(tmp_path):
+    data = os.urandom(8 * MIB)
+    for old in started(tmp_path / "old", nodes=1):
+        s3, _ = old.user("bob")
+        s3.create_bucket(Bucket="parts")
+        for key, body in {"source": data, "deleted": data[::-1], "huge": os.urandom(90 * MIB), "small": b"small"}.items():
+            s3.put_object(Bucket="parts", Key=key, Body=body)
+        copy_parts(s3, "repeated", [("source", 0, 8 * MIB)] * 20)
+        copy_parts(s3, "two-sources", [("source", 100, 6 * MIB + 7), ("deleted", 0, 8 * MIB), ("repeated", 7 * MIB, 30 * MIB), ("deleted", 0, 8 * MIB)])
+        s3.delete_object(Bucket="parts", Key="deleted")
+    expected = {"repeated": data * 20, "source": data, "small": b"small",
+                "two-sources": data[100 : 6 * MIB + 7] + data[::-1] + (data * 4)[7 * MIB : 30 * MIB] + data[::-1]}
+
+    settings = {"TRIOLET_TUNING_DISK_RESERVE": "16MiB"} | QUICK
+    with small_disks(Cluster(tmp_path / "new", 1, settings, old.base_port), "80m") as new:
+        new.kill(1)
+        done = recover(new, [old.data(1)], "--accept-data-loss")
+        assert done.returncode == 3 and done.stdout.count("missing: ") == 1 and "missing: parts/huge: " in done.stdout, done
+        new.restart(1)
+        # The client of the old cluster works: its key is restored.
+        assert code(s3.head_object, Bucket="parts", Key="huge") == "404"
+        for key, body in expected.items():
+            assert s3.get_object(Bucket="parts", Key=key)["Body"].read() == body, key
+            s3.delete_object(Bucket="parts", Key=key)
+        wait_until(lambda: new.total("triolet_chunks_stored_bytes") == 0, "shared chunks are freed with their last object")
+
+
+def test_salvage_names_a_volume_that_it_cannot_read(backup, cluster, tmp_path):
+    subprocess.run(["cp", "-a", "--sparse=always", backup["copies"][0], tmp_path / "n1"], check=True)
+    volume = max((tmp_path / "n1/chunks").iterdir(), key=lambda path: path.stat().st_blocks)
+    volume.unlink()
+    volume.symlink_to("absent")
+    done = cluster.run("salvage", str(tmp_path / "n1"), "--to", str(tmp_path / "out"), check=False)
+    assert done.returncode == 3 and f"Unreadable in {tmp_path}/n1/chunks: {volume.name}" in done.stdout

@@ -1,15 +1,17 @@
 """Sizes of buckets and users, and their quotas."""
 
 import json
+import os
 import socket
 from concurrent.futures import ThreadPoolExecutor
 
+import pytest
 from botocore.exceptions import ClientError
 
-from cluster import content, wait_until
+from cluster import QUICK, code, content, started, wait_until
 
 MIB = 1 << 20
-NOTHING = dict.fromkeys(["objects", "bytes", "old_versions", "old_bytes", "uploads", "upload_bytes"], 0)
+NOTHING = dict.fromkeys(["objects", "bytes", "old_versions", "old_bytes", "uploads", "upload_bytes", "delete_markers"], 0)
 
 
 def usage(cluster, bucket, node=1):
@@ -53,7 +55,7 @@ def test_sizes_count_versions_uploads_and_copies_also_after_a_crash(fresh_cluste
     upload = {"Bucket": "sizes", "Key": "parts"}
     upload["UploadId"] = s3.create_multipart_upload(**upload)["UploadId"]
     etag = s3.upload_part(**upload, PartNumber=1, Body=b"p" * 500)["ETag"]
-    expected = {"objects": 2, "bytes": MIB + 10, "old_versions": 99, "old_bytes": MIB + 980, "uploads": 1, "upload_bytes": 500}
+    expected = {"objects": 2, "bytes": MIB + 10, "old_versions": 99, "old_bytes": MIB + 980, "uploads": 1, "upload_bytes": 500, "delete_markers": 1}
     wait_until(lambda: usage(cluster, "sizes", 2) == expected, "sizes")
     headers = s3.head_bucket(Bucket="sizes")["ResponseMetadata"]["HTTPHeaders"]
     assert (headers["x-rgw-object-count"], headers["x-rgw-bytes-used"]) == ("101", str(2 * MIB + 990))
@@ -116,3 +118,61 @@ def test_the_quota_of_a_user_covers_new_buckets_and_concurrent_writers(cluster):
     account = next(line for line in lines if line["quota"].get("user") == "thrifty")
     assert account["usage"] == NOTHING | {"objects": stored, "bytes": stored * 100_000}
     cluster.command("quota", "remove", "--user", "thrifty")
+
+
+@pytest.fixture(scope="module")
+def quick(tmp_path_factory):
+    yield from started(tmp_path_factory.mktemp("quick"), nodes=1, environment=QUICK)
+
+
+def limited(cluster, bucket, *limits):
+    s3 = cluster.s3(1)
+    s3.create_bucket(Bucket=bucket)
+    cluster.command("quota", "set", "--bucket", bucket, "--bytes", "10MiB", *limits)
+    wait_for_quota(s3, bucket)
+    return s3
+
+
+def test_replaced_parts_are_freed_while_their_upload_is_open(quick):
+    s3 = limited(quick, "replaced")
+    upload = {"Bucket": "replaced", "Key": "key"}
+    upload["UploadId"] = s3.create_multipart_upload(**upload)["UploadId"]
+    for _ in range(4):
+        body = os.urandom(6 * MIB)
+        etag = s3.upload_part(**upload, PartNumber=1, Body=body)["ETag"]
+        wait_until(lambda: usage(quick, "replaced")["upload_bytes"] == 6 * MIB, "one part counts")
+        wait_until(lambda: quick.total("triolet_chunks_stored_bytes") < 7 * MIB, "the replaced part is freed")
+    s3.complete_multipart_upload(**upload, MultipartUpload={"Parts": [{"PartNumber": 1, "ETag": etag}]})
+    assert s3.get_object(Bucket="replaced", Key="key")["Body"].read() == body
+
+
+def test_a_write_that_does_not_grow_the_bucket_passes_its_quota(quick):
+    s3 = limited(quick, "same-size", "--objects", "1")
+    name = {"Bucket": "same-size", "Key": "key"}
+    s3.put_object(**name, Body=content(1, 9 * MIB))
+    wait_until(lambda: usage(quick, "same-size")["bytes"] == 9 * MIB, "the object counts")
+    s3.put_object(**name, Body=content(2, 9 * MIB))
+    s3.copy_object(**name, CopySource=name, MetadataDirective="REPLACE", Metadata={"new": "value"})
+    assert is_refused(s3.put_object, **name, Body=content(3, 11 * MIB))
+    assert is_refused(s3.put_object, Bucket="same-size", Key="other", Body=b"")
+
+
+def test_markers_and_uploads_count_but_a_live_version_can_always_be_hidden(quick):
+    s3 = limited(quick, "markers", "--objects", "3")
+    s3.put_bucket_versioning(Bucket="markers", VersioningConfiguration={"Status": "Enabled"})
+    s3.put_object(Bucket="markers", Key="live", Body=b"x")
+    assert [is_refused(s3.delete_object, Bucket="markers", Key=f"absent-{n}") for n in range(4)] == [False, False, True, True]
+    assert s3.delete_object(Bucket="markers", Key="live")["DeleteMarker"]
+    assert is_refused(s3.delete_object, Bucket="markers", Key="live")
+    s3 = limited(quick, "uploads", "--objects", "3")
+    assert [is_refused(s3.create_multipart_upload, Bucket="uploads", Key="key") for _ in range(4)] == [False] * 3 + [True]
+
+
+def test_a_user_has_as_many_buckets_as_its_quota_allows(quick):
+    s3, _ = quick.user("carol")
+    quick.command("quota", "set", "--user", "carol", "--buckets", "0")
+    assert code(s3.create_bucket, Bucket="carol-0") == "TooManyBuckets"
+    quick.command("quota", "set", "--user", "carol", "--buckets", "2")
+    with ThreadPoolExecutor(6) as pool:
+        codes = list(pool.map(lambda n: code(s3.create_bucket, Bucket=f"carol-{n}"), range(6)))
+    assert (codes.count(None), codes.count("TooManyBuckets")) == (2, 4)
