@@ -85,8 +85,8 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
             .migrationBeforeSwitch, .missingDetachedListIsEmpty, .renameWithoutFence,
             .renameWithoutSecondRead, .writeBeforeRenameFinishes, .idempotencyKeyWithoutUser,
             .idempotencyKeyPerNode, .refusalIgnoresFirstTry, .firstTryCountsAsRetry,
-            .progressNotCompared, .rowsIgnoreReserve, .creationNotRepeated:
-            true
+            .progressNotCompared, .rowsIgnoreReserve, .creationNotRepeated, .sealIgnoresFreedParts:
+true
         default: false
         }
     }

@@ -358,8 +358,9 @@ struct PartChangeTests {
     private static func stored(_ decision: ChangeDecision<PartChange.Outcome>) throws -> PartRecord
     {
         let write = try #require(written(decision))
-        #expect(!write.hasGarbage)
-        return try PartRecord(decoding: try #require(write.body))
+        let part = try PartRecord(decoding: try #require(write.body))
+#expect(write.hasGarbage == !part.replaced.isEmpty)
+return part
     }
 
     @Test("A part replaces the one before, and keeps its borrowed manifests")
@@ -388,7 +389,7 @@ struct PartChangeTests {
         )
         let first = part("a", attempt: 1, [one])
         let again = try Self.stored(Self.put(part("a", attempt: 2, [one]), on: first))
-        #expect(again.segments == first.segments)
+        #expect(again.segments == first.segments && again.replaced.isEmpty)
         #expect(again.modified > first.modified)
         // One matching hash does not prove that the bytes are equal.
         for other in [
@@ -401,6 +402,7 @@ struct PartChangeTests {
         let change = PartChange(second, keepsChunks: false)
         let replaced = try Self.stored(change.apply(to: value, ballot: ballot(5)))
         #expect(replaced.segments == second.segments, "The old chunks may be lost.")
+#expect(replaced.replaced == first.segments)
     }
 
     @Test("The number of manifests that a part borrows from is bounded, over all its uploads")

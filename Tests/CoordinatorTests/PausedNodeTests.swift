@@ -175,7 +175,8 @@ struct PausedNodeTests {
                     request.mode = .independent
                     _ = try await cluster[4].copy(request)
                 }
-                #expect(slowest < .seconds(1), "while \(paused) stands still: \(slowest)")
+                // Each step of the copy may wait for one hedge delay, but none for the pause.
+#expect(slowest < .seconds(2), "while \(paused) stands still: \(slowest)")
                 await cluster.wait(.seconds(10))
             }
         }

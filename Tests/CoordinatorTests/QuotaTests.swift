@@ -92,7 +92,7 @@ struct QuotaTests {
         }
     }
 
-    @Test("A refused write sends nothing, and a failed one gives its room back")
+    @Test("A refused write reads only what it would replace, and a failed one gives its room back")
     func refusal() throws {
         try TestCluster.run { cluster in
             try await Self.limit(cluster, bytes: 100_000)
@@ -113,7 +113,7 @@ struct QuotaTests {
             }
             cluster.clearLedgers()
             #expect(await put(100_001, announced: 100_001) == .quotaExceeded)
-            #expect(cluster.nodes[0].ledger.counts.isEmpty)
+            #expect(cluster.nodes[0].ledger.counts == ["read object": 2])
             #expect(await put(100_001, announced: nil) == .quotaExceeded)
             #expect(await put(50_000, announced: 100_000, breaksOff: true) == .bodyInvalid)
             #expect(await put(100_000, announced: 100_000) == nil)

@@ -1,4 +1,5 @@
 import ObjectStore
+import SimulatedRuntime
 import StorageNode
 import StoreModel
 import Testing
@@ -21,6 +22,8 @@ struct RollbackTests {
         try TestCluster.run { cluster in
             let (first, second) = (try await Self.mark(cluster), try await Self.mark(cluster))
             #expect(second.follows(first))
+            cluster.nodes[1].machine.crash()
+            cluster.network.crashed(cluster.nodes[1].storage.id)
             let restarted = try await cluster.restarted(1)
             let (node, peer) = (restarted.nodes[1].storage, restarted.nodes[0].storage.id)
             #expect(node.confirm(second, rememberedBy: peer) && node.isInService)
