@@ -7,19 +7,27 @@ import Wire
 import Register
 #endif
 
+extension MetadataStore {
+    package var marks: ProgressMarks { ProgressMarks(store: self) }
+}
+
 /// The incarnations and high-water marks by which a rolled-back directory is detected.
 ///
 /// Source: docs/protocol/registers.md, "Incarnations" and "Rollback detection".
-extension MetadataStore {
+package struct ProgressMarks: Sendable {
+    fileprivate let store: MetadataStore
+
     // MARK: This node
 
     /// The incarnation of this directory before the present one; nil for the first.
-    package var previousStart: NodeIncarnation? { self.stored.withLock { $0.history.previous } }
+    package var previousStart: NodeIncarnation? {
+        self.store.stored.withLock { $0.history.previous }
+    }
 
     /// What this incarnation has synced so far. The marks of other nodes do not raise it, so an
     /// idle cluster has nothing to report.
     package var progress: NodeProgress {
-        NodeProgress(self.start, sequence: self.stored.withLock { $0.syncedSequence })
+        NodeProgress(self.store.start, sequence: self.store.stored.withLock { $0.syncedSequence })
     }
 
     /// Whether the directory's history has a mark of an earlier incarnation.
@@ -27,21 +35,21 @@ extension MetadataStore {
     /// If not, the directory was restored to an earlier state, and promises were lost.
     package func hasHistory(of seen: NodeProgress) -> Bool {
         #if INJECTED_BUGS
-        if self.injects(.incarnationsByNumber) {
-            return seen.start.incarnation < self.start.incarnation
+        if self.store.injects(.incarnationsByNumber) {
+            return seen.start.incarnation < self.store.start.incarnation
         }
-        if self.injects(.progressNotCompared) {
-            return self.stored.withLock { $0.history.contains(seen.start) }
+        if self.store.injects(.progressNotCompared) {
+            return self.store.stored.withLock { $0.history.contains(seen.start) }
         }
         #endif
-        return self.stored.withLock { $0.history.contains(seen) }
+        return self.store.stored.withLock { $0.history.contains(seen) }
     }
 
     // MARK: Other nodes
 
     /// The newest mark of another node; nil if it has never announced itself.
     package func progress(of node: NodeID) -> NodeProgress? {
-        self.stored.withLock { $0.starts[node] }
+        self.store.stored.withLock { $0.starts[node] }
     }
 
     /// Records the incarnation of another node, durably, if it follows the newest one seen.
@@ -58,31 +66,31 @@ extension MetadataStore {
         after previous: NodeIncarnation?,
         of node: NodeID
     ) async throws(MetadataError) -> NodeIncarnation? {
-        try await self.startsLock.run { () async throws(MetadataError) in
+        try await self.store.startsLock.run { () async throws(MetadataError) in
             let seen = self.progress(of: node)?.start
             guard start != seen else { return nil }
             guard seen == nil || seen == previous else { return seen }
-            try await self.store(NodeProgress(start), of: node)
+            try await self.write(NodeProgress(start), of: node)
             return nil
         }
     }
 
     /// Records the mark of another node, durably, unless a later one is known.
     package func remember(_ progress: NodeProgress, of node: NodeID) async throws(MetadataError) {
-        try await self.startsLock.run { () async throws(MetadataError) in
+        try await self.store.startsLock.run { () async throws(MetadataError) in
             guard self.progress(of: node).map(progress.follows) ?? true else { return }
-            try await self.store(progress, of: node)
+            try await self.write(progress, of: node)
         }
     }
 
-    private func store(_ progress: NodeProgress, of node: NodeID) async throws(MetadataError) {
-        guard !self.stored.withLock({ $0.isClosed }) else { throw .failed("closed") }
+    private func write(_ progress: NodeProgress, of node: NodeID) async throws(MetadataError) {
+        guard !self.store.stored.withLock({ $0.isClosed }) else { throw .failed("closed") }
         var batch = RowBatch()
         let key = NodeRow.start(node)
         batch.put(.node, key, RememberedProgress(progress).sealed(under: key))
         try await onEngine { [batch] () async throws(EngineError) in
-            try await self.engine.commit(batch, durable: true)
+            try await self.store.engine.commit(batch, durable: true)
         }
-        self.stored.withLock { $0.observe(progress, of: node) }
+        self.store.stored.withLock { $0.observe(progress, of: node) }
     }
 }

@@ -14,7 +14,7 @@ package struct ClientToken: Hashable, Sendable {
     /// Whether a rename with the same token and other parameters is an error, instead of another
     /// request.
     package let forbidsReuse: Bool
-    /// Whether the client says that this is its first try, which is executed whatever is remembered.
+    /// Whether the client says that this is its first try, which is always executed.
     package var isFirstTry: Bool
 
     package init(

@@ -6,7 +6,7 @@ package import StoreModel
 package struct Heartbeat: Hashable, Sendable, BinaryRecord {
     /// What the sender has synced; the receiver remembers it durably.
     package let progress: NodeProgress
-    /// Counts the heartbeats of one incarnation, so that a delayed one does not replace a later one.
+    /// Counts the heartbeats of one incarnation, so that a delayed one replaces no later one.
     package let serial: UInt64
     /// Whether the sender's free space is within its reserve.
     package let isFull: Bool

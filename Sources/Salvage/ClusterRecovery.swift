@@ -42,8 +42,8 @@ package final class ClusterRecovery: SalvageTarget {
         self.coordinator = coordinator
     }
 
-    /// Restores buckets, their settings, keys and quotas, then versions, and last the lifecycle rules,
-    /// which must not act on incomplete keys.
+    /// Restores buckets, their settings, keys and quotas, then versions, and last the lifecycle
+    /// rules, which must not act on incomplete keys.
     ///
     /// A version that the cluster refuses is reported as a loss.
     ///

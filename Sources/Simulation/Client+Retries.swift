@@ -35,7 +35,7 @@ final class ClientTokens: Sendable {
         }
     }
 
-    /// Gives a client another colliding id, since a first try with the present one may be in flight.
+    /// Gives a client another colliding id, since a first try with this one may be in flight.
     ///
     /// That try is executed whenever it arrives, and replaces what a later retry would find.
     func replaceCollidingID(of client: Int) {

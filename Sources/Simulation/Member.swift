@@ -134,7 +134,7 @@ final class Member: Sendable {
                 )
                 let own = LoopbackNetwork(own: node.id, handler: handler, remote: peers)
                 node.attach(own)
-                environment.background.run { await node.runHeartbeats() }
+                environment.background.run { await node.heartbeats.run() }
                 let coordinator = Coordinator(
                     network: own,
                     local: self.isLagging ? LaggingStorage(node: node) : node,

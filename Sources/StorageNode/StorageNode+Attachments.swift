@@ -33,7 +33,7 @@ extension StorageNode {
             return written == .success(true)
         }
         let reply = try await self.onRows { () async throws(MetadataError) in
-            try await Self.create(
+            try await AttachedManifests.create(
                 name.manifest,
                 manifest,
                 in: self.rows,
@@ -52,7 +52,10 @@ extension StorageNode {
         }
         return reply == .reply(.accepted)
     }
+}
 
+/// Creates the manifests that records of volumes carry, on arrival and after a crash.
+enum AttachedManifests {
     /// Repeats the accepts of records that recovery finds, as if their messages had been delayed.
     static func replay(into rows: MetadataStore, _ settings: RowSettings) -> RecordAttachment.Replay
     {
@@ -79,7 +82,7 @@ extension StorageNode {
     }
 
     /// Executes the accept that creates a manifest; nil if the node is no replica of it.
-    private static func create(
+    fileprivate static func create(
         _ manifest: ManifestID,
         _ value: RegisterValue,
         in rows: MetadataStore,

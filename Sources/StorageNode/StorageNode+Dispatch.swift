@@ -68,7 +68,8 @@ extension StorageNode {
         case .compareRows(let rows): return try await self.comparisonReply(rows)
         case .announce(let start, let previous):
             return try await self.observe(start, after: previous, of: node)
-        case .heartbeat(let heartbeat): return try await self.receive(heartbeat, from: node)
+        case .heartbeat(let heartbeat):
+            return try await self.heartbeats.receive(heartbeat, from: node)
         case .inFlight(let inFlightOperation):
             return .done(self.inFlightOperations.contains(inFlightOperation) ? 1 : 0)
         case .usage(let buckets): return try await self.usageReply(buckets)
@@ -98,7 +99,7 @@ extension StorageNode {
         let answer = try await self.onRows { () async throws(MetadataError) in
             try await self.rows.execute(request, on: key, under: epoch)
         }
-        await self.measureSpaceIfDue()
+        await self.heartbeats.measureSpaceIfDue()
         switch answer {
         case .reply(let reply): return .register(reply)
         case .otherLayout: return await self.afterSwitch()

@@ -25,52 +25,66 @@ struct PeerDisk: Sendable {
     var received: Heartbeat?
 }
 
+extension StorageNode {
+    package var heartbeats: Heartbeats { Heartbeats(node: self) }
+
+    package func hasRoom(on replicas: [NodeID]) -> Bool { self.heartbeats.hasRoom(on: replicas) }
+
+    package func progress(of node: NodeID) -> NodeProgress? { self.rows.marks.progress(of: node) }
+
+    package func confirm(_ progress: NodeProgress?, rememberedBy node: NodeID) -> Bool {
+        self.heartbeats.confirm(progress, rememberedBy: node)
+    }
+}
+
 /// Heartbeats: members remember each other's progress, and know which disks are full.
 ///
 /// Source: docs/protocol/registers.md, "Rollback detection"; docs/internals/full-disk.md.
-extension StorageNode {
+package struct Heartbeats: Sendable {
+    fileprivate let node: StorageNode
+
     private static let heartbeatInterval = Duration.seconds(1)
     private static let heartbeatTimeout = Duration.seconds(2)
     /// An unchanged heartbeat is repeated after this time.
     private static let heartbeatRefresh = Duration.seconds(30)
 
     /// Measures the disk and sends heartbeats once a second, until the task is cancelled.
-    package func runHeartbeats() async {
+    package func run() async {
         while !Task.isCancelled {
             await self.measureSpace()
-            if self.reserve.isFull, self.isInService {
-                self.environment.background.runLong {
-                    await self.reserve.compactIfWorthwhile(self.rows.space)
+            if self.node.reserve.isFull, self.node.isInService {
+                self.node.environment.background.runLong {
+                    await self.node.reserve.compactIfWorthwhile(self.node.rows.space)
                 }
             }
-            await self.environment.time.sleep(for: Self.heartbeatInterval)
+            await self.node.environment.time.sleep(for: Self.heartbeatInterval)
         }
     }
 
     /// Measures the free space, and starts a heartbeat to each member that lacks news.
     package func measureSpace() async {
-        await self.reserve.measure(for: self.rows.space)
+        await self.node.reserve.measure(for: self.node.rows.space)
         self.sendHeartbeats()
     }
 
     /// Measures the free space if many rows were written since the last measurement.
     func measureSpaceIfDue() async {
-        guard self.reserve.claimMeasurement(of: self.rows.space) else { return }
-        let wasFull = self.reserve.isFull
-        await self.reserve.measure(for: self.rows.space)
-        if self.reserve.isFull != wasFull { self.sendHeartbeats() }
+        guard self.node.reserve.claimMeasurement(of: self.node.rows.space) else { return }
+        let wasFull = self.node.reserve.isFull
+        await self.node.reserve.measure(for: self.node.rows.space)
+        if self.node.reserve.isFull != wasFull { self.sendHeartbeats() }
     }
 
     /// Bytes of the disk: free for new data and the reserve, and in all.
     package func diskSpace() async -> (freeBytes: UInt64, sizeBytes: UInt64)? {
-        try? await self.reserve.space()
+        try? await self.node.reserve.space()
     }
 
-    package func hasRoom(on replicas: [NodeID]) -> Bool {
-        let isOwnFull = self.reserve.isFull
-        return self.peers.withLock { peers in
+    func hasRoom(on replicas: [NodeID]) -> Bool {
+        let isOwnFull = self.node.reserve.isFull
+        return self.node.peers.withLock { peers in
             func isFull(_ node: NodeID) -> Bool {
-                node == self.id ? isOwnFull : peers[node]?.received?.isFull ?? false
+                node == self.node.id ? isOwnFull : peers[node]?.received?.isFull ?? false
             }
             guard replicas.contains(where: isFull) else { return true }
             return replicas.count { !isFull($0) && peers[$0]?.isDown != true } > replicas.count / 2
@@ -80,13 +94,14 @@ extension StorageNode {
     // MARK: Sending
 
     private func sendHeartbeats() {
-        guard self.isInService, let caller = self.announcement.withLock({ $0.caller }) else {
+        guard self.node.isInService, let caller = self.node.announcement.withLock({ $0.caller })
+        else {
             return
         }
-        let (progress, isFull) = (self.rows.progress, self.reserve.isFull)
-        let now = self.environment.time.now
-        for node in self.otherMembers {
-            let heartbeat: Heartbeat? = self.peers.withLock { peers in
+        let (progress, isFull) = (self.node.rows.marks.progress, self.node.reserve.isFull)
+        let now = self.node.environment.time.now
+        for node in self.node.otherMembers {
+            let heartbeat: Heartbeat? = self.node.peers.withLock { peers in
                 var peer = peers[node] ?? PeerDisk()
                 defer { peers[node] = peer }
                 let isKnown = peer.acknowledged.map { last, time in
@@ -103,7 +118,7 @@ extension StorageNode {
             guard let heartbeat else { continue }
             // The heartbeat belongs to no request of a client.
             RequestContext.$current.withValue(nil) {
-                _ = self.environment.background.run {
+                _ = self.node.environment.background.run {
                     await self.send(heartbeat, to: node, by: caller)
                 }
             }
@@ -115,8 +130,8 @@ extension StorageNode {
         do throws(PeerCallError) {
             try await caller.send(heartbeat, to: node, within: Self.heartbeatTimeout)
         } catch { failure = error }
-        let now = self.environment.time.now
-        self.peers.withLock { peers in
+        let now = self.node.environment.time.now
+        self.node.peers.withLock { peers in
             peers[node]?.isInFlight = false
             peers[node]?.isDown = if case .network? = failure { true } else { false }
             guard failure == nil else { return }
@@ -129,34 +144,32 @@ extension StorageNode {
 
     func receive(_ heartbeat: Heartbeat, from node: NodeID) async throws(PeerFailure) -> PeerReply {
         // Only members are recorded: the number of other nodes has no bound.
-        guard self.layouts.layout?.index(of: node) != nil else { return .done(0) }
-        self.peers.withLock { peers in
+        guard self.node.layouts.layout?.index(of: node) != nil else { return .done(0) }
+        self.node.peers.withLock { peers in
             guard peers[node]?.received.map(heartbeat.follows) ?? true else { return }
             peers[node, default: PeerDisk()].received = heartbeat
         }
-        try await self.onRows { () async throws(MetadataError) in
-            try await self.rows.remember(heartbeat.progress, of: node)
+        try await self.node.onRows { () async throws(MetadataError) in
+            try await self.node.rows.marks.remember(heartbeat.progress, of: node)
         }
         return .done(0)
     }
 
     // MARK: New connections
 
-    package func progress(of node: NodeID) -> NodeProgress? { self.rows.progress(of: node) }
-
-    package func confirm(_ progress: NodeProgress?, rememberedBy node: NodeID) -> Bool {
-        let peer = self.peers.withLock { peers in
+    func confirm(_ progress: NodeProgress?, rememberedBy node: NodeID) -> Bool {
+        let peer = self.node.peers.withLock { peers in
             peers[node]?.hasReconnected = true
             peers[node]?.isDown = false
             return peers[node]
         }
         guard let progress else { return true }
         let isKnown =
-            progress.start == self.rows.start
+            progress.start == self.node.rows.start
             ? progress == peer?.pending
                 || progress.sequence <= peer?.acknowledged?.heartbeat.progress.sequence ?? 0
-            : self.rows.hasHistory(of: progress)
-        if !isKnown { self.retire(progress, by: node) }
+            : self.node.rows.marks.hasHistory(of: progress)
+        if !isKnown { self.node.retire(progress, by: node) }
         return isKnown
     }
 }

@@ -155,7 +155,7 @@ extension StorageNode {
             for await (place, answer) in group { answers[place] = answer }
             return answers
         }
-        await self.measureSpaceIfDue()
+        await self.heartbeats.measureSpaceIfDue()
         var outcomes: [Bool] = []
         for place in request.rows.indices {
             switch answers[place] {

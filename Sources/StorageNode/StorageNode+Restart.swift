@@ -43,9 +43,9 @@ extension StorageNode {
     /// suffice: a restored directory increments them too, past those seen if it crashes often
     /// enough before any node replies.
     ///
-    /// A snapshot of a running node has the right incarnations, and lacks only later writes. That is
-    /// found when a connection is made (``confirm(_:rememberedBy:)``), so the node also waits until
-    /// it has tried to reach every member once.
+    /// A snapshot of a running node has the right incarnations, and lacks only later writes. That
+    /// is found when a connection is made (``confirm(_:rememberedBy:)``), so the node also waits
+    /// until it has tried to reach every member once.
     ///
     /// Cost: one message per pair of nodes and restart, none per request. It protects against
     /// mistakes of operators, not against malicious nodes: the node refuses itself.
@@ -103,7 +103,7 @@ extension StorageNode {
     /// Announces the incarnation to one node until it acknowledges it, with exponential backoff.
     private func announce(to node: NodeID) async {
         var pause = Self.pauses.first
-        var previous = self.rows.previousStart
+        var previous = self.rows.marks.previousStart
         while let caller = self.announcement.withLock({ $0.caller }), self.isInService,
             self.otherMembers.contains(node)
         {
@@ -115,7 +115,7 @@ extension StorageNode {
                     within: Self.announcementTimeout
                 )
                 guard let seen else { return self.wasAcknowledged(by: node) }
-                guard self.rows.hasHistory(of: NodeProgress(seen)) else {
+                guard self.rows.marks.hasHistory(of: NodeProgress(seen)) else {
                     return self.retire(NodeProgress(seen), by: node)
                 }
                 // It missed some incarnations: the next announcement follows the one it has seen.
@@ -232,7 +232,7 @@ extension StorageNode {
         // Only members are recorded: the number of other nodes has no bound.
         guard self.layouts.layout?.index(of: node) != nil else { return .done(0) }
         let seen = try await self.onRows { () async throws(MetadataError) in
-            try await self.rows.observe(start, after: previous, of: node)
+            try await self.rows.marks.observe(start, after: previous, of: node)
         }
         if let seen { return .seenStart(seen) }
         self.changeHandler?.noticed(start, of: node)

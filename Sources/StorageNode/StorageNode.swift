@@ -111,7 +111,7 @@ package final class StorageNode: PeerHandler {
                 environment: environment,
                 settings: settings.chunks,
                 logger: logger,
-                replay: Self.replay(into: rows, settings.rows)
+                replay: AttachedManifests.replay(into: rows, settings.rows)
             ) {
                 syncs.synced(writes: $0)
             }
@@ -124,7 +124,7 @@ package final class StorageNode: PeerHandler {
             settings: settings,
             logger: logger
         )
-        await node.measureSpace()
+        await node.heartbeats.measureSpace()
         logger.info(
             "data directory opened",
             metadata: [

@@ -12,7 +12,7 @@ struct RollbackTests {
     private static func mark(_ cluster: TestCluster) async throws -> NodeProgress {
         try await cluster[0].put(object("a"), content(10))
         await cluster.wait()
-        await cluster.nodes[1].storage.measureSpace()
+        await cluster.nodes[1].storage.heartbeats.measureSpace()
         await cluster.wait()
         return try #require(cluster.nodes[0].storage.progress(of: cluster.nodes[1].storage.id))
     }

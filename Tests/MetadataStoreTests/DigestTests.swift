@@ -252,23 +252,23 @@ struct DigestTests {
         try await RocksSubject.with { subject in
             let random = SimulatedRandom(seed: 1)
             var store = try await MetadataStore.open(engine: subject.engine, random: random)
-            #expect(store.previousStart == nil)
+            #expect(store.marks.previousStart == nil)
             var starts = [store.start]
             for _ in 0..<IncarnationHistory.startsMax + 5 {
                 store = try await MetadataStore.open(engine: subject.engine, random: random)
-                #expect(store.previousStart == starts.last)
+                #expect(store.marks.previousStart == starts.last)
                 starts.append(store.start)
             }
-            #expect(starts.allSatisfy { store.hasHistory(of: NodeProgress($0)) })
+            #expect(starts.allSatisfy { store.marks.hasHistory(of: NodeProgress($0)) })
             for start in starts.suffix(3) {
                 let other = NodeIncarnation(
                     incarnation: start.incarnation,
                     number: start.number ^ 1
                 )
-                #expect(!store.hasHistory(of: NodeProgress(other)))
+                #expect(!store.marks.hasHistory(of: NodeProgress(other)))
             }
             let next = NodeIncarnation(incarnation: store.incarnation + 1, number: 1)
-            #expect(!store.hasHistory(of: NodeProgress(next)))
+            #expect(!store.marks.hasHistory(of: NodeProgress(next)))
             let kept = try await subject.engine.scan(
                 .node,
                 from: NodeRow.ownStarts,
@@ -286,10 +286,10 @@ struct DigestTests {
             let store = try await MetadataStore.open(engine: subject.engine, random: random)
             let (node, other) = (NodeID(high: 1, low: 1), NodeID(high: 1, low: 2))
             let third = NodeIncarnation(incarnation: 3, number: 30)
-            #expect(try await store.observe(third, after: nil, of: node) == nil)
+            #expect(try await store.marks.observe(third, after: nil, of: node) == nil)
             let before = subject.engine.syncCount
             #expect(
-                try await store.observe(third, after: nil, of: node) == nil,
+                try await store.marks.observe(third, after: nil, of: node) == nil,
                 "A repetition changes nothing."
             )
             #expect(subject.engine.syncCount == before)
@@ -300,7 +300,7 @@ struct DigestTests {
                 after previous: NodeIncarnation? = nil,
                 of node: NodeID
             ) async throws -> NodeIncarnation? {
-                try await again.observe(start, after: previous, of: node)
+                try await again.marks.observe(start, after: previous, of: node)
             }
             let second = NodeIncarnation(incarnation: 2, number: 20)
             let fork = NodeIncarnation(incarnation: 3, number: 31)

@@ -1,5 +1,6 @@
 import NIOCore
 import NIOEmbedded
+import Runtime
 import StoreModel
 import TestSupport
 import Testing

@@ -103,7 +103,7 @@ struct ProtocolVersionsTests {
         )
         await #expect(throws: NetworkError.unreachable) { try await pair.call(message("x")) }
         let isLogged = try await eventually {
-            pair.log.lines.contains { $0.contains("the peer supports 7 to 9, this node 1 to 2") }
+            pair.log.lines.contains { $0.contains("the peer supports 7 to 9, this node 1 to 3") }
         }
         #expect(isLogged)
         await pair.shutdown()

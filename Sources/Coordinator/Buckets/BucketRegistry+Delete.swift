@@ -70,8 +70,8 @@ extension BucketRegistry {
 
     /// Has a majority of the replicas of every partition refuse writes of older generations.
     ///
-    /// With `outlastingCaches` it also waits until every member has the fence, which invalidates its
-    /// cached bucket, or until the caches of the others have expired.
+    /// With `outlastingCaches` it also waits until every member has the fence, which invalidates
+    /// its cached bucket, or until the caches of the others have expired.
     ///
     /// - Returns: the fenced nodes.
     /// - Throws: `quorumUnavailable` if too few nodes reply; some may be fenced.

@@ -68,9 +68,9 @@ final class BucketRegistry: Sendable {
     /// Changes a setting of a bucket.
     ///
     /// A setting that binds writes starts a new generation of the bucket. Once this returns, a
-    /// majority of the replicas of every key refuses writes of older generations, and no node begins
-    /// a write from a cached bucket with the old setting. The second matters, since such a write
-    /// could reach a replica without the fence, and be completed from there.
+    /// majority of the replicas of every key refuses writes of older generations, and no node
+    /// begins a write from a cached bucket with the old setting. The second matters, since such a
+    /// write could reach a replica without the fence, and be completed from there.
     ///
     /// - Throws: `outcomeUnknown` also if the setting is stored, but some writes may still follow
     ///   the old one.

@@ -97,7 +97,8 @@ struct QuotaCommand: AsyncParsableCommand {
             try self.port.print(
                 quota,
                 [
-                    "quota set to \(size) and \(count) objects\(buckets); all nodes apply it within 2 s"
+                    "quota set to \(size) and \(count) objects\(buckets);"
+                        + " all nodes apply it within 2 s"
                 ]
             )
         }

@@ -41,7 +41,7 @@ final class NodeMonitor: Sendable {
         status.version = ProductVersion.text
         if case .notReady(let reason) = await self.admin.readiness() { status.notReady = reason }
         let now = (ContinuousClock.now - self.started) / .seconds(1)
-        if let space = await self.admin.node.diskSpace() {
+        if let space = await self.admin.node.heartbeats.diskSpace() {
             status.reserveBytes = self.configuration.diskReserveBytes
             status.reserveLeftBytes = min(space.freeBytes, self.configuration.diskReserveBytes)
             let free = space.freeBytes - min(space.freeBytes, self.configuration.diskReserveBytes)

@@ -150,7 +150,7 @@ enum NodeProcess {
         var services = ServiceGroupConfiguration(
             services: [
                 .init(service: MemoryService(engine: engine)),
-                .init(service: WorkService { await node.runHeartbeats() }),
+                .init(service: WorkService { await node.heartbeats.run() }),
                 .init(service: PeerService(server: peers)),
                 .init(service: configuration.admin.service(admin)),
                 .init(service: membership),
@@ -197,7 +197,7 @@ enum NodeProcess {
         let outcome = await Result { try await ServiceGroup(configuration: services).run() }
 
         // The last heartbeat, so that the others remember the writes of the last second, too.
-        await node.measureSpace()
+        await node.heartbeats.measureSpace()
         let abandoned = await background.finish(within: self.backgroundTimeout)
         node.detach()
         await remote.shutdown()

@@ -21,7 +21,7 @@ struct NodeStateService: Service {
                     self.ballast.makeRoom()
                     self.ballast.restore()
                 }
-                if let space = await self.node.diskSpace() {
+                if let space = await self.node.heartbeats.diskSpace() {
                     log.next(freeBytes: space.freeBytes, sizeBytes: space.sizeBytes)?
                         .write(to: self.logger)
                 }
