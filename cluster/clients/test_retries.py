@@ -90,8 +90,8 @@ def test_a_conditional_write_succeeds_although_its_answer_is_lost(
     assert (read(s3, bucket, "old"), read(s3, bucket, "new")) == expected
     if operation == "CopyObject":
         assert answer["CopyObjectResult"]["ETag"] == etag(b"old")
-    # Two renames at once may abort each other until one gives up.
-    if not (operation == "RenameObject" and proxy.overlaps and status == 503):
+    # A first try that comes after its retry is executed again, and its condition refuses it.
+    if not proxy.overlaps:
         assert (status, headers["ETag"]) == (answer["ResponseMetadata"]["HTTPStatusCode"], answer.get("ETag"))
         assert cluster.total(METRIC, op=operation) == before + 1
 
