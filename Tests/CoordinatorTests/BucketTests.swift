@@ -1,5 +1,6 @@
 import Coordinator
 import ObjectStore
+import SimulatedRuntime
 import StoreModel
 import Testing
 
@@ -145,12 +146,12 @@ struct BucketTests {
 
             try await cluster[0].put(object("a"), content(10))
             try await cluster[0].delete(object("a"))
-// The first node misses the fence, which would invalidate its cache.
-cluster.network.cut(from: cluster.nodes[1].machine, to: cluster.nodes[0].machine)
+            // The first node misses the fence, which would invalidate its cache.
+            cluster.network.cut(from: cluster.nodes[1].machine, to: cluster.nodes[0].machine)
             try await cluster[1].deleteBucket(photos)
             try await cluster[1].createBucket(photos)
-cluster.network.restoreLinks()
-let end = await code { try await cluster[0].put(object("b"), large) }
+            cluster.network.restoreLinks()
+            let end = await code { try await cluster[0].put(object("b"), large) }
             #expect(end == .busy, "A new bucket has the name: the client retries.")
             #expect(await code { _ = try await cluster[2].get(object("b")) } == .objectNotFound)
             try await cluster[0].put(object("b"), large)

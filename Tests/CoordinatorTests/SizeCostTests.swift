@@ -1,5 +1,6 @@
 import Coordinator
 import ObjectStore
+import SimulatedRuntime
 import StoreModel
 import Testing
 
@@ -97,9 +98,9 @@ struct SizeCostTests {
     func conditionalRead() throws {
         try Self.run { cluster in
             // An own row that is not in memory is not waited for.
-cluster.nodes[0].machine.engine.setMisses(permille: 0)
-_ = try await Self.cost(cluster) { _ = try await $0.get(object("small")) }
-let remote = cluster.nodes[0].ledger.entries.filter(\.isRemote)
+            cluster.nodes[0].machine.engine.setMisses(permille: 0)
+            _ = try await Self.cost(cluster) { _ = try await $0.get(object("small")) }
+            let remote = cluster.nodes[0].ledger.entries.filter(\.isRemote)
             #expect(remote.map(\.replyHeadBytes) == [1])
         }
     }
