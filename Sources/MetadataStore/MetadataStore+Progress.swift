@@ -24,8 +24,9 @@ package struct ProgressMarks: Sendable {
         self.store.stored.withLock { $0.history.previous }
     }
 
-    /// What this incarnation has synced so far. The marks of other nodes do not raise it, so an
-    /// idle cluster has nothing to report.
+    /// What this incarnation has synced so far.
+    ///
+    /// The marks of other nodes do not raise it, so an idle cluster has nothing to report.
     package var progress: NodeProgress {
         NodeProgress(self.store.start, sequence: self.store.stored.withLock { $0.syncedSequence })
     }

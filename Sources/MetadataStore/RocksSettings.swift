@@ -32,8 +32,10 @@ package struct RocksSettings: Hashable, Sendable {
 }
 
 extension RocksSettings {
-    /// Shrinks memtables and log so that a flush of all of them takes at most a quarter of the
-    /// disk reserve. The default reserve of 256 MiB fits the default sizes.
+    /// Shrinks memtables and log so that a flush of all of them takes at most a quarter of the disk
+    /// reserve.
+    ///
+    /// The default reserve of 256 MiB fits the default sizes.
     package mutating func fit(reserveBytes: UInt64) {
         self.logBytesMax = min(self.logBytesMax, Int(reserveBytes / 4))
         self.writeBufferBytes = min(self.writeBufferBytes, Int(reserveBytes / 8))

@@ -60,9 +60,11 @@ extension Client {
         return self.tokens.next(for: self.number, key: key, collides: collides)
     }
 
-    /// Executes a write: once without a token, otherwise twice at about the same time and once
-    /// more afterwards. A declared first try is executed whenever it arrives, so it is retried only
-    /// after it has taken effect.
+    /// Executes a write: once without a token, otherwise twice at about the same time and once more
+    /// afterwards.
+    ///
+    /// A declared first try is executed whenever it arrives, so it is retried only after it has
+    /// taken effect.
     ///
     /// `effect` returns what identifies the change behind a success; nil if there may be none.
     /// `send` sends one try with its token.

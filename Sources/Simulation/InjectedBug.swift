@@ -86,7 +86,7 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
             .renameWithoutSecondRead, .writeBeforeRenameFinishes, .idempotencyKeyWithoutUser,
             .idempotencyKeyPerNode, .refusalIgnoresFirstTry, .firstTryCountsAsRetry,
             .progressNotCompared, .rowsIgnoreReserve, .creationNotRepeated, .sealIgnoresFreedParts:
-true
+            true
         default: false
         }
     }

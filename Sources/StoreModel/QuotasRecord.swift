@@ -36,7 +36,9 @@ package struct Quota: Hashable, Sendable, BinaryRecord {
     package let bytes: UInt64?
     /// Versions and delete markers, current or not; open uploads have the same limit of their own.
     package let objects: UInt64?
-    /// Buckets that a user may own; nil is ``Limit/userBuckets``. Stored by ``QuotasRecord``.
+    /// Buckets that a user may own; nil is ``Limit/userBuckets``.
+    ///
+    /// Stored by ``QuotasRecord``.
     package fileprivate(set) var buckets: UInt64?
 
     package init(

@@ -359,8 +359,8 @@ struct PartChangeTests {
     {
         let write = try #require(written(decision))
         let part = try PartRecord(decoding: try #require(write.body))
-#expect(write.hasGarbage == !part.replaced.isEmpty)
-return part
+        #expect(write.hasGarbage == !part.replaced.isEmpty)
+        return part
     }
 
     @Test("A part replaces the one before, and keeps its borrowed manifests")
@@ -402,7 +402,7 @@ return part
         let change = PartChange(second, keepsChunks: false)
         let replaced = try Self.stored(change.apply(to: value, ballot: ballot(5)))
         #expect(replaced.segments == second.segments, "The old chunks may be lost.")
-#expect(replaced.replaced == first.segments)
+        #expect(replaced.replaced == first.segments)
     }
 
     @Test("The number of manifests that a part borrows from is bounded, over all its uploads")

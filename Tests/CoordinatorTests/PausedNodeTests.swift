@@ -176,7 +176,7 @@ struct PausedNodeTests {
                     _ = try await cluster[4].copy(request)
                 }
                 // Each step of the copy may wait for one hedge delay, but none for the pause.
-#expect(slowest < .seconds(2), "while \(paused) stands still: \(slowest)")
+                #expect(slowest < .seconds(2), "while \(paused) stands still: \(slowest)")
                 await cluster.wait(.seconds(10))
             }
         }

@@ -97,8 +97,8 @@ struct SizeCostTests {
     @Test("A replica that has the reader's own row replies with one byte, not with the value")
     func conditionalRead() throws {
         try Self.run { cluster in
-            // An own row that is not in memory is not waited for.
-            cluster.nodes[0].machine.engine.setMisses(permille: 0)
+            // After a miss of the memory a replica may send the value.
+            for node in cluster.nodes { node.machine.engine.setMisses(permille: 0) }
             _ = try await Self.cost(cluster) { _ = try await $0.get(object("small")) }
             let remote = cluster.nodes[0].ledger.entries.filter(\.isRemote)
             #expect(remote.map(\.replyHeadBytes) == [1])
