@@ -22,6 +22,15 @@ extension Coordinator: ObjectStore {
         try await self.operations.buckets.createBucket(name, settings: settings)
     }
 
+    /// Creates a bucket of a backup; the quota of its owner does not limit that.
+    ///
+    /// - Throws: `bucketAlreadyOwned`, `storageFull`.
+    package func restoreBucket(_ name: BucketName, settings: BucketSettings)
+        async throws(ClusterError)
+    {
+        try await self.operations.buckets.create(name, settings: settings)
+    }
+
     package func set(_ setting: BucketSetting, of name: BucketName) async throws(ClusterError) {
         try await self.operations.buckets.set(setting, of: name)
     }

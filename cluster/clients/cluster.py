@@ -6,6 +6,7 @@ import json
 import os
 import random
 import re
+import shutil
 import socket
 import subprocess
 import time
@@ -298,8 +299,8 @@ def code(call, **parameters):
     return None
 
 
-def started(directory, **options):
-    """Yields a running cluster and stops it afterwards; for fixtures."""
+def started(directory, keep_data=False, **options):
+    """Yields a running cluster; for fixtures. Afterwards it is stopped and its data is deleted; the logs stay."""
     cluster = Cluster(directory, **options)
     try:
         cluster.up()
@@ -307,6 +308,9 @@ def started(directory, **options):
     finally:
         if (cluster.directory / "cluster.json").exists():
             cluster.down()
+        if not keep_data:
+            for data in cluster.directory.glob("n*/data"):
+                shutil.rmtree(data, ignore_errors=True)
 
 
 def wait_until(condition, what, within=60):

@@ -80,7 +80,7 @@ def main(program, kind=None):
             file.touch(mode=0o600)
             file.write_text(secret)
         options = {"base_port": BASE_PORT, "binary": program, "environment": {} if kind else QUICK}
-        for cluster in started(directory, **options):
+        for cluster in started(directory, **options, keep_data=True):
             lines = write_full_key(cluster) if kind else write(cluster)
         RELEASES.mkdir(exist_ok=True)
         pack(Path(directory), archive)

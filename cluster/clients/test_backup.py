@@ -72,7 +72,7 @@ def checksums(directory):
 def backup(tmp_path_factory):
     """Copies of three nodes, taken one after another while clients write; and what clients saw before."""
     directory = tmp_path_factory.mktemp("backup")
-    for cluster in started(directory / "old"):
+    for cluster in started(directory / "old", keep_data=True):
         fill(cluster)
         seen, exported = inventory(cluster.s3(2)), settings(cluster, directory / "settings.json")
         s3 = cluster.s3(1)
@@ -237,7 +237,7 @@ def copy_parts(s3, key, sources):
 
 def test_recover_shares_parts_again_and_goes_on_behind_what_does_not_fit(tmp_path):
     data = os.urandom(8 * MIB)
-    for old in started(tmp_path / "old", nodes=1):
+    for old in started(tmp_path / "old", nodes=1, keep_data=True):
         s3, _ = old.user("bob")
         s3.create_bucket(Bucket="parts")
         for key, body in {"source": data, "deleted": data[::-1], "huge": os.urandom(90 * MIB), "small": b"small"}.items():

@@ -176,3 +176,13 @@ def test_a_user_has_as_many_buckets_as_its_quota_allows(quick):
     with ThreadPoolExecutor(6) as pool:
         codes = list(pool.map(lambda n: code(s3.create_bucket, Bucket=f"carol-{n}"), range(6)))
     assert (codes.count(None), codes.count("TooManyBuckets")) == (2, 4)
+
+
+def test_an_import_restores_buckets_beyond_their_owners_quota(quick, tmp_path):
+    s3, _ = quick.user("dave")
+    s3.create_bucket(Bucket="dave-0")
+    quick.command("quota", "set", "--user", "dave", "--buckets", "0")
+    quick.command("settings", "export", str(tmp_path / "settings"))
+    s3.delete_bucket(Bucket="dave-0")
+    quick.command("settings", "import", str(tmp_path / "settings"))
+    assert code(s3.head_bucket, Bucket="dave-0") is None

@@ -34,13 +34,14 @@ final class BucketRegistry: Sendable {
                 throw ClusterError(.bucketAlreadyOwned)
             }
             guard buckets.count(where: { $0.1.settings.access.owner == owner }) < limit else {
-                throw ClusterError(.tooManyBuckets, "the user may own \(limit) buckets")
+                throw ClusterError(.tooManyBuckets, "the user's quota of buckets is \(limit)")
             }
             try await self.create(name, settings: settings)
         }
     }
 
-    private func create(_ name: BucketName, settings: BucketSettings) async throws(ClusterError) {
+    /// Creates a bucket whatever its owner's quota of buckets is.
+    func create(_ name: BucketName, settings: BucketSettings) async throws(ClusterError) {
         do throws(ClusterError) { try self.metadata.checkRoom(in: .system) } catch {
             // Many tools create their bucket before each command, also before they delete.
             guard try await self.metadata.read(.bucket(name)).body != nil else { throw error }

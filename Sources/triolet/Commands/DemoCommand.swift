@@ -46,6 +46,9 @@ struct DemoCommand: AsyncParsableCommand {
     }
 
     private func content() throws -> DemoContent {
+        guard self.size == nil || self.file == nil else {
+            throw Failure("give --file or --size, not both", .usage)
+        }
         if let size { return .generated(bytes: try ByteSize.argument(size)) }
         let file =
             self.file ?? URL(fileURLWithPath: "/proc/self/exe").resolvingSymlinksInPath().path

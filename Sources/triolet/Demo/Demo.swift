@@ -32,7 +32,7 @@ struct Demo: Sendable {
         let hash = try self.content.hash()
         if case .file(let path, _) = self.content { Terminal.print("  the file is \(path)") }
         let stored = try await self.put(hash)
-        try await self.copyByReference(to: "copy")
+        try await self.copyByReference(to: "copy", isClusterIdle: true)
         try await self.copyIndependently(to: "own", stored: stored)
         var copies = ["copy", "own"]
         for key in copies { try await self.get(key, hash) }
@@ -40,7 +40,7 @@ struct Demo: Sendable {
             process.send(SIGKILL)
             _ = await process.ended(within: .seconds(5))
             Terminal.print("kill -9 n\(count)")
-            try await self.copyByReference(to: "copy2")
+            try await self.copyByReference(to: "copy2", isClusterIdle: false)
             try await self.copyIndependently(to: "own2", stored: stored)
             copies += ["copy2", "own2"]
             for key in copies.suffix(2) { try await self.get(key, hash) }
@@ -74,11 +74,12 @@ struct Demo: Sendable {
         return stored
     }
 
-    private func copyByReference(to key: String) async throws {
+    /// `isClusterIdle` is false if the loss of a node may cause traffic that is not the copy's.
+    private func copyByReference(to key: String, isClusterIdle: Bool) async throws {
         let (moved, time) = try await self.measured {
             try await self.client(2).copy("original", in: Self.bucket, to: key, in: Self.bucket)
         }
-        guard moved.through + moved.pulled == 0 else {
+        guard moved.through + moved.pulled == 0, moved.onTheWire == 0 || !isClusterIdle else {
             throw Failure("a copy by reference moved content: \(moved)")
         }
         self.say("COPY", key, "by reference: 0 bytes moved", time)

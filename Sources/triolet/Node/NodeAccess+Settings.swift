@@ -64,7 +64,7 @@ extension NodeAccess {
     private func restore(_ name: BucketName, _ settings: BucketSettings) async throws(ClusterError)
     {
         do throws(ClusterError) {
-            return try await self.store.createBucket(name, settings: settings)
+            return try await self.store.restoreBucket(name, settings: settings)
         } catch {
             guard error.code == .bucketAlreadyOwned else { throw error }
         }

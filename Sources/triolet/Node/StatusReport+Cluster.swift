@@ -84,7 +84,7 @@ extension StatusReport {
         if let reason = status.notReady {
             add("is not ready: \(reason)", "journalctl -u triolet, on \(name)")
         }
-        let space = "delete objects, or add a node: triolet layout add"
+        let space = "delete objects and wait a minute, or add a node: triolet layout add"
         if status.freeBytes < UInt64(Limit.chunkBytes) * 2 {
             let left = ByteSize.text(bytes: status.reserveLeftBytes ?? 0)
             let reserve = ByteSize.text(bytes: status.reserveBytes ?? 0)
