@@ -21,9 +21,7 @@ namespace {
 // "TinyLFU: A Highly Efficient Cache Admission Policy", 2017, on admission by frequency.
 class AdmittingCache final : public Cache {
 public:
-    // The allocator belongs to `cache`, which this one keeps.
-    explicit AdmittingCache(std::shared_ptr<Cache> cache)
-        : Cache(std::shared_ptr<MemoryAllocator>(cache, cache->memory_allocator())), target(cache) {}
+    explicit AdmittingCache(std::shared_ptr<Cache> cache) : target(cache) {}
 
     const char* Name() const override { return "Admitting"; }
 

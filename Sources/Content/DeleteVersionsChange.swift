@@ -4,7 +4,7 @@ package import StoreModel
 /// Deletes several versions of a key in one change, with the effect of single deletions in order.
 ///
 /// A record with many versions is large: this reads, sends and writes it once. The change is not
-/// forwarded to other nodes, since release 0.1.0 does not know it.
+/// forwarded to other nodes.
 package struct DeleteVersionsChange: PagedChange {
     /// Most versions deleted by one change: the garbage list keeps room for other changes.
     package static let countMax = 200

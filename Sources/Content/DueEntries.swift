@@ -22,13 +22,12 @@ package struct DueEntries: Hashable, Sendable {
     package var current: VersionID?
     /// Noncurrent versions, and an expired delete marker: newest first.
     package var versions: [VersionID] = []
-    package var uploads: [UploadID] = []
 
     /// Whether archived versions may be due; ``versions`` is empty then.
     package var needsPages = false
 
     package var isEmpty: Bool {
-        self.current == nil && self.versions.isEmpty && self.uploads.isEmpty && !self.needsPages
+        self.current == nil && self.versions.isEmpty  && !self.needsPages
     }
 }
 
@@ -65,8 +64,6 @@ extension LifecycleRules {
         {
             due.current = current.id
         }
-        due.uploads = record.uploads.filter { self.aborts(key, initiated: $0.initiated, at: clock) }
-            .map(\.id)
         guard record.archive == nil else {
             due.needsPages = record.current == nil || rules.contains { $0.noncurrent != nil }
             return due

@@ -1,13 +1,13 @@
 package import Register
 package import StoreModel
 
-/// Lifecycle expiration: removes the versions and uploads of a key that are due by its bucket's
+/// Lifecycle expiration: removes the versions of a key that are due by its bucket's
 /// rules.
 ///
 /// The rules are evaluated on the record that the change finds, not on an earlier read: newer
 /// writes have their own age. Idempotent. Source: docs/protocol/content.md, "Lifecycle rules".
 package struct ExpireChange: PagedChange {
-    /// Most versions and uploads removed by one change: the garbage list keeps room for clients.
+    /// Most versions removed by one change: the garbage list keeps room for clients.
     package static let entriesMax = 200
 
     /// The number of removed or hidden entries.
@@ -78,9 +78,6 @@ package struct ExpireChange: PagedChange {
     ) -> ChangeDecision<Outcome> {
         var removal = Removal(record: record, ballot: ballot)
         removal.outcome.refusal = refusal
-        for upload in due.uploads {
-            removal.remove(\.uploads) { $0.closeUpload(upload, at: $1) }
-        }
         for id in due.versions {
             guard let version = record.versions.first(where: { $0.id == id }) else { continue }
             removal.remove(\.versions) { $0.drop(version, at: $1) }
@@ -155,7 +152,7 @@ private struct Removal {
             self.entries += 1
             self.outcome[keyPath: counter] += 1
             assert(
-                self.outcome.objects + self.outcome.versions + self.outcome.uploads == self.entries,
+                self.outcome.objects + self.outcome.versions == self.entries,
                 "Each entry is counted once."
             )
         case .above(let ceiling): self.ceiling = max(self.ceiling ?? ceiling, ceiling)

@@ -20,7 +20,6 @@ extension WriteCondition: BinaryRecord {
         }
     }
 
-    /// Release 0.1.0 refuses this condition; then the sender executes the change itself.
     private static func expected(
         from reader: inout ByteReader
     ) throws(RecordError) -> ExpectedVersion {
@@ -102,14 +101,14 @@ extension PutChange: ForwardableChange {
     package init(from reader: inout ByteReader) throws(RecordError) {
         let condition = try WriteCondition(from: &reader)
         let version = try Version(from: &reader)
-        let request = reader.hasIdempotencyKey ? try Request(from: &reader) : nil
+        let request = try reader.readOptional(Request.init(from:))
         self.init(version, condition: condition, request: request)
     }
 
     package func encode(into writer: inout ByteWriter) {
         self.condition.encode(into: &writer)
         self.version.encode(into: &writer)
-        self.request?.encode(into: &writer)
+        writer.writeOptional(self.request) { $1.encode(into: &$0) }
     }
 }
 
@@ -169,7 +168,7 @@ extension DeleteChange: ForwardableChange {
         let condition = try WriteCondition(from: &reader)
         let deletion = try Deletion(from: &reader)
         let now = try HybridTime(from: &reader)
-        let attempt = reader.hasIdempotencyKey ? try RequestTry(from: &reader) : nil
+        let attempt = try reader.readOptional(RequestTry.init(from:))
         self.init(deletion, condition: condition, now: now, attempt: attempt)
     }
 
@@ -177,7 +176,7 @@ extension DeleteChange: ForwardableChange {
         self.condition.encode(into: &writer)
         self.deletion.encode(into: &writer)
         self.now.encode(into: &writer)
-        self.attempt?.encode(into: &writer)
+        writer.writeOptional(self.attempt) { $1.encode(into: &$0) }
     }
 }
 
@@ -214,7 +213,3 @@ extension DeleteChange.Outcome: BinaryRecord {
     }
 }
 
-extension ByteReader {
-    /// Whether a change goes on with the 16 bytes of a key; those of release 0.1.0 end before.
-    fileprivate var hasIdempotencyKey: Bool { self.left >= 16 }
-}

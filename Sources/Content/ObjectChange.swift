@@ -228,26 +228,22 @@ extension ObjectRecord {
 
     private var body: [UInt8]? {
         let isEmpty =
-            self.versions.isEmpty && self.uploads.isEmpty && self.garbage.isEmpty
+            self.versions.isEmpty  && self.garbage.isEmpty
             && self.pending == nil && self.archive == nil
         return isEmpty ? nil : self.encoded
     }
 }
 
 extension ObjectRecord {
-    /// Whether the record has the entry and it names the manifest, which keeps the reference alive.
+    /// Whether the record has the version and it names the manifest, which keeps the reference alive.
     ///
     /// Source: docs/protocol/content.md, "Owners".
-    package func names(_ manifest: ManifestID, entry: Entry) -> Bool {
-        switch entry {
-        case .upload(let upload): self.upload(upload)?.manifest == manifest
-        case .version(let id):
-            self.holders.contains { version in
-                guard version.id == id, case .manifest(manifest, _, _, _) = version.content else {
-                    return false
-                }
-                return true
+    package func names(_ manifest: ManifestID, in id: VersionID) -> Bool {
+        self.holders.contains { version in
+            guard version.id == id, case .manifest(manifest, _, _, _) = version.content else {
+                return false
             }
+            return true
         }
     }
 }
@@ -255,10 +251,8 @@ extension ObjectRecord {
 extension RegisterValue? {
     /// Whether the record of an object or of an upload names the manifest under this entry.
     package func names(_ manifest: ManifestID, entry: Entry) throws(RecordError) -> Bool {
-        guard entry.registeredUpload != nil else {
-            return try ObjectRecord(self).names(manifest, entry: entry)
-        }
-        return try UploadRecord(self).map { !$0.isClosed && $0.upload.manifest == manifest }
+        if case .version(let id) = entry { return try ObjectRecord(self).names(manifest, in: id) }
+return try UploadRecord(self).map { !$0.isClosed && $0.upload.manifest == manifest }
             ?? false
     }
 }

@@ -58,16 +58,13 @@ extension ObjectRecord {
             }
             names[Name(entry: .version(version.id), manifest: manifest)] = ceiling
         }
-        for upload in self.uploads {
-            names[Name(entry: .upload(upload.id), manifest: upload.manifest)] = upload.ceiling
-        }
         return names
     }
 
     /// Whether the ids of all entries are distinct.
     fileprivate var areEntriesDistinct: Bool {
         Set(self.holders.map(\.id)).count == self.holders.count
-            && Set(self.uploads.map(\.id)).count == self.uploads.count
+            
     }
 
     /// Checks fields that only grow, and the pending rename.
@@ -83,7 +80,7 @@ extension ObjectRecord {
         )
     }
 
-    /// Checks versions and uploads: existing ones are unchanged.
+    /// Checks that existing versions are unchanged.
     fileprivate func checkEntries(after old: ObjectRecord) {
         // Another node may forward a version again that exists already: then its time is new.
         let isNew = !old.versions.contains {
@@ -105,19 +102,8 @@ extension ObjectRecord {
             )
             older = older[((place ?? older.startIndex) + 1)...]
         }
-        assert(
-            Set(self.uploads).subtracting(old.uploads).count <= 1,
-            "One upload is opened at a time, and none is changed."
-        )
-        assert(
-            self.areUploadsSorted || !old.areUploadsSorted,
-            "Uploads stay sorted by id."
-        )
     }
 
-    private var areUploadsSorted: Bool {
-        zip(self.uploads, self.uploads.dropFirst()).allSatisfy { $0.id <= $1.id }
-    }
 
     /// Checks that the garbage list gets exactly the references that the record no longer names.
     fileprivate func checkGarbage(after old: ObjectRecord, at ballot: Ballot) {
@@ -144,7 +130,7 @@ extension ObjectRecord {
         for entry in dropped {
             let name = Name(entry: entry.entry, manifest: entry.manifest)
             assert(
-                before[name] != nil || old.archive != nil || entry.entry.registeredUpload != nil,
+                before[name] != nil || old.archive != nil || entry.entry.upload != nil,
                 "Only existing entries are dropped."
             )
             // Another node may forward a version again that exists already.

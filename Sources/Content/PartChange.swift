@@ -26,11 +26,8 @@ package struct PartChange: RegisterChange {
     /// Whether existing chunks with the same bytes may replace the part's own.
     private let keepsChunks: Bool
 
-    /// Whether the record lists what it replaces: see ``ClusterFormat/replacedParts``.
-    private let listsReplaced: Bool
 
-    package init(_ part: PartRecord, keepsChunks: Bool = true, listsReplaced: Bool = true) {
-        self.listsReplaced = listsReplaced
+    package init(_ part: PartRecord, keepsChunks: Bool = true) {
         self.part = part
         self.keepsChunks = keepsChunks
     }
@@ -49,7 +46,7 @@ package struct PartChange: RegisterChange {
             borrowed.formUnion(before.borrowed)
             if self.keepsChunks, part.hasBytes(of: before) { part.segments = before.segments }
             (part.replaced, part.retainedBytes) = (before.replaced, before.retainedBytes)
-            if self.listsReplaced, !part.listLeftovers(of: before) { return .keep(.crowded) }
+            if !part.listLeftovers(of: before) { return .keep(.crowded) }
         }
         guard borrowed.count <= Limit.partBorrows else { return .keep(.full) }
         part.borrowed = borrowed.sorted()

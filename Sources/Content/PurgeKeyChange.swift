@@ -30,16 +30,8 @@ package struct PurgeKeyChange: RegisterChange {
             case .refused: isComplete = false
             }
         }
-        for upload in before.uploads {
-            switch record.closeUpload(upload.id, at: ballot) {
-            case .dropped: break
-            case .above(let ceiling): return .retry(above: ceiling)
-            case .refused: isComplete = false
-            }
-        }
         if isComplete { record.pending = nil }
         assert(!isComplete || record.holders.isEmpty, "No version is left.")
-        assert(!isComplete || record.uploads.isEmpty, "No upload is left.")
         guard record != before else { return .keep(()) }
         return record.decision(()).checked(after: value, at: ballot)
     }

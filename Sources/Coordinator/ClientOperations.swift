@@ -52,7 +52,6 @@ struct ClientOperations: Sendable {
         )
         self.uploads = MultipartUploads(
             manifests: manifests,
-            local: local,
             idempotency: idempotency
         )
         self.partWriter = PartWriter(manifests: manifests, cleaner: maintenance.uploads)

@@ -44,9 +44,7 @@ package final class Coordinator: Sendable {
         inFlightOperations: InFlightOperations = InFlightOperations(),
         makeLogger: (String) -> Logger = { .disabled($0) }
     ) {
-        let batcher = RequestBatcher(network: network, background: environment.background) {
-            local.clusterFormat >= .archives
-        }
+        let batcher = RequestBatcher(network: network, background: environment.background)
         let caller = PeerCaller(network: network, layouts: layouts, batcher: batcher)
         let health = NodeHealth(
             time: environment.time,

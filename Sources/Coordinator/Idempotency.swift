@@ -40,14 +40,14 @@ final class Idempotency: Sendable {
 
     /// This try of a request; `parameters` writes what distinguishes it from others with its token.
     ///
-    /// - Returns: nil without a token, and while some member may be unable to read recent requests.
+    /// - Returns: nil without a token.
     func attempt(
         _ token: ClientToken?,
         _ operation: Operation,
         _ name: ObjectName,
         parameters: (inout ByteWriter) -> Void = { _ in }
     ) -> RequestTry? {
-        guard let token, self.local.clusterFormat >= .recentRequests else { return nil }
+        guard let token else { return nil }
         var writer = ByteWriter(reserving: 256)
         writer.writeString(token.text)
         #if INJECTED_BUGS
@@ -158,7 +158,7 @@ extension ClusterError.Code {
             true
         case .bucketNotFound, .bucketAlreadyOwned, .bucketNotEmpty, .tooManyBuckets, .versionGone,
             .tokenReused,
-            .tooManyUploads, .tooFragmented, .bodyInvalid, .busy, .quorumUnavailable, .cancelled,
+             .tooFragmented, .bodyInvalid, .busy, .quorumUnavailable, .cancelled,
             .outcomeUnknown, .dataUnavailable, .storageFull, .notReady, .internalError:
             false
         }

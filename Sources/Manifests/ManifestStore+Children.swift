@@ -58,9 +58,8 @@ extension ManifestStore {
 
     /// References the newest child, or creates one.
     ///
-    /// `borrowers` are the manifests that reference the parent, newest first. One of an upload,
-    /// written by release 0.1.0, looks like a child but has other segments; a deleted one is no
-    /// child any more.
+    /// `borrowers` are the manifests that reference the parent, newest first. A deleted one
+    /// is no child any more.
     private func addReference(
         to content: SharedContent,
         below parent: ManifestID,

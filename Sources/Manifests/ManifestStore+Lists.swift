@@ -24,21 +24,15 @@ extension ManifestStore {
 
     /// The parts that a version was uploaded in; nil if they are unknown.
     ///
-    /// A copy is one part, as in S3. Release 0.1.0 stored no list, and empty content has no
-    /// manifest.
+    /// A copy is one part, as in S3. Empty content has no manifest, and so no list.
     ///
     /// - Throws: `dataUnavailable` if no replica returns the list.
     package func parts(of version: Version) async throws(ClusterError) -> PartList? {
         guard version.upload != nil,
             case .manifest(let manifest, _, let digest, _) = version.content
         else { return nil }
-        let parts = try await self.lists(of: manifest, digest: digest).parts
-        // Release 0.1.0 completes an upload with any list of parts that has the sealed segments.
-        guard let parts, version.etag.hasSuffix("-\(parts.count)"),
-            parts.range(at: parts.count - 1).upperBound == version.size
-        else { return nil }
-        return parts
-    }
+        return try await self.lists(of: manifest, digest: digest).parts
+}
 
     private func segments(of content: VersionContent) async throws(ClusterError) -> [SegmentRun] {
         guard case .manifest(let manifest, let segments, let digest, _) = content else { return [] }

@@ -46,11 +46,9 @@ extension ManifestStore {
 
     /// The creation of a manifest, to be sent with its only chunk.
     ///
-    /// - Returns: nil unless the replicas of the manifest are those of the chunk, and know the
-    ///   message.
+    /// - Returns: nil unless the replicas of the manifest are those of the chunk.
     package func creation(_ writer: ManifestWriter, _ segments: [SegmentRun]) -> ManifestCreation? {
-        guard self.metadata.clusterFormat >= .attachments,
-            let layout = self.metadata.layouts.layout,
+        guard let layout = self.metadata.layouts.layout,
             !layout.isJoint,
             layout.replicaSet(of: writer.manifest.partition).count <= writer.storageClass.replicas
         else { return nil }

@@ -80,7 +80,7 @@ package final class ClockMonitor: Sendable {
         if skew.level != last?.level ?? .synchronized { self.log(skew) }
     }
 
-    /// Nil also for a node of release 0.1.0, which refuses the request.
+    /// Reads the wall clock of a node; nil if it does not respond in time.
     private func read(_ node: NodeID) async -> Reading? {
         let sent = self.time.now
         let microseconds = await self.logger.attempt("read the clock of \(node.short)") {

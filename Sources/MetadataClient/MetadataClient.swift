@@ -74,8 +74,6 @@ package final class MetadataClient: Sendable {
         )
     }
 
-    /// The format that all members are known to read.
-    package var clusterFormat: ClusterFormat { self.proposer.replicas.client.clusterFormat }
 
     var local: any LocalStorage { self.proposer.replicas.client.local }
 

@@ -12,7 +12,7 @@ struct IncarnationHistory: Sendable {
 
     /// In order.
     private var starts: [NodeIncarnation] = []
-    /// By incarnation, the last write that has survived it; unknown if an older build came next.
+    /// By incarnation, the last write that has survived it; the present one has no entry.
     private var lastSequences: [UInt32: UInt64] = [:]
 
     /// The incarnation before the present one.
@@ -67,38 +67,21 @@ struct Incarnation: Hashable, Sendable, BinaryRecord {
 /// The random number of an incarnation, and the last write that it has found.
 struct StartNumber: Hashable, Sendable, BinaryRecord {
     let value: UInt64
-    /// Nil in the rows of older builds.
-    let sequenceAtStart: UInt64?
+    let sequenceAtStart: UInt64
 
-    init(value: UInt64, sequenceAtStart: UInt64?) {
+    init(value: UInt64, sequenceAtStart: UInt64) {
         self.value = value
         self.sequenceAtStart = sequenceAtStart
     }
 
     init(from reader: inout ByteReader) throws(RecordError) {
         self.value = try reader.read()
-        self.sequenceAtStart = reader.left > 0 ? try reader.read(UInt64.self) : nil
+        self.sequenceAtStart = try reader.read()
     }
 
     func encode(into writer: inout ByteWriter) {
         writer.write(self.value)
-        if let sequence = self.sequenceAtStart { writer.write(sequence) }
+        writer.write(self.sequenceAtStart)
     }
 }
 
-/// The row with the mark of another node; it has no sequence number until one is reported.
-struct RememberedProgress: Hashable, Sendable, BinaryRecord {
-    let progress: NodeProgress
-
-    init(_ progress: NodeProgress) { self.progress = progress }
-
-    init(from reader: inout ByteReader) throws(RecordError) {
-        let start = try NodeIncarnation(from: &reader)
-        self.progress = NodeProgress(start, sequence: reader.left > 0 ? try reader.read() : 0)
-    }
-
-    func encode(into writer: inout ByteWriter) {
-        self.progress.start.encode(into: &writer)
-        if self.progress.sequence > 0 { writer.write(self.progress.sequence) }
-    }
-}

@@ -36,7 +36,7 @@ private struct Checkpoint: BinaryRecord {
             return (partition, ranges)
         }
         self.usage = try reader.readOptional(UsageTable.init(from:))
-        // Older builds have no version, and count no delete markers.
+        
         guard try reader.read(UInt8.self) == Self.version else { throw .invalid("checkpoint") }
     }
 

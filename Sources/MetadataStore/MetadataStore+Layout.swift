@@ -103,7 +103,6 @@ extension MetadataStore {
             let row = PartitionRow.row(of: index)
             batch.delete(.rows, row)
             batch.delete(.deleted, row)
-            batch.delete(.partitions, UploadMark.key(of: row))
             if DetachedListRow.canExist(at: row) { batch.delete(.detachedLists, row) }
             batch.delete(.partitions, index)
             batch.delete(.partitions, GarbageRow.key(of: row))

@@ -36,16 +36,11 @@ extension MetadataStore {
         var batch = RowBatch()
         batch.put(.node, NodeRow.identity, identity.sealed(under: NodeRow.identity))
         IncarnationHistory.put(start, after: engine.syncedSequence, into: &batch)
-        // Before the first promise that is not written.
-        if let ceiling = try await PromiseCeiling(storedIn: engine), !ceiling.coversMemory {
-            let row = PromiseCeiling(round: ceiling.round).sealed(under: NodeRow.ceiling)
-            batch.put(.node, NodeRow.ceiling, row)
-        }
         let changes = batch
         try await onEngine { () async throws(EngineError) in
             try await engine.commit(changes, durable: true)
         }
-        try await StateLoader.completeIndex(in: engine, logger)
+        
         let store = MetadataStore(
             engine: engine,
             identity: identity,
@@ -129,9 +124,9 @@ private enum StateLoader {
             value throws(MetadataError) in
             guard
                 let node = try? NodeRow.subject(of: key, NodeID.self),
-                let row = try? RememberedProgress(sealed: value, under: key)
+                let progress = try? NodeProgress(sealed: value, under: key)
             else { throw .damaged("incarnation of another node") }
-            state.observe(row.progress, of: node)
+            state.observe(progress, of: node)
         }
         try await Self.eachRow(in: engine, .node, NodeRow.ownStarts, NodeRow.ownStartsEnd) {
             key,
@@ -159,72 +154,21 @@ private enum StateLoader {
         _ family: ColumnFamily,
         _ start: [UInt8],
         _ end: [UInt8]?,
-        pageRows: Int = StateLoader.pageRows,
+        
         _ body: ([UInt8], [UInt8]) throws(MetadataError) -> Void
     ) async throws(MetadataError) {
         var start = start
         while true {
             let page = try await onEngine { () async throws(EngineError) in
-                try await engine.scan(family, from: start, to: end, limit: pageRows)
+                try await engine.scan(family, from: start, to: end, limit: Self.pageRows)
             }
             for (key, value) in page { try body(key, value) }
-            guard page.count == pageRows, let last = page.last else { return }
+            guard page.count == Self.pageRows, let last = page.last else { return }
             start = last.key + [0]
         }
     }
 
-    /// Rows of one page while indexing; each may take 4 MiB.
-    private static let indexedRows = 32
 
-    /// Builds the indexes that the release which wrote the directory did not have.
-    ///
-    /// After a crash it starts again: the row that marks the index as complete is written last.
-    static func completeIndex(
-        in engine: any KeyValueEngine,
-        _ logger: Logger
-    ) async throws(MetadataError) {
-        let done = try await onEngine { () async throws(EngineError) in
-            try await engine.get(.node, NodeRow.index)
-        }
-        guard done != NodeRow.indexVersion else { return }
-        var start: [UInt8] = []
-        var count = 0
-        while true {
-            let page = try await onEngine { () async throws(EngineError) in
-                try await engine.scan(.rows, from: start, to: nil, limit: Self.indexedRows)
-            }
-            var batch = RowBatch()
-            for (key, value) in page {
-                // Damaged rows get their entries when the scrubber repairs them.
-                guard let register = try? RegisterKey(row: key),
-                    let row = try? AcceptorRow(sealed: value, under: key), row.accepted != .zero
-                else { continue }
-                if case .object = register, row.value?.hasUploads == true {
-                    batch.put(.partitions, UploadMark.key(of: key), [])
-                }
-                guard done == nil else { continue }
-                let index = PartitionRow.key(of: key, in: register.partition)
-                batch.put(.partitions, index, row.accepted.sealed(under: index))
-                if row.isTombstone {
-                    let round = row.accepted.round
-                    batch.put(.partitions, TombstoneRow.key(of: key, round: round), [])
-                }
-            }
-            count += page.count
-            let isLast = page.count < Self.indexedRows
-            if isLast { batch.put(.node, NodeRow.index, NodeRow.indexVersion) }
-            let changes = batch
-            if !changes.changes.isEmpty {
-                try await onEngine { () async throws(EngineError) in
-                    try await engine.commit(changes, durable: isLast)
-                }
-            }
-            guard !isLast, let last = page.last else { break }
-            start = last.key + [0]
-        }
-        guard count > 0 else { return }
-        logger.info("rows of an earlier release indexed", metadata: ["rows": "\(count)"])
-    }
 }
 
 extension Identity {

@@ -88,7 +88,7 @@ package struct ProgressMarks: Sendable {
         guard !self.store.stored.withLock({ $0.isClosed }) else { throw .failed("closed") }
         var batch = RowBatch()
         let key = NodeRow.start(node)
-        batch.put(.node, key, RememberedProgress(progress).sealed(under: key))
+        batch.put(.node, key, progress.sealed(under: key))
         try await onEngine { [batch] () async throws(EngineError) in
             try await self.store.engine.commit(batch, durable: true)
         }

@@ -128,18 +128,6 @@ extension MetadataStore {
         }
     }
 
-    /// The first object with `start <= key < end` that may have uploads in its record.
-    package func firstWithUploads(from start: [UInt8], to end: [UInt8]) async throws(MetadataError)
-        -> StoredRow?
-    {
-        guard start.lexicographicallyPrecedes(end) else { return nil }
-        return try await self.indexed(
-            from: UploadMark.key(of: start),
-            to: UploadMark.key(of: end),
-            limit: 1,
-            row: UploadMark.row
-        ) { _ in true }.first
-    }
 
     /// The rows of the entries in a range of a secondary index.
     ///

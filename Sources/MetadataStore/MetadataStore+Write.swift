@@ -210,7 +210,7 @@ extension MetadataStore {
 }
 
 extension RowBatch {
-    /// Updates the secondary indexes of garbage, uploads and tombstones along with a row.
+    /// Updates the secondary indexes of garbage and tombstones along with a row.
     fileprivate mutating func updateIndexes(
         of key: RegisterKey,
         from before: AcceptorRow,
@@ -223,13 +223,6 @@ extension RowBatch {
             self.delete(.partitions, GarbageRow.key(of: row))
         }
         guard before.accepted != after.accepted else { return }
-        if case .object = key {
-            if after.value?.hasUploads == true {
-                self.put(.partitions, UploadMark.key(of: row), [])
-            } else if before.hasGarbage, before.value?.hasUploads == true {
-                self.delete(.partitions, UploadMark.key(of: row))
-            }
-        }
         if before.isTombstone {
             self.delete(.partitions, TombstoneRow.key(of: row, round: before.accepted.round))
         }

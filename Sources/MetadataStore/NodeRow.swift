@@ -7,9 +7,8 @@ import Wire
 ///     layout   0x02              | layout record
 ///     fence    0x03 | bucket u64 | generation u64
 ///     floor    0x04 | partition u16, manifests u8 | ballot
-///     ceiling  0x05              | round u64 | u8 = 1
-///     start    0x06 | node id    | incarnation u32 | number u64 | sequence u64, unless 0
-///     index    0x07              | u8 = 2: the indexes are complete; nothing: but for uploads
+///     ceiling  0x05              | round u64
+///     start    0x06 | node id    | incarnation u32 | number u64 | sequence u64
 ///     retired  0x08              | nothing: the directory must not be used again
 ///     joining  0x09 | partition  | nothing: the floors of the partition are not known yet
 ///     own      0x0A | incarnation u32 | number u64 | sequence u64: an incarnation of this node
@@ -30,8 +29,6 @@ enum NodeRow {
     /// The newest incarnations seen of other nodes: the rows from here to ``startsEnd``.
     static let starts: [UInt8] = [0x06]
     static let startsEnd: [UInt8] = [0x07]
-    static let index: [UInt8] = [0x07]
-    static let indexVersion: [UInt8] = [2]
     static let retired: [UInt8] = [0x08]
     /// Partitions joined without their floors: the rows from here to ``joiningEnd``.
     static let joining: [UInt8] = [0x09]

@@ -116,7 +116,7 @@ struct FloorDomain: Hashable, Sendable, BinaryRecord {
 
 /// Ceiling of promises: a round that no promise of this node has reached.
 ///
-///     round u64 | u8 = 1, absent in release 0.1.0
+///     round u64
 ///
 /// Promises that are not on disk lie below it: those in memory before a restart, and that of a
 /// damaged row. Rounds are microseconds of the clock, so a step of one second has the ceiling
@@ -127,12 +127,8 @@ struct PromiseCeiling: Hashable, Sendable, BinaryRecord {
     static let step: UInt64 = 1_000_000
 
     let round: UInt64
-    /// Whether promises below may have been in memory only.
-    ///
-    /// Release 0.1.0 would forget them: it does not open a directory with the longer form.
-    let coversMemory: Bool
 
-    init(round: UInt64) { (self.round, self.coversMemory) = (round, true) }
+    init(round: UInt64) { self.round = round }
 
     /// The ceiling for a promise of that round.
     init(above round: UInt64, step: UInt64 = Self.step) { self.init(round: round + step) }
@@ -145,14 +141,9 @@ struct PromiseCeiling: Hashable, Sendable, BinaryRecord {
 
     init(from reader: inout ByteReader) throws(RecordError) {
         self.round = try reader.read()
-        self.coversMemory = reader.left > 0
-        guard self.coversMemory else { return }
-        let form: UInt8 = try reader.read()
-        guard form == 1 else { throw .invalid("ceiling of promises") }
-    }
+        }
 
     func encode(into writer: inout ByteWriter) {
         writer.write(self.round)
-        if self.coversMemory { writer.write(UInt8(1)) }
     }
 }

@@ -45,18 +45,14 @@ import Runtime
     }
 
     private static func blockCache(bytes: Int) -> OpaquePointer {
-        let options = unsafe rocksdb_lru_cache_options_create()
-        defer { unsafe rocksdb_lru_cache_options_destroy(options) }
-        unsafe rocksdb_lru_cache_options_set_capacity(options, bytes)
-        unsafe crocksreads_recycle_blocks(UnsafeMutableRawPointer(options))
-        let cache: OpaquePointer = unsafe rocksdb_cache_create_lru_opts(options)
+        let cache: OpaquePointer = unsafe rocksdb_cache_create_lru(bytes)
         unsafe crocksreads_add_admission(UnsafeMutableRawPointer(cache))
         return unsafe cache
     }
 
     /// - Precondition: no call is in flight, and none follows.
     func close() {
-        unsafe Set(self.families).forEach { unsafe rocksdb_column_family_handle_destroy($0) }
+        unsafe self.families.forEach { unsafe rocksdb_column_family_handle_destroy($0) }
         unsafe rocksdb_close(self.database)
         unsafe rocksdb_cache_destroy(self.cache)
         unsafe rocksdb_readoptions_destroy(self.reading)

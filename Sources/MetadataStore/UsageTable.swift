@@ -55,9 +55,7 @@ struct UsageTable: Hashable, Sendable, BinaryRecord {
             for place in buckets.indices {
                 sizes[place] += partition.objects[buckets[place]] ?? .zero
             }
-            for (name, var usage) in partition.uploads {
-                // An upload of release 0.1.0 counts as long as it has parts.
-                if !name.id.hasRegister { usage.uploads = 1 }
+            for (name, usage) in partition.uploads {
                 if usage.uploads > 0, let place = places[name.bucket] { sizes[place] += usage }
             }
         }

@@ -53,8 +53,6 @@ package struct ClusterError: Error, Sendable, CustomStringConvertible {
         case tokenReused
         /// The upload is not open: it never existed, or was completed or aborted.
         case uploadNotFound
-        /// The record of the key has no room for another upload, before ``ClusterFormat/archives``.
-        case tooManyUploads
         /// An interrupted completion of the upload has sealed another list of parts.
         ///
         /// Repeat that completion, or abort the upload.
@@ -163,7 +161,6 @@ extension ClusterError.Code {
         case .bucketKeepsVersions: "objects of a bucket with versions cannot be renamed"
         case .tokenReused: "the client token was used with other parameters"
         case .uploadNotFound: "the upload is not open"
-        case .tooManyUploads: "the key has too many open uploads"
         case .uploadConflict: "another list of parts is sealed"
         case .tooFragmented: "the parts consist of too many pieces"
         case .bodyInvalid: "the body ended early or failed its checks"

@@ -13,7 +13,7 @@ package struct FoundPart: Sendable {
         case part(ReadablePart)
         /// The upload has no part with this number.
         case absent
-        /// The parts are not known: release 0.1.0 completed the upload, or the object is empty.
+        /// The parts are not known, because an empty object has no manifest that could list them.
         case unknown
     }
 

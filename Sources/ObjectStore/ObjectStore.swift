@@ -92,8 +92,6 @@ package protocol ObjectStore: Sendable {
     // MARK: - Multipart uploads
 
     /// Opens an upload, which is not visible as an object until it is completed.
-    ///
-    /// - Throws: `tooManyUploads` if the key has ``Limit/uploads`` open ones during an upgrade.
     func createUpload(_ request: CreateUploadRequest) async throws(ClusterError) -> UploadSummary
 
     /// - Throws: `uploadNotFound` if the upload is not open, or has another key.

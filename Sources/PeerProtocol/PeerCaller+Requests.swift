@@ -40,18 +40,8 @@ extension PeerCaller {
         of node: NodeID,
         within timeout: Duration
     ) async throws(PeerCallError) -> (newest: ClusterFormat, cluster: ClusterFormat) {
-        do throws(PeerCallError) {
-            let number = try await self.execute(.format, node, nil, timeout)
-            return (
-                ClusterFormat(UInt8(number & 0xFF)), ClusterFormat(UInt8(clamping: number >> 8))
-            )
-        } catch {
-            // Release 0.1.0 does not know the request.
-            if case .failure(let failure) = error, failure.code == .badRequest {
-                return (.first, .first)
-            }
-            throw error
-        }
+        let number = try await self.execute(.format, node, nil, timeout)
+        return (ClusterFormat(UInt8(number & 0xFF)), ClusterFormat(UInt8(clamping: number >> 8)))
     }
 
     /// A node's wall clock, in microseconds since 1970.

@@ -25,7 +25,10 @@ package final class RequestBatcher: Sendable {
 
     @TaskLocal private static var isBatching = false
 
-    /// Requests that wait for each other: reads must not wait for syncs, nor those for chunks.
+    /// The key of a batch queue.
+    ///
+    /// Each kind of request has its own queue, so that a read never waits behind a disk sync, and a
+    /// metadata write never behind a chunk request.
     private struct Lane: Hashable {
         let node: NodeID
         let kind: UInt8
@@ -40,19 +43,12 @@ package final class RequestBatcher: Sendable {
 
     private let network: LoopbackNetwork
     private let background: any Background
-    private let isSupported: @Sendable () -> Bool
     /// Waiting calls of the lanes that have a task, fewer than ``requestsMax`` each.
     private let lanes = Mutex<[Lane: [Call]]>([:])
 
-    /// `isSupported` returns whether all members read batches.
-    package init(
-        network: LoopbackNetwork,
-        background: any Background,
-        isSupported: @escaping @Sendable () -> Bool
-    ) {
+    package init(network: LoopbackNetwork, background: any Background) {
         self.network = network
         self.background = background
-        self.isSupported = isSupported
     }
 
     /// Runs `work` with batching for its requests, and for those of the tasks that it starts.
@@ -61,7 +57,7 @@ package final class RequestBatcher: Sendable {
     }
 
     func accepts(_ message: PeerMessage) -> Bool {
-        Self.isBatching && message.fitsBatch && self.isSupported()
+        Self.isBatching && message.fitsBatch 
     }
 
     func call(_ node: NodeID, _ message: PeerMessage, within timeout: Duration)

@@ -3,8 +3,8 @@ package import StoreModel
 /// Requests a page of a node's rows.
 ///
 ///     what u8 (1 objects, 2 buckets, 3 garbage, 4 tombstones, 5 damaged, 6 unconfirmed,
-///     7 contents, 8 chunk manifests, 9 uploads, 10 parts, 11 part rows, 12 manifests, 13 versions,
-///     14 judged, 19 upload registers), plus 128 if the reply has to prove absence
+///     7 contents, 8 chunk manifests, 10 parts, 11 part rows, 12 manifests, 13 versions, 14 judged,
+///     19 uploads)
 ///     | parameters of the subject | after? | limit u32
 ///
 /// Byte strings have a u32 length; optional ones a u8 for presence first.
@@ -12,15 +12,15 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
     package enum Subject: Hashable, Sendable {
         /// Keys of a bucket that begin with `prefix` and come after `after`.
         ///
-        /// With a delimiter only the first live key of each group that shares a common prefix is
-        /// reported, and nothing of a group that `after` is the prefix of.
+        /// With a delimiter each group that shares a common prefix is reported up to its first live
+        /// key, and nothing of a group that `after` is the prefix of. Tombstones inside groups are
+        /// reported, too: a deletion that failed may have left one on a single replica, and none of
+        /// the others that reply may have the object (docs/protocol/registers.md, "Listing").
         case objects(BucketID, prefix: [UInt8], delimiter: [UInt8]?)
-        /// Objects of a bucket with uploads in their records, selected likewise.
-        case uploads(BucketID, prefix: [UInt8], delimiter: [UInt8]?)
-        /// Uploads of a bucket with registers of their own, selected likewise.
+        /// Uploads of a bucket, selected likewise.
         ///
         /// Prefix, delimiter and names are encoded (``UploadRowName``).
-        case uploadRegisters(BucketID, prefix: [UInt8], delimiter: [UInt8]?)
+        case uploads(BucketID, prefix: [UInt8], delimiter: [UInt8]?)
         /// Objects of a bucket with versions, delete markers among them, selected as
         /// ``objects(_:prefix:delimiter:)``.
         case versions(BucketID, prefix: [UInt8], delimiter: [UInt8]?)
@@ -52,9 +52,8 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
         package func below(_ prefix: [UInt8]) -> Subject {
             switch self {
             case .objects(let bucket, _, _): .objects(bucket, prefix: prefix, delimiter: nil)
-            case .uploads(let bucket, _, _): .uploads(bucket, prefix: prefix, delimiter: nil)
-            case .uploadRegisters(let bucket, _, _):
-                .uploadRegisters(bucket, prefix: prefix, delimiter: nil)
+            case .uploads(let bucket, _, _):
+                .uploads(bucket, prefix: prefix, delimiter: nil)
             case .versions(let bucket, _, _): .versions(bucket, prefix: prefix, delimiter: nil)
             default: self
             }
@@ -63,21 +62,11 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
         /// Whether clients list these rows.
         package var isListing: Bool {
             switch self {
-            case .objects, .versions, .uploads, .uploadRegisters: true
+            case .objects, .versions, .uploads: true
             default: false
             }
         }
 
-        /// Whether the reply differs if absence is to be proven.
-        fileprivate var hidesTombstones: Bool {
-            switch self {
-            case .uploads: true
-            case .objects(_, _, let delimiter), .versions(_, _, let delimiter),
-                .uploadRegisters(_, _, let delimiter):
-                delimiter != nil
-            default: false
-            }
-        }
 
         /// The same with prefixes and delimiters that fit into a message.
         fileprivate var bounded: Subject {
@@ -86,8 +75,6 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
                 .objects(bucket, prefix: prefix.bounded, delimiter: delimiter?.bounded)
             case .uploads(let bucket, let prefix, let delimiter):
                 .uploads(bucket, prefix: prefix.bounded, delimiter: delimiter?.bounded)
-            case .uploadRegisters(let bucket, let prefix, let delimiter):
-                .uploadRegisters(bucket, prefix: prefix.bounded, delimiter: delimiter?.bounded)
             case .versions(let bucket, let prefix, let delimiter):
                 .versions(bucket, prefix: prefix.bounded, delimiter: delimiter?.bounded)
             default: self
@@ -105,24 +92,15 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
     package let after: [UInt8]?
     /// 1 to ``Limit/scanRows``.
     package let limit: Int
-    /// Whether keys of which no node of a majority reports a row are certainly absent.
-    ///
-    /// Then tombstones inside groups are reported, too: a deletion that failed may have left one on
-    /// a single replica, and none of the others that reply may have the object. For uploads only
-    /// rows are reported that have some, or had one lately. Release 0.1.0 refuses such a request.
-    /// Source: docs/protocol/registers.md, "Listing".
-    package let provesAbsence: Bool
 
-    /// Added to the first byte of a request that ``provesAbsence``.
-    private static let proofFlag: UInt8 = 0x80
 
     /// The common prefix of a row's name; nil if the row is an entry of its own.
     package func group(of name: [UInt8]) -> [UInt8]? {
         switch self.subject {
-        case .objects(_, let prefix, let delimiter?), .uploads(_, let prefix, let delimiter?),
+        case .objects(_, let prefix, let delimiter?), 
             .versions(_, let prefix, let delimiter?):
             CommonPrefix.of(name, prefix: prefix, delimiter: delimiter)
-        case .uploadRegisters(_, let prefix, let delimiter?):
+        case .uploads(_, let prefix, let delimiter?):
             CommonPrefix.of(UploadRowName.key(of: name), prefix: prefix, delimiter: delimiter)
         default: nil
         }
@@ -130,20 +108,11 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
 
     /// Cuts prefix, delimiter and marker to ``longestMarker`` bytes: no key is longer, so the
     /// result is the same.
-    ///
-    /// ``provesAbsence`` is false if the replies prove it anyway, since release 0.1.0 knows only
-    /// such requests.
-    package init(
-        _ subject: Subject,
-        after: [UInt8]?,
-        limit: Int,
-        provingAbsence: Bool = false
-    ) {
-        precondition((1...Limit.scanRows).contains(limit))
+    package init(_ subject: Subject, after: [UInt8]?, limit: Int) {
+precondition((1...Limit.scanRows).contains(limit))
         self.subject = subject.bounded
         self.after = after?.bounded
         self.limit = limit
-        self.provesAbsence = provingAbsence && subject.hidesTombstones
     }
 
     package init(from reader: inout ByteReader) throws(RecordError) {
@@ -151,15 +120,9 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
             try reader.readBytes(limit: Self.longestMarker)
         }
         let what: UInt8 = try reader.read()
-        switch what & ~Self.proofFlag {
+        switch what {
         case 1:
             self.subject = .objects(
-                try BucketID(from: &reader),
-                prefix: try text(&reader),
-                delimiter: try reader.readOptional(text)
-            )
-        case 9:
-            self.subject = .uploads(
                 try BucketID(from: &reader),
                 prefix: try text(&reader),
                 delimiter: try reader.readOptional(text)
@@ -171,7 +134,7 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
                 delimiter: try reader.readOptional(text)
             )
         case 19:
-            self.subject = .uploadRegisters(
+            self.subject = .uploads(
                 try BucketID(from: &reader),
                 prefix: try text(&reader),
                 delimiter: try reader.readOptional(text)
@@ -190,8 +153,6 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
         case 12: self.subject = .manifests
         default: throw .unknownTag(what)
         }
-        self.provesAbsence = what & Self.proofFlag != 0
-        guard !self.provesAbsence || self.subject.hidesTombstones else { throw .unknownTag(what) }
         self.after = try reader.readOptional(text)
         self.limit = Int(try reader.read(UInt32.self))
         guard (1...Limit.scanRows).contains(self.limit) else { throw .invalid("scan limit") }
@@ -199,16 +160,15 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
 
     package func encode(into writer: inout ByteWriter) {
         func write(_ tag: UInt8, _ bucket: BucketID, _ prefix: [UInt8], _ delimiter: [UInt8]?) {
-            writer.write(self.provesAbsence ? tag | Self.proofFlag : tag)
+            writer.write(tag)
             bucket.encode(into: &writer)
             writer.writeBytes(prefix)
             writer.writeOptional(delimiter) { $0.writeBytes($1) }
         }
         switch self.subject {
         case .objects(let bucket, let prefix, let delimiter): write(1, bucket, prefix, delimiter)
-        case .uploads(let bucket, let prefix, let delimiter): write(9, bucket, prefix, delimiter)
         case .versions(let bucket, let prefix, let delimiter): write(13, bucket, prefix, delimiter)
-        case .uploadRegisters(let bucket, let prefix, let delimiter):
+        case .uploads(let bucket, let prefix, let delimiter):
             write(19, bucket, prefix, delimiter)
         case .judged(let bucket, let prefix):
             writer.write(UInt8(14))
@@ -249,8 +209,8 @@ package struct ScannedRow: Hashable, Sendable, BinaryRecord {
     package enum Content: Hashable, Sendable {
         /// A tombstone, or a record without what the subject asks for.
         case deleted
-        /// What the subject asks for: the current version without its content, the list of open
-        /// uploads or of versions without their metadata, the record of a part or of a bucket, the
+        /// What the subject asks for: the current version without its content, an open upload
+        /// or the list of versions without their metadata, the record of a part or of a bucket, the
         /// record of an object without its content and metadata.
         case live([UInt8])
         /// This replica's row is damaged.

@@ -23,7 +23,6 @@ final class ClientConnection: ConnectionEnd {
     }
 
     private weak var owner: (any Owner)?
-    private let peer: AuthenticatedPeer
     private let settings: PeeringSettings
     private let budget: MemoryLimiter
     private let instruments: PeerInstruments
@@ -36,13 +35,11 @@ final class ClientConnection: ConnectionEnd {
 
     init(
         owner: any Owner,
-        peer: AuthenticatedPeer,
         settings: PeeringSettings,
         budget: MemoryLimiter,
         instruments: PeerInstruments
     ) {
         self.owner = owner
-        self.peer = peer
         self.settings = settings
         self.budget = budget
         self.instruments = instruments
@@ -72,7 +69,7 @@ final class ClientConnection: ConnectionEnd {
             OutgoingMessage(
                 .request,
                 stream: self.lastStream,
-                requestID: self.peer.acceptsRequestIDs ? pending.context?.id : nil,
+                requestID: pending.context?.id,
                 message: request.kind,
                 epoch: request.epoch,
                 head: request.head,

@@ -13,7 +13,8 @@ enum HandshakeRole: UInt8, Hashable, Sendable {
 
 /// The first message of each end.
 ///
-///     magic u32 | version u8 | role u8 | reserved u16 = 0 | node 16 bytes | nonce 32 bytes
+///     magic u32 | version u8 | role u8 | lowest, highest protocol version u8 | node 16 bytes
+///     | nonce 32 bytes
 ///
 /// Layout: docs/protocol/frames.md, "Handshake".
 struct HandshakeHello: Hashable, Sendable {
@@ -21,13 +22,16 @@ struct HandshakeHello: Hashable, Sendable {
     static let nonceBytes = 32
     static let magic: UInt32 = 0x5452_4950  // "TRIP"
     /// Of the handshake; that of the protocol is negotiated (``ProtocolVersions``).
-    static let version: UInt8 = 1
+    static let version: UInt8 = 2
 
     let role: HandshakeRole
     let node: NodeID
     let nonce: [UInt8]
+ /// What the sender supports.
+ let versions: ProtocolVersions
 
-    init(role: HandshakeRole, node: NodeID, nonce: [UInt8]) {
+ init(role: HandshakeRole, node: NodeID, nonce: [UInt8], versions: ProtocolVersions = .supported) {
+ self.versions = versions
         precondition(nonce.count == Self.nonceBytes)
         self.role = role
         self.node = node
@@ -36,28 +40,27 @@ struct HandshakeHello: Hashable, Sendable {
 
     /// - Precondition: `bytes` holds at least ``byteCount``.
     init(from bytes: inout ByteBuffer) throws(HandshakeError) {
-        typealias Fields = (UInt32, UInt8, UInt8, UInt16, UInt64, UInt64)
+        typealias Fields = (UInt32, UInt8, UInt8, UInt8, UInt8, UInt64, UInt64)
         guard
-            let (magic, version, tag, reserved, high, low) =
+            let (magic, version, tag, lowest, highest, high, low) =
                 bytes.readMultipleIntegers(as: Fields.self),
             let nonce = bytes.readBytes(length: Self.nonceBytes)
         else { preconditionFailure("A hello is read once all of it is there.") }
         guard magic == Self.magic else { throw .badMagic(magic) }
         guard version == Self.version else { throw .unsupportedVersion(version) }
         guard let role = HandshakeRole(rawValue: tag) else { throw .badRole(tag) }
-        guard reserved == 0 else { throw .badReserved(reserved) }
-        self.init(role: role, node: NodeID(high: high, low: low), nonce: nonce)
+        guard lowest <= highest else { throw .badVersions }
+        self.init(role: role, node: NodeID(high: high, low: low), nonce: nonce, versions: ProtocolVersions(lowest...highest))
     }
 
-    /// What the sender supports.
-    var versions: ProtocolVersions { ProtocolVersions(announcedIn: self.nonce) }
 
     var encoded: [UInt8] {
         var writer = ByteWriter(reserving: Self.byteCount)
         writer.write(Self.magic)
         writer.write(Self.version)
         writer.write(self.role.rawValue)
-        writer.write(UInt16(0))
+        writer.write(self.versions.range.lowerBound)
+ writer.write(self.versions.range.upperBound)
         self.node.encode(into: &writer)
         writer.writeRaw(self.nonce)
         return writer.bytes
@@ -71,7 +74,7 @@ struct HandshakeHello: Hashable, Sendable {
 ///
 /// The dialer proves itself first: a stranger that connects learns nothing that depends on the
 /// secret. A proof covers its role and both hellos, so it can be neither replayed nor reflected.
-/// The mark is what the sender remembers of the other end's disk; versions before 3 have none.
+/// The mark is what the sender remembers of the other end's disk.
 /// Source: docs/protocol/frames.md, "Handshake".
 struct Handshake {
     /// What to do after a message of the other end.
@@ -97,26 +100,18 @@ struct Handshake {
     private let ownHello: HandshakeHello
     private var state = State.hello
 
-    /// Begins on the own side.
+    /// Begins the handshake of the local node, which announces `versions`.
     ///
-    /// `nonce` is fresh from ``freshNonce(announcing:)`` and says which versions the node supports.
-    init(role: HandshakeRole, own: NodeID, key: AuthenticationKey, nonce: [UInt8]) {
+    /// Only tests pass a `nonce`.
+    init(role: HandshakeRole, own: NodeID, key: AuthenticationKey, nonce: [UInt8] = Self.freshNonce(), versions: ProtocolVersions = .supported) {
         self.role = role
         self.key = key
-        self.ownHello = HandshakeHello(role: role, node: own, nonce: nonce)
+        self.ownHello = HandshakeHello(role: role, node: own, nonce: nonce, versions: versions)
     }
 
-    /// Random bytes, 24 of them at least, and the announcement of `versions`.
-    ///
-    /// Like release 0.1.0, a node that supports only version 1 announces nothing.
-    static func freshNonce(announcing versions: ProtocolVersions = .supported) -> [UInt8] {
-        let announcement = versions == .unannounced ? [] : versions.announcement
-        // The system's generator, which is cryptographically secure.
-        var random = SystemRandomNumberGenerator()
-        let randomBytes = (0..<(HandshakeHello.nonceBytes - announcement.count)).map { _ in
-            UInt8.random(in: .min ... .max, using: &random)
-        }
-        return randomBytes + announcement
+    /// Random bytes from the system's generator, which is cryptographically secure.
+    static func freshNonce() -> [UInt8] {
+        (0..<HandshakeHello.nonceBytes).map { _ in UInt8.random(in: .min ... .max) }
     }
 
     /// The dialer's first message; empty for the listener, which waits for it.
@@ -126,7 +121,7 @@ struct Handshake {
     var expectedBytes: Int {
         switch self.state {
         case .hello: HandshakeHello.byteCount
-        case .proof(_, let version): Self.markBytes(version) + Self.proofBytes
+        case .proof: NodeProgress.byteCount + Self.proofBytes
         }
     }
 
@@ -143,10 +138,10 @@ struct Handshake {
             self.state = .proof(hello, version: version)
             return .send(
                 self.role == .dialer
-                    ? self.ownProof(to: hello, version: version) : self.ownHello.encoded
+                    ? self.ownProof(to: hello) : self.ownHello.encoded
             )
         case .proof(let hello, let version):
-            guard let mark = message.readBytes(length: Self.markBytes(version)),
+            guard let mark = message.readBytes(length: NodeProgress.byteCount),
                 let proof = message.readBytes(length: Self.proofBytes)
             else {
                 preconditionFailure("A proof is read once all of it is there.")
@@ -164,22 +159,16 @@ struct Handshake {
             guard self.detector?.confirm(progress, rememberedBy: hello.node) ?? true else {
                 throw .rolledBack
             }
-            let last = self.role == .listener ? self.ownProof(to: hello, version: version) : []
+            let last = self.role == .listener ? self.ownProof(to: hello) : []
             return .finished(AuthenticatedPeer(node: hello.node, version: version), last: last)
         }
     }
 
-    private static func markBytes(_ version: UInt8) -> Int {
-        version >= 3 ? NodeProgress.byteCount : 0
-    }
 
     /// The own end's last message: its mark of the other end, and a proof that covers it.
-    private func ownProof(to hello: HandshakeHello, version: UInt8) -> [UInt8] {
-        var mark = [UInt8](repeating: 0, count: Self.markBytes(version))
-        if !mark.isEmpty, let progress = self.detector?.progress(of: hello.node) {
-            mark = progress.encoded
-        }
-        return mark + self.key.code(for: self.transcript(self.role, hello) + mark)
+    private func ownProof(to hello: HandshakeHello) -> [UInt8] {
+        let mark = self.detector?.progress(of: hello.node)?.encoded ?? [UInt8](repeating: 0, count: NodeProgress.byteCount)
+return mark + self.key.code(for: self.transcript(self.role, hello) + mark)
     }
 
     /// What the proof of `role` covers: its role, the dialer's hello, the listener's.

@@ -3,12 +3,13 @@ import StoreModel
 /// Why a connection was closed before it carried a frame.
 enum HandshakeError: Error, Hashable, Sendable {
     case badMagic(UInt32)
-    /// Of the handshake itself, which has only had version 1.
+    /// The hello has another version of the handshake itself.
     case unsupportedVersion(UInt8)
     /// The other end supports none of our versions of the protocol.
     case noCommonVersion(ProtocolVersions)
     case badRole(UInt8)
-    case badReserved(UInt16)
+    /// The lowest protocol version in the hello is above the highest.
+ case badVersions
     /// Another secret, another cluster name, or a man in the middle.
     case wrongProof
     /// The listener has closed the connection in place of its proof.
@@ -31,14 +32,15 @@ extension HandshakeError: CustomStringConvertible {
         case .badMagic(let magic):
             "not a Triolet node: it sent 0x\(String(magic, radix: 16)) first"
         case .unsupportedVersion(let version):
-            "unknown handshake version \(version) (supported: 1): upgrade this node"
+            "unknown handshake version \(version) (supported: \(HandshakeHello.version)):"
+ + " upgrade the node with the older release"
         case .noCommonVersion(let versions):
             """
             no common protocol version: the peer supports \(versions), this node \
             \(ProtocolVersions.supported): upgrade one release at a time
             """
         case .badRole(let role): "invalid role \(role) in the hello"
-        case .badReserved(let value): "invalid reserved field \(value) in the hello"
+        case .badVersions: "invalid range of protocol versions in the hello"
         case .wrongProof: "wrong cluster secret: set the same peer.secret on all nodes"
         case .secretRefused:
             "the peer refuses this node's cluster secret: compare peer.secret on both nodes"

@@ -107,7 +107,7 @@ final class PeerDialer: Sendable {
             role: .dialer,
             own: self.settings.own,
             key: key,
-            nonce: Handshake.freshNonce(announcing: self.settings.versions)
+            versions: self.settings.versions
         )
         handshake.detector = self.settings.detector
         return HandshakeHandler(

@@ -163,7 +163,7 @@ package final class PeerServer: Sendable {
             role: .listener,
             own: self.settings.own,
             key: keys[0],
-            nonce: Handshake.freshNonce(announcing: self.settings.versions)
+            versions: self.settings.versions
         )
         handshake.secondKey = keys.dropFirst().first
         handshake.detector = self.settings.detector

@@ -1,45 +1,18 @@
 import StoreModel
 
-/// The versions of the peer protocol that a node supports.
+/// The versions of the peer protocol that a node supports, as its hello announces them.
 ///
-/// 1 is that of release 0.1.0. Since 2, requests carry the id of the S3 request that they belong
-/// to. Since 3, the handshake carries what each end remembers of the other's disk.
+///     lowest u8 | highest u8
 ///
-/// A node announces them in the last 8 bytes of its nonce: release 0.1.0 refuses a hello with
-/// another version or a reserved field that is not 0, but takes any nonce. The proofs cover the
-/// nonce, so the version cannot be lowered on the way. TLS 1.3 signals in its random value, too
-/// (RFC 8446, section 4.1.3). Layout: docs/protocol/frames.md, "Versions".
-///
-///     marker 6 bytes = "TRIVER" | lowest u8 | highest u8
+/// The proofs of the handshake cover the hello, so an attacker cannot lower the version.
+/// Source: docs/protocol/frames.md, "Versions".
 struct ProtocolVersions: Hashable, Sendable, CustomStringConvertible {
-    static let byteCount = 8
-    private static let marker = Array("TRIVER".utf8)
-
-    /// What this release supports.
-    static let supported = ProtocolVersions(1...3)
-    /// What a node supports that announces nothing.
-    static let unannounced = ProtocolVersions(1...1)
+    /// What this release supports. Versions below 4 were those of development builds.
+    static let supported = ProtocolVersions(4...4)
 
     let range: ClosedRange<UInt8>
 
-    init(_ range: ClosedRange<UInt8>) {
-        precondition(range.lowerBound > 0, "Versions count from 1.")
-        self.range = range
-    }
-
-    /// Reads the announcement in a nonce; without one it is ``unannounced``.
-    init(announcedIn nonce: [UInt8]) {
-        let bytes = Array(nonce.suffix(Self.byteCount))
-        guard bytes.count == Self.byteCount, bytes.starts(with: Self.marker),
-            bytes[6] > 0, bytes[6] <= bytes[7]
-        else {
-            self = .unannounced
-            return
-        }
-        self.init(bytes[6]...bytes[7])
-    }
-
-    var announcement: [UInt8] { Self.marker + [self.range.lowerBound, self.range.upperBound] }
+    init(_ range: ClosedRange<UInt8>) { self.range = range }
 
     /// The highest version that both support; nil if there is none.
     func common(with other: ProtocolVersions) -> UInt8? {
@@ -58,7 +31,4 @@ struct AuthenticatedPeer: Hashable, Sendable {
     let node: NodeID
     /// The version of the protocol on this connection: the highest that both ends support.
     let version: UInt8
-
-    /// Whether requests may carry the id of their S3 request.
-    var acceptsRequestIDs: Bool { self.version >= 2 }
 }

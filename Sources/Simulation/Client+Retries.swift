@@ -54,7 +54,7 @@ extension Client {
     /// A token for a write of a key; nil if it is sent once.
     func token(for key: Int, at member: Member) -> ClientToken? {
         guard self.workload.retryPermille > 0, self.number <= self.workload.clients,
-            member.deduplicates, self.draw({ $0.chance(permille: self.workload.retryPermille) })
+            self.draw({ $0.chance(permille: self.workload.retryPermille) })
         else { return nil }
         let collides = self.draw { $0.chance(permille: 400) }
         return self.tokens.next(for: self.number, key: key, collides: collides)
@@ -121,7 +121,7 @@ extension Client {
         let longest = self.draw { $0.pick([1_000, 20_000, 200_000]) }
         let pause = self.draw { $0.number(in: 0...longest) }
         await self.simulator.sleep(nanoseconds: UInt64(pause) * 1_000)
-        let ready = self.cluster.all.filter { $0.deduplicates && self.uses($0) }
+        let ready = self.cluster.all.filter { $0.coordinator != nil && self.uses($0) }
         guard !ready.isEmpty else { return .failure(ClusterError(.notReady)) }
         let member = self.draw { $0.pick(ready) }
         return await self.execute(Call(call.number, "\(call.what) again", member, call.start), body)
@@ -132,12 +132,6 @@ extension Client {
     }
 }
 
-extension Member {
-    /// Whether it is ready, and records the requests that have a token.
-    fileprivate var deduplicates: Bool {
-        self.coordinator != nil && self.node?.clusterFormat == .newest
-    }
-}
 
 extension ObjectSummary {
     /// What all answers to one write have in common.

@@ -300,8 +300,6 @@ extension Client {
         case .success?: self.history.end(call.number, \.succeeded)
         case .failure(let error)? where error.code == .bucketNotFound:
             self.record(call, key, .read(0), \.refused)
-        case .failure(let error)? where error.code == .tooManyUploads:
-            self.history.end(call.number, \.refused)
         case .failure(let error)? where error.code == .uploadNotFound:
             // Another client closed it, or its bucket was deleted and created again.
             let known = place.map { self.uploads.update($0) { _ in }.closings } ?? .max

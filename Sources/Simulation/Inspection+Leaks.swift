@@ -16,7 +16,7 @@ extension Inspection {
     func leaks(keys: Int) async -> [String] {
         var holders: [ManifestID: [ReferenceOwner]] = [:]
         var chunks: Set<ChunkName> = []
-        for (register, upload) in await self.openUploads(keys: keys) {
+        for (register, upload) in await self.openUploads() {
             holders[upload.manifest, default: []].append(.upload(register, upload.id))
         }
         for (_, register, record) in await self.objects(keys: keys, isChosen: true) {

@@ -113,7 +113,7 @@ extension Inspection {
 
     /// Checks that the manifests of open uploads are not deleted (I6).
     func checkOpenManifests(keys: Int) async {
-        for (register, upload) in await self.openUploads(keys: keys) {
+        for (register, upload) in await self.openUploads() {
             guard let value = await self.agreed(.manifest(upload.manifest)), self.isDeleted(value),
                 (try? await self.agreed(register).names(upload.manifest, entry: .upload(upload.id)))
                     == true

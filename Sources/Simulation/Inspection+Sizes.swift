@@ -52,7 +52,6 @@ extension Inspection {
             case .part(_, _, let id, _):
                 let size = Int64((try? PartRecord(decoding: body))?.countedBytes ?? 0)
                 parts[id, default: 0] += size
-                if !id.hasRegister, size > 0 { open.insert(id) }
             case .manifest(let manifest):
                 guard let record = try? ManifestRecord(decoding: body), record.state == .sealed
                 else { continue }

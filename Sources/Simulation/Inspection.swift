@@ -199,7 +199,7 @@ struct Inspection: Sendable {
 
     /// Parts of uploads that are open by the chosen value.
     private func openParts(keys: Int) async -> [(row: RegisterKey, part: PartRecord)] {
-        let open = Set(await self.openUploads(keys: keys).map(\.upload.id))
+        let open = Set(await self.openUploads().map(\.upload.id))
         var found: [(row: RegisterKey, part: PartRecord)] = []
         for row in self.partRows() {
             guard case .part(_, _, let upload, _) = row, open.contains(upload),

@@ -46,10 +46,10 @@ struct RowScan: Sendable {
 
     mutating func run() async throws(MetadataError) -> ScanPage {
         switch self.request.subject {
-        case .objects(let bucket, let prefix, _), .uploads(let bucket, let prefix, _),
+        case .objects(let bucket, let prefix, _), 
             .versions(let bucket, let prefix, _), .judged(let bucket, let prefix):
             return try await self.names(in: RowRange.objects(of: bucket), prefix)
-        case .uploadRegisters(let bucket, let prefix, _):
+        case .uploads(let bucket, let prefix, _):
             return try await self.names(in: RowRange.uploads(of: bucket), prefix)
         case .parts(let bucket, let upload):
             let rowPrefix = RowRange.parts(of: upload, in: bucket)
@@ -82,28 +82,7 @@ struct RowScan: Sendable {
     {
         guard let first = self.first(prefix) else { return ScanPage(rows: [], next: nil) }
         let (start, end) = (rowPrefix + first, CommonPrefix.end(of: rowPrefix + prefix))
-        guard case .uploads = self.request.subject, self.request.provesAbsence, let end else {
-            return try await self.range(from: start, to: end, nameStart: rowPrefix.count)
-        }
-        self.nameStart = rowPrefix.count
-        return try await self.recordsWithUploads(from: start, to: end)
-    }
-
-    /// Visits the objects of a range that have uploads in their records, through their index.
-    private mutating func recordsWithUploads(from start: [UInt8], to end: [UInt8])
-        async throws(MetadataError) -> ScanPage
-    {
-        var next: [UInt8]? = start
-        while let start = next, let row = try await self.rows.firstWithUploads(from: start, to: end)
-        {
-            if self.isFull { return ScanPage(rows: self.page, next: self.last) }
-            _ = self.visit(row)
-            next = row.key + [0]
-            if let group = self.doneGroup.take() {
-                next = CommonPrefix.end(of: row.key[..<self.nameStart] + group)
-            }
-        }
-        return ScanPage(rows: self.page, next: nil)
+        return try await self.range(from: start, to: end, nameStart: rowPrefix.count)
     }
 
     /// The first key of the page; nil if there can be none.
@@ -168,16 +147,11 @@ struct RowScan: Sendable {
         if case .row(let content) = row.content {
             self.rows.tombstoneStore.enqueue(content, of: scanned.key)
         }
-        if let group = self.request.group(of: name) {
-            switch scanned.content {
-            case .deleted where !self.request.provesAbsence: return .next
-            case .live:
-                self.doneGroup = group
-                self.skipped = 0
-            case .deleted, .corrupt, .undecided: break
-            }
-        }
-        self.report(scanned)
+        if case .live = scanned.content, let group = self.request.group(of: name) {
+ self.doneGroup = group
+ self.skipped = 0
+}
+self.report(scanned)
         return .next
     }
 
@@ -206,8 +180,6 @@ struct RowScan: Sendable {
                 guard Self.needsCheck(value) else { return nil }
                 reported = .live([])
             case .manifests: reported = value.body.map { .live($0) } ?? .deleted
-            case .uploads where self.request.provesAbsence && !value.hasUploads:
-                return nil
             default: reported = self.content(of: key, value)
             }
             return ScannedRow(key: key, accepted: content.accepted, content: reported)
@@ -224,12 +196,10 @@ struct RowScan: Sendable {
             if case .objects = self.request.subject { return Self.listed(body) }
             guard let record = try? ObjectRecord(decoding: body) else { return .corrupt }
             switch self.request.subject {
-            case .uploads: return UploadList(record).map { .live($0.encoded) } ?? .deleted
             case .versions where record.incoming != nil: return .undecided
             case .versions: return VersionList(record).map { .live($0.encoded) } ?? .deleted
             case .judged:
-                let isEmpty = record.versions.isEmpty && record.uploads.isEmpty
-                return isEmpty ? .deleted : .live(record.lifecycleFields.encoded)
+                return record.versions.isEmpty ? .deleted : .live(record.lifecycleFields.encoded)
             default: return record.current.map { .live($0.withoutContent.encoded) } ?? .deleted
             }
         }

@@ -39,8 +39,7 @@ extension StorageNode {
                 in: self.rows,
                 by: self.layouts.layout,
                 under: epoch,
-                // Older builds do not open a directory with this format.
-                log: self.clusterFormat >= .attachments ? log : nil
+                log: log
             )
         }
         try await onChunks { () async throws(ChunkStoreError) in

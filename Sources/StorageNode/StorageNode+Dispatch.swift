@@ -133,7 +133,7 @@ extension StorageNode {
             self.rows.scrubbed = HybridTime(microseconds: self.environment.time.wallMicroseconds)
         }
         // Read after the rows: it is lowered before they are written.
-        if self.clusterFormat >= .archives { page.switchBallot = self.rows.switchBallot }
+        page.switchBallot = self.rows.switchBallot
         return .rows(page)
     }
 

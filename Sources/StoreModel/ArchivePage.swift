@@ -1,6 +1,6 @@
 /// An immutable node of a key's tree of old versions; stored as content, in one chunk.
 ///
-///     version u8 = 1 | height u8 | register key
+///     version u8 = 2 | height u8 | register key
 ///     | height 0: u32 count, each: sequence number u64, version
 ///     | otherwise: u32 count, each a page reference
 ///
@@ -24,7 +24,7 @@ package struct ArchivePage: Hashable, Sendable, BinaryRecord {
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         let version: UInt8 = try reader.read()
-        guard version == 1 else { throw .unsupportedVersion(version) }
+        guard version == 2 else { throw .unsupportedVersion(version) }
         let height: UInt8 = try reader.read()
         self.key = try RegisterKey(from: &reader)
         if height == 0 {
@@ -43,7 +43,7 @@ package struct ArchivePage: Hashable, Sendable, BinaryRecord {
     }
 
     package func encode(into writer: inout ByteWriter) {
-        writer.write(UInt8(1))
+        writer.write(UInt8(2))
         writer.write(self.height)
         self.key.encode(into: &writer)
         switch self.entries {

@@ -56,16 +56,16 @@ package struct ArchiveRoot: Hashable, Sendable, BinaryRecord {
     /// Assigns the next sequence number to a version that is being added.
     package mutating func number(_ version: Version) -> UInt64 {
         let committed = version.modified.milliseconds
-        self.delay = max(self.delay, committed - min(committed, version.id.milliseconds ?? .max))
+        self.delay = max(self.delay, committed - min(committed, version.id.milliseconds))
         self.last += 1
         assert(self.last > self.highestArchived, "A new version is in no page.")
         return self.last
     }
 
-    /// The latest time at which a version can have been committed, in milliseconds; nil if unknown.
+    /// The latest time at which a version can have been committed, in milliseconds.
     ///
     /// Versions whose ids have a later time are newer, whatever the clocks show.
-    package func latestCommit(of id: VersionID) -> UInt64? {
-        id.milliseconds.map { max($0 + self.delay, self.created) }
+    package func latestCommit(of id: VersionID) -> UInt64 {
+ max(id.milliseconds + self.delay, self.created)
     }
 }

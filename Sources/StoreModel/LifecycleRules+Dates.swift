@@ -134,7 +134,7 @@ extension BucketSettings {
 }
 
 extension ObjectRecord {
-    /// The part of the record that lifecycle rules use: age, size and tags of versions and uploads.
+    /// The part of the record that lifecycle rules use: age, size and tags of versions.
     package var lifecycleFields: ObjectRecord {
         var record = self
         record.garbage = []
@@ -148,7 +148,7 @@ extension ObjectRecord {
             reduced.parts = []
             return reduced
         }
-        record.uploads = self.uploads.map(\.withoutMetadata)
+        
         return record
     }
 }

@@ -79,15 +79,9 @@ package enum Limit {
     /// Runs of replaced chunks from which a part is not replaced again until they are freed.
     package static let replacedRuns = 8
 
-    /// Open uploads in the record of a key, before ``ClusterFormat/archives``.
-    ///
-    /// 100 × 31 KiB (headers of at most 7 × 4 KiB, metadata of 2 KiB, ids) fit into one value.
-    package static let uploads = 100
     /// Checksums of one version or part.
     package static let checksums = 8
     /// Versions in the record of a key, delete markers included; archived ones have no limit.
-    ///
-    /// Release 0.1.0 cannot decode a record with more.
     package static let versions = 1_000
     /// Versions in a record up to which clients may add an object: the last place is reserved for a
     /// delete marker, so that every key can be deleted.

@@ -57,8 +57,6 @@ package struct Reference: Hashable, Sendable, BinaryRecord {
     /// Ceiling of a child: a manifest with the same segments, created when this one is full.
     package static let childCeiling = Ballot.zero
     /// Ceiling of an upload's manifest, whose parts reference chunks of this one.
-    ///
-    /// Release 0.1.0 wrote ``childCeiling`` here, too.
     package static let uploadCeiling = Ballot(round: 0, node: 0, incarnation: 0, sequence: 1)
 
     package let owner: ReferenceOwner
@@ -84,7 +82,7 @@ package struct Reference: Hashable, Sendable, BinaryRecord {
         writer.write(self.confirmed)
     }
 
-    /// Whether the owner is a child manifest, or a borrowing upload written by release 0.1.0.
+    /// Whether the owner is a child manifest.
     package var isChild: Bool {
         if case .manifest = self.owner { self.ceiling == Self.childCeiling } else { false }
     }
@@ -105,7 +103,7 @@ package struct Reference: Hashable, Sendable, BinaryRecord {
 ///     | segments: u32 count, each | version 2: part list | borrows: u32 count, each
 ///     | references: u32 count, each
 ///
-/// Version 2 has a part list; release 0.1.0 reads version 1 only. Segments and parts never change
+/// Version 2 has a part list. Segments and parts never change
 /// once sealed. A deleted manifest keeps them, so that the deletion of its chunks can be repeated
 /// until every node has confirmed it. Source: docs/protocol/content.md, "Manifests".
 package struct ManifestRecord: Hashable, Sendable, BinaryRecord {
@@ -121,8 +119,7 @@ package struct ManifestRecord: Hashable, Sendable, BinaryRecord {
     package var list: SegmentList
     /// The parts of the completed upload.
     ///
-    /// Nil while open, and for content that was not uploaded in parts or was completed by release
-    /// 0.1.0.
+    /// Nil while open, and for content that was not uploaded in parts.
     package var parts: PartList?
     /// Manifests that own borrowed segments, sorted, without duplicates.
     package var borrows: [ManifestID]

@@ -1,4 +1,4 @@
-/// An entry of an object record that can reference a manifest.
+/// A version or a multipart upload: what can reference a manifest from a register.
 package enum Entry: Hashable, Sendable, BinaryRecord {
     case version(VersionID)
     case upload(UploadID)
@@ -22,10 +22,8 @@ package enum Entry: Hashable, Sendable, BinaryRecord {
         }
     }
 
-    /// The id of an upload that has a register of its own; nil for other entries.
-    package var registeredUpload: UploadID? {
-        if case .upload(let id) = self, id.hasRegister { id } else { nil }
-    }
+    /// The id of the upload; nil if the entry is a version.
+    package var upload: UploadID? { if case .upload(let id) = self { id } else { nil } }
 
     /// The owner of the entry's reference, as the manifest stores it.
     package func owner(in key: RegisterKey) -> ReferenceOwner {
@@ -67,20 +65,16 @@ package struct Garbage: Hashable, Sendable, BinaryRecord {
 
 /// The record of one object key.
 ///
-///     version u8 = 1 | versions: u32 count, each | uploads: u32 count, each
-///     | garbage: u32 count, each | last modified u64
+///     version u8 = 6 | flags u8 | if bit 0: fence u64, pending rename? | if bit 1: archive root
+///     | versions: u32 count, each | garbage: u32 count, each | last modified u64
 ///
-/// or, if a rename concerns it, `version u8 = 2`, the same, and `fence u64 | pending?`. With
-/// archive pages: `version u8 = 5 | fence u64 | pending? | archive root`, and then the fields of
-/// version 1, each version after its sequence number.
+/// In a record with an archive root each version follows its sequence number.
 ///
 /// Versions are newest first and include delete markers; at most one is the null version, and a
-/// bucket that was never versioned has no other. A record without versions and uploads exists only
+/// bucket that was never versioned has no other. A record without versions exists only
 /// while it has garbage or a pending rename; then the register becomes a tombstone.
 package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
     package var versions: [Version]
-    /// Open uploads, sorted by id, at most ``Limit/uploads``.
-    package var uploads: [Upload]
     /// At most ``Limit/garbage``, oldest first.
     package var garbage: [Garbage]
     /// Never decreases, whatever the clocks of the coordinators show.
@@ -96,7 +90,7 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
 
     package init(
         versions: [Version],
-        uploads: [Upload] = [],
+        
         garbage: [Garbage],
         modified: HybridTime,
         fence: UInt64 = 0,
@@ -104,7 +98,7 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
         archive: ArchiveRoot? = nil
     ) {
         self.versions = versions
-        self.uploads = uploads
+        
         self.garbage = garbage
         self.modified = modified
         self.fence = fence
@@ -113,98 +107,80 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
     }
 
     package init(from reader: inout ByteReader) throws(RecordError) {
-        let version: UInt8 = try reader.read()
+        let head = try Head(from: &reader)
         let versions: [Version]
-        var rename: (fence: UInt64, pending: PendingRename?) = (0, nil)
-        var archive: ArchiveRoot?
-        switch version {
-        case 1, Self.renamingVersion:
-            versions = try reader.readList(limit: Limit.versions) {
-                reader throws(RecordError) in try Version(from: &reader)
-            }
-        case Self.archiveVersion:
-            rename = try Self.rename(from: &reader)
-            let root = try ArchiveRoot(from: &reader)
+        if let root = head.archive {
             versions = try reader.readNumberedVersions(limit: Limit.versions)
             guard versions.first?.sequence ?? 0 <= root.last else {
                 throw .invalid("last sequence number")
             }
-            archive = root
-        default: throw .unsupportedVersion(version)
+        } else {
+            versions = try reader.readList(limit: Limit.versions) {
+                reader throws(RecordError) in try Version(from: &reader)
+            }
         }
         guard versions.count(where: \.isNull) <= 1 else { throw .invalid("null versions") }
-        let uploads = try reader.readList(limit: Limit.uploads) {
-            reader throws(RecordError) in try Upload(from: &reader)
-        }
         let garbage = try reader.readList(limit: Limit.garbage) {
             reader throws(RecordError) in try Garbage(from: &reader)
         }
-        let modified = try HybridTime(from: &reader)
-        if version == Self.renamingVersion {
-            rename = try Self.rename(from: &reader)
-            guard rename.fence > 0 || rename.pending != nil else { throw .invalid("no rename") }
-        }
         self.init(
             versions: versions,
-            uploads: uploads,
             garbage: garbage,
-            modified: modified,
-            fence: rename.fence,
-            pending: rename.pending,
-            archive: archive
+            modified: try HybridTime(from: &reader),
+            fence: head.fence,
+            pending: head.pending,
+            archive: head.archive
         )
     }
 
-    /// The format version of a record with a rename.
-    private static let renamingVersion: UInt8 = 2
-    /// The format version of a record with archive pages.
-    static let archiveVersion: UInt8 = 5
+    static let formatVersion: UInt8 = 6
+    private static let renameFlag: UInt8 = 1
+    private static let archiveFlag: UInt8 = 2
 
-    static func rename(from reader: inout ByteReader) throws(RecordError) -> (
-        fence: UInt64, pending: PendingRename?
-    ) {
-        (try reader.read(), try reader.readOptional(PendingRename.init(from:)))
+    /// The fields of an encoded record that precede its versions.
+    struct Head {
+        var fence: UInt64 = 0
+        var pending: PendingRename?
+        var archive: ArchiveRoot?
+
+        init(from reader: inout ByteReader) throws(RecordError) {
+            let version: UInt8 = try reader.read()
+            guard version == ObjectRecord.formatVersion else { throw .unsupportedVersion(version) }
+            let flags: UInt8 = try reader.read()
+            guard flags <= renameFlag | archiveFlag else { throw .unknownTag(flags) }
+            if flags & renameFlag != 0 {
+                self.fence = try reader.read()
+                self.pending = try reader.readOptional(PendingRename.init(from:))
+                guard self.fence > 0 || self.pending != nil else { throw .invalid("no rename") }
+            }
+            if flags & archiveFlag != 0 { self.archive = try ArchiveRoot(from: &reader) }
+        }
     }
 
-    private var isRenaming: Bool { self.fence > 0 || self.pending != nil }
-
-    /// The pending rename of an encoded record; decodes only records of the rename format.
+    /// The pending rename of an encoded record, without decoding its versions.
     package static func pending(in body: [UInt8]?) throws(RecordError) -> PendingRename? {
-        if let body, body.first == Self.archiveVersion {
-            var reader = ByteReader(body.dropFirst())
-            return try Self.rename(from: &reader).pending
-        }
-        guard let body, body.first == Self.renamingVersion else {
-            assert(
-                body.flatMap { try? Self(decoding: $0) }?.pending == nil,
-                "The first byte shows whether there is a rename."
-            )
-            return nil
-        }
-        return try Self(decoding: body).pending
+        guard let body, body.count > 1, body[1] & Self.renameFlag != 0 else { return nil }
+        var reader = ByteReader(body)
+        return try Head(from: &reader).pending
     }
 
     package func encode(into writer: inout ByteWriter) {
         assert(self.versions.count <= Limit.versions, "Versions are bounded.")
-        assert(self.uploads.count <= Limit.uploads, "Open uploads are bounded.")
+        let isRenaming = self.fence > 0 || self.pending != nil
+        writer.write(Self.formatVersion)
+        writer.write((isRenaming ? Self.renameFlag : 0) | (self.archive == nil ? 0 : Self.archiveFlag))
+        if isRenaming {
+            writer.write(self.fence)
+            writer.writeOptional(self.pending) { $1.encode(into: &$0) }
+        }
         if let archive = self.archive {
-            writer.write(Self.archiveVersion)
-            self.encodeRename(into: &writer)
             archive.encode(into: &writer)
             writer.writeNumbered(self.versions)
         } else {
-            writer.write(self.isRenaming ? Self.renamingVersion : UInt8(1))
             writer.writeList(self.versions) { $1.encode(into: &$0) }
         }
-        writer.writeList(self.uploads) { $1.encode(into: &$0) }
         writer.writeList(self.garbage) { $1.encode(into: &$0) }
         self.modified.encode(into: &writer)
-        if self.isRenaming, self.archive == nil { self.encodeRename(into: &writer) }
-    }
-
-    private func encodeRename(into writer: inout ByteWriter) {
-        writer.write(self.fence)
-        writer.writeOptional(self.pending) { $1.encode(into: &$0) }
     }
 
     /// Inserts a version as the newest one, with the next sequence number.

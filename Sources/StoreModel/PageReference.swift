@@ -10,11 +10,9 @@ package struct PageReference: Hashable, Sendable, BinaryRecord {
     package let sequences: ClosedRange<UInt64>
     /// Versions in the page, or below it; masked ones included.
     package let versions: UInt32
-    /// Whether some of their ids have no time.
-    package let hasRandomIDs: Bool
-    /// The times of the other ids, in milliseconds.
-    package let times: ClosedRange<UInt64>?
-    /// The one chunk of the page's manifest.
+    /// The times in the ids of these versions, in milliseconds.
+ package let times: ClosedRange<UInt64>
+/// The one chunk of the page's manifest.
     package let segment: SegmentRun
     /// That of the page's reference to its manifest.
     package var ceiling: Ballot
@@ -25,19 +23,17 @@ package struct PageReference: Hashable, Sendable, BinaryRecord {
         switch page.entries {
         case .versions(let versions):
             sequences = versions.map { $0.sequence...$0.sequence }
-            times = versions.compactMap(\.id.milliseconds).map { $0...$0 }
+            times = versions.map(\.id.milliseconds).map { $0...$0 }
             self.versions = UInt32(versions.count)
-            self.hasRandomIDs = times.count < versions.count
         case .pages(let pages):
             sequences = pages.map(\.sequences)
-            times = pages.compactMap(\.times)
+            times = pages.map(\.times)
             self.versions = UInt32(clamping: pages.reduce(0) { $0 + Int($1.versions) })
-            self.hasRandomIDs = pages.contains(where: \.hasRandomIDs)
         }
         self.id = id
         self.height = page.height
         self.sequences = sequences.reduce(sequences[0]) { $0.hull($1) }
-        self.times = times.first.map { first in times.reduce(first) { $0.hull($1) } }
+        self.times = times.reduce(times[0]) { $0.hull($1) }
         self.segment = segment
         self.ceiling = ceiling
     }
@@ -47,8 +43,7 @@ package struct PageReference: Hashable, Sendable, BinaryRecord {
         self.height = try reader.read()
         self.sequences = try reader.readRange()
         self.versions = try reader.read()
-        self.hasRandomIDs = try reader.readBool()
-        self.times = try reader.readBool() ? try reader.readRange() : nil
+        self.times = try reader.readRange()
         let manifest = try ManifestID(from: &reader)
         let bytes = Int(try reader.read(UInt32.self))
         guard self.height <= Limit.pageHeight, self.versions > 0,
@@ -66,8 +61,7 @@ package struct PageReference: Hashable, Sendable, BinaryRecord {
         writer.write(self.height)
         writer.write(self.sequences)
         writer.write(self.versions)
-        writer.write(self.hasRandomIDs)
-        writer.writeOptional(self.times) { $0.write($1) }
+        writer.write(self.times)
         self.segment.manifest.encode(into: &writer)
         writer.write(UInt32(self.segment.length))
         self.ceiling.encode(into: &writer)
@@ -75,7 +69,7 @@ package struct PageReference: Hashable, Sendable, BinaryRecord {
 
     /// Whether a version with this id may be in the page, or below it (rule V13).
     package func mayHave(_ id: VersionID) -> Bool {
-        id.milliseconds.map { self.times?.contains($0) ?? false } ?? self.hasRandomIDs
+        self.times.contains(id.milliseconds)
     }
 
     /// That of the manifest's segments.

@@ -1,15 +1,13 @@
 /// The record of one part of an upload, in a register of its own, so that concurrent parts do not
 /// conflict.
 ///
-///     version u8 = 1 to 4 | manifest id | etag: text | size u64 | modified u64
+///     version u8 = 5 | manifest id | etag: text | size u64 | modified u64
 ///     | checksums: u32 count, each
 ///     | segments: u32 count, each | source: manifest id? | borrowed: u32 count, each
-///     | versions 2 and 4: source range
-///     | versions 3 and 4: replaced runs: u32 count, each | retained bytes u64
+///     | source range? | replaced runs: u32 count, each | retained bytes u64
 ///
-/// Version 2 is a part by reference: its segments are all chunks that overlap the range of the
-/// source, and the part may begin and end inside the first and the last of them. Versions 3 and 4
-/// are 1 and 2 with what earlier uploads of the part have left. Release 0.1.0 reads version 1.
+/// A part with a source range is a part by reference: its segments are all chunks that overlap the
+/// range, and the part may begin and end inside the first and the last of them.
 ///
 /// A part that is uploaded again replaces the record. Its old chunks are not dropped at once,
 /// because a concurrent completion may still use them. Source:
@@ -83,7 +81,7 @@ package struct PartRecord: Hashable, Sendable, BinaryRecord {
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         let version: UInt8 = try reader.read()
-        guard (1...4).contains(version) else { throw .unsupportedVersion(version) }
+        guard version == 5 else { throw .unsupportedVersion(version) }
         self.manifest = try ManifestID(from: &reader)
         self.etag = try reader.readString(limit: Version.etagBytes)
         self.size = try reader.read()
@@ -101,25 +99,23 @@ package struct PartRecord: Hashable, Sendable, BinaryRecord {
         self.borrowed = try reader.readList(limit: Limit.partBorrows) {
             reader throws(RecordError) in try ManifestID(from: &reader)
         }
-        if version.isMultiple(of: 2) {
-            let range = try SourceRange(from: &reader)
+        if let range = try reader.readOptional(SourceRange.init(from:)) {
             guard range.fits(self.segments, size: self.size) else { throw .invalid("source range") }
             self.range = range
         }
-        guard version > 2 else { return }
+        
         self.replaced = try reader.readList(
             limit: Limit.replacedRuns + Limit.partRuns,
             SegmentRun.init(from:)
         )
         self.retainedBytes = try reader.read()
-        guard self.hasLeftovers, self.retainedBytes <= Limit.assembledBytes,
+        guard self.retainedBytes <= Limit.assembledBytes,
             self.replaced.allSatisfy({
                 $0.manifest == self.manifest && $0.length <= Limit.partBytesMax
             })
         else { throw .invalid("replaced part") }
     }
 
-    private var hasLeftovers: Bool { !self.replaced.isEmpty || self.retainedBytes > 0 }
 
     package func encode(into writer: inout ByteWriter) {
         assert(self.etag.utf8.count <= Version.etagBytes, "An ETag is bounded.")
@@ -127,7 +123,7 @@ package struct PartRecord: Hashable, Sendable, BinaryRecord {
         assert(self.checksums.count <= Limit.checksums, "Checksums are bounded.")
         assert(self.segments.count <= Limit.partRuns, "The runs of a part are bounded.")
         assert(self.borrowed.count <= Limit.partBorrows, "Borrowed manifests are bounded.")
-        writer.write(UInt8((self.range == nil ? 1 : 2) + (self.hasLeftovers ? 2 : 0)))
+        writer.write(UInt8(5))
         self.manifest.encode(into: &writer)
         writer.writeString(self.etag)
         writer.write(self.size)
@@ -136,8 +132,7 @@ package struct PartRecord: Hashable, Sendable, BinaryRecord {
         writer.writeList(self.segments) { $1.encode(into: &$0) }
         writer.writeOptional(self.source) { $1.encode(into: &$0) }
         writer.writeList(self.borrowed) { $1.encode(into: &$0) }
-        self.range?.encode(into: &writer)
-        guard self.hasLeftovers else { return }
+        writer.writeOptional(self.range) { $1.encode(into: &$0) }
         writer.writeList(self.replaced) { $1.encode(into: &$0) }
         writer.write(self.retainedBytes)
     }

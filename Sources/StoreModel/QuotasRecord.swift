@@ -73,9 +73,7 @@ package struct Quota: Hashable, Sendable, BinaryRecord {
 
 /// All quotas of the cluster: the record of the register `quotas`.
 ///
-///     version u8 = 1 or 2 | quotas: u32 count, each: quota | version 2: buckets u64?
-///
-/// Version 2 is written only if a quota limits buckets.
+///     version u8 = 3 | quotas: u32 count, each: quota, buckets u64?
 package struct QuotasRecord: Hashable, Sendable, BinaryRecord {
     /// Sorted by subject, one for each; at most ``Limit/quotas``.
     package let quotas: [Quota]
@@ -87,14 +85,11 @@ package struct QuotasRecord: Hashable, Sendable, BinaryRecord {
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         let version: UInt8 = try reader.read()
-        guard version == 1 || version == 2 else { throw .unsupportedVersion(version) }
+        guard version == 3 else { throw .unsupportedVersion(version) }
         self.quotas = try reader.readList(limit: Limit.quotas) { reader throws(RecordError) in
             var quota = try Quota(from: &reader)
-            if version == 2, try reader.readBool() { quota.buckets = try reader.read(UInt64.self) }
+            if try reader.readBool() { quota.buckets = try reader.read(UInt64.self) }
             return quota
-        }
-        guard (version == 2) == self.quotas.contains(where: { $0.buckets != nil }) else {
-            throw .invalid("version of quotas")
         }
         guard zip(self.quotas, self.quotas.dropFirst()).allSatisfy({ $0.subject < $1.subject })
         else {
@@ -103,11 +98,10 @@ package struct QuotasRecord: Hashable, Sendable, BinaryRecord {
     }
 
     package func encode(into writer: inout ByteWriter) {
-        let limitsBuckets = self.quotas.contains { $0.buckets != nil }
-        writer.write(UInt8(limitsBuckets ? 2 : 1))
-        writer.writeList(self.quotas) { writer, quota in
+        writer.write(UInt8(3))
+writer.writeList(self.quotas) { writer, quota in
             quota.encode(into: &writer)
-            if limitsBuckets { writer.writeOptional(quota.buckets) { $0.write($1) } }
+            writer.writeOptional(quota.buckets) { $0.write($1) }
         }
     }
 }

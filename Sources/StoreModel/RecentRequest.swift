@@ -84,7 +84,6 @@ package struct RecentRequest: Hashable, Sendable, BinaryRecord {
     }
 
     package init(_ key: IdempotencyKey, opened upload: UploadID) {
-        assert(upload.hasRegister, "Other uploads store their idempotency key.")
         self.key = key
         self.time = upload.time
         self.version = VersionID(high: upload.high, low: upload.low)

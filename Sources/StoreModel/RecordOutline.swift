@@ -8,13 +8,8 @@ package struct RecordOutline: Sendable {
 
     package init(of body: [UInt8]) throws(RecordError) {
         var reader = ByteReader(body)
-        if try reader.read(UInt8.self) == ObjectRecord.archiveVersion {
-            _ = try ObjectRecord.rename(from: &reader)
-            self.archive = try ArchiveRoot(from: &reader)
-        } else {
-            self.archive = nil
-        }
-        self.versions = Int(try reader.read(UInt32.self))
+        self.archive = try ObjectRecord.Head(from: &reader).archive
+self.versions = Int(try reader.read(UInt32.self))
         self.reader = reader
     }
 
@@ -44,24 +39,6 @@ package struct RecordOutline: Sendable {
         return usage
     }
 
-    /// Whether the record itself has an open upload, or the garbage of one.
-    ///
-    /// A change that closes an upload adds it to the garbage until the change is known to be
-    /// chosen. Without either, the row is not the only trace of a failed change.
-    package func hasUploads() throws(RecordError) -> Bool {
-        var reader = self.reader
-        for _ in 0..<self.versions {
-            if self.archive != nil { try reader.skip(8) }
-            try Version.skip(&reader)
-        }
-        if try reader.read(UInt32.self) > 0 { return true }
-        for _ in 0..<(try reader.read(UInt32.self)) {
-            if case .upload(let id) = try Garbage(from: &reader).entry, !id.hasRegister {
-                return true
-            }
-        }
-        return false
-    }
 }
 
 extension Version {

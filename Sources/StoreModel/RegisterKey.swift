@@ -178,9 +178,9 @@ package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
         }
     }
 
-    /// The register that stores an upload of this object: its own, or the object's.
+    /// The register of an upload of this object.
     package func register(of upload: UploadID) -> RegisterKey {
-        guard upload.hasRegister, case .object(let bucket, let key) = self else { return self }
+        guard case .object(let bucket, let key) = self else { return self }
         return .upload(bucket, key, upload)
     }
 

@@ -22,31 +22,6 @@ package struct ChecksumKind: Hashable, Sendable, BinaryRecord {
     }
 }
 
-/// The open uploads of one key in a listing, without the metadata of the future objects.
-///
-///     u32 count, each
-package struct UploadList: Hashable, Sendable, BinaryRecord {
-    /// Sorted by id, never empty.
-    package let uploads: [Upload]
-
-    /// - Returns: nil if no upload is open.
-    package init?(_ record: ObjectRecord) {
-        guard !record.uploads.isEmpty else { return nil }
-        self.uploads = record.uploads.map(\.withoutMetadata)
-    }
-
-    package init(from reader: inout ByteReader) throws(RecordError) {
-        self.uploads = try reader.readList(limit: Limit.uploads) {
-            reader throws(RecordError) in try Upload(from: &reader)
-        }
-        guard !self.uploads.isEmpty else { throw .invalid("empty list of uploads") }
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        assert(self.uploads.count <= Limit.uploads, "Open uploads are bounded.")
-        writer.writeList(self.uploads) { $1.encode(into: &$0) }
-    }
-}
 
 /// A multipart upload, in a register of its own (``UploadRecord``) or in its object's record.
 ///
@@ -141,7 +116,7 @@ package struct Upload: Hashable, Sendable, BinaryRecord {
             checksum: self.checksum,
             metadata: ObjectMetadata(),
             access: AccessList(owner: self.access.owner),
-            idempotencyKey: self.id.hasRegister ? self.idempotencyKey : nil
+            idempotencyKey: self.idempotencyKey
         )
     }
 }

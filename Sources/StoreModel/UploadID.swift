@@ -1,9 +1,8 @@
 /// The id of a multipart upload, drawn by the operation that creates it and never reused.
 ///
-///     microseconds since 1970 (64 bits) | 0x75706C | 40 random bits
+///     microseconds since 1970 (64 bits) | 64 random bits
 ///
-/// So a closed upload stays closed, and uploads are listed in order of initiation. Uploads in the
-/// record of their key, as release 0.1.0 stores them, have 128 random bits.
+/// So a closed upload stays closed, and uploads are listed in order of initiation.
 package struct UploadID: Hashable, Comparable, Sendable, BinaryRecord, CustomStringConvertible {
     package static let byteCount = 16
 
@@ -15,24 +14,11 @@ package struct UploadID: Hashable, Comparable, Sendable, BinaryRecord, CustomStr
         self.low = low
     }
 
-    private static let registerMark: UInt64 = 0x75_706C
-    private static let timeMax: UInt64 = 1 << 53 - 1
-
-    /// The id of an upload with a register of its own.
     package init(at time: HybridTime, random: UInt64) {
-        self.init(
-            high: min(time.microseconds, Self.timeMax),
-            low: Self.registerMark << 40 | random >> 24
-        )
-        assert(self.hasRegister, "The id shows where the upload is stored.")
+        self.init(high: time.microseconds, low: random)
     }
 
-    /// Whether the upload has a register of its own; true for one random id in 2³⁵.
-    package var hasRegister: Bool {
-        self.high <= Self.timeMax && self.low >> 40 == Self.registerMark
-    }
-
-    /// When an upload with a register was initiated.
+    /// When the upload was initiated.
     package var time: HybridTime { HybridTime(microseconds: self.high) }
 
     /// Parses ``description``, the form that clients send.

@@ -1,9 +1,8 @@
 /// The id of an object version, drawn by the operation that creates it and never reused.
 ///
-///     milliseconds since 1970 (48 bits) | 0x7472 | 64 random bits
+///     milliseconds since 1970 (48 bits) | 16 bits of zero | 64 random bits
 ///
-/// The time selects the archive pages that may have the version (rule V13). Ids of release 0.1.0
-/// are 128 random bits.
+/// The time selects the archive pages that may have the version (rule V13).
 package struct VersionID: Hashable, Sendable, BinaryRecord, CustomStringConvertible {
     package let high: UInt64
     package let low: UInt64
@@ -13,17 +12,12 @@ package struct VersionID: Hashable, Sendable, BinaryRecord, CustomStringConverti
         self.low = low
     }
 
-    private static let timeMark: UInt64 = 0x7472
-
     package init(at time: HybridTime, random: UInt64) {
-        self.init(high: time.milliseconds << 16 | Self.timeMark, low: random)
-        assert(self.milliseconds != nil, "A new id has a time.")
+        self.init(high: time.milliseconds << 16, low: random)
     }
 
-    /// When the id was drawn; nil for a random one.
-    package var milliseconds: UInt64? {
-        self.high & 0xFFFF == Self.timeMark ? self.high >> 16 : nil
-    }
+    /// When the id was drawn, in milliseconds since 1970.
+    package var milliseconds: UInt64 { self.high >> 16 }
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         self.high = try reader.read()

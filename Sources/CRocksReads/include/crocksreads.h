@@ -20,8 +20,6 @@ bool crocksreads_end(void);
 // Ends the manual compactions of a `rocksdb_t`, and refuses further ones.
 void crocksreads_stop_compactions(void *database);
 
-// Sets an allocator that reuses the buffers of blocks in a `rocksdb_lru_cache_options_t`.
-void crocksreads_recycle_blocks(void *cacheOptions);
 // Makes a new `rocksdb_cache_t` admit few data blocks once it is full.
 void crocksreads_add_admission(void *cache);
 

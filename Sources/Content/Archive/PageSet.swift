@@ -89,12 +89,13 @@ package struct PageSet: Sendable {
         var unmasked = record
         unmasked.archive?.masks = SequenceSet()
         if let version = self.version(name, of: unmasked) { return version.sequence }
-        guard case .id(let id) = name, let latest = root.latestCommit(of: id) else { return .max }
+        guard case .id(let id) = name else { return .max }
+ let latest = root.latestCommit(of: id)
         func mayBeOlder(_ version: Version) -> Bool { version.modified.milliseconds <= latest }
         let archived = self.search(
             root,
             limit: 1,
-            entering: { $0.hasRandomIDs || $0.times?.lowerBound ?? 0 <= latest },
+            entering: { $0.times.lowerBound <= latest },
             selecting: mayBeOlder
         )
         return (record.versions.filter(mayBeOlder) + archived).map { $0.sequence + 1 }.max() ?? 0

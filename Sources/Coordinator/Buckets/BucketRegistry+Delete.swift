@@ -137,7 +137,6 @@ extension BucketRegistry {
         // An upload that is open could not be completed any more. Old versions and delete markers
         // count as well. Uploads come first: deciding a completion may add its version.
         let subjects: [ScanRequest.Subject] = [
-            .uploadRegisters(deleting.id, prefix: [], delimiter: nil),
             .uploads(deleting.id, prefix: [], delimiter: nil),
             .versions(deleting.id, prefix: [], delimiter: nil),
         ]
@@ -151,7 +150,7 @@ extension BucketRegistry {
         return true
     }
 
-    /// Whether a key has neither versions nor uploads, once its register is decided.
+    /// Decides a register, and returns whether it is a closed upload or a key without versions.
     private func isDeleted(
         _ key: RegisterKey,
         _ deleting: BucketRecord
@@ -172,7 +171,7 @@ extension BucketRegistry {
             try await self.metadata.end(pending, at: key, generation: deleting.generation)
             record = try await self.recommit(key, deleting, ObjectRecord.init(_:))
         }
-        return record.holders.isEmpty && record.uploads.isEmpty
+        return record.holders.isEmpty 
     }
 
     private func recommit<Record>(

@@ -9,29 +9,26 @@ import StoreModel
 
 /// Opens and aborts multipart uploads.
 ///
-/// An upload is a register, and an open manifest that owns the chunks of its parts. Before
-/// ``ClusterFormat/archives`` it is an entry in the record of its key instead. Source:
-/// docs/protocol/uploads.md.
+/// An upload is a register, and an open manifest that owns the chunks of its parts.
+/// Source: docs/protocol/uploads.md.
 final class MultipartUploads: Sendable {
     private let metadata: MetadataClient
     private let manifests: ManifestStore
     private let idempotency: Idempotency
-    private let local: any LocalStorage
+    /// Open uploads of a key, oldest first, among which a retry searches its first try.
+ private static let searchedMax = 100
 
-    init(manifests: ManifestStore, local: any LocalStorage, idempotency: Idempotency) {
+    init(manifests: ManifestStore,  idempotency: Idempotency) {
         self.metadata = manifests.metadata
         self.manifests = manifests
         self.idempotency = idempotency
-        self.local = local
+        
     }
 
     func createUpload(
         _ request: CreateUploadRequest
     ) async throws(ClusterError) -> UploadSummary {
         let attempt = self.idempotency.attempt(request.token, .createUpload, request.name)
-        guard self.local.clusterFormat >= .archives else {
-            return try await self.createInRecord(request, attempt)
-        }
         let drawn = UploadID(
             at: self.metadata.ballots.now(),
             random: self.metadata.environment.random.next()
@@ -41,13 +38,9 @@ final class MultipartUploads: Sendable {
         if id != drawn { self.idempotency.countRepetition(.createUpload) }
 
         // Each try creates the register, unless another one has.
-        let upload = self.upload(id, request, attempt?.key, target)
+        let upload = self.upload(id, for: request, key: attempt?.key, at: target)
         let outcome = try await self.create(
-            upload,
-            of: target,
-            from: nil,
-            UploadRegisterChange.create(upload)
-        )
+            upload, of: target)
         room?.end(isStored: outcome.isApplied)
         if !outcome.isApplied {
             self.manifests.discard(ManifestReference(upload, of: target), of: target)
@@ -99,14 +92,14 @@ final class MultipartUploads: Sendable {
             name.bucket,
             in: target.key.partition
         ).entries(
-            .uploadRegisters(
+            .uploads(
                 target.bucket.id,
                 prefix: UploadRowName.shifted(name.key.bytes) + [0],
                 delimiter: nil
             ),
             after: nil,
-            limit: Limit.uploads
-        )
+            limit: Self.searchedMax
+)
         for case .row(_, let body) in oldest.entries.reversed() {
             let upload = try decoding { try Upload(decoding: body) }
             if upload.idempotencyKey == key { return upload.id }
@@ -116,16 +109,16 @@ final class MultipartUploads: Sendable {
 
     private func upload(
         _ id: UploadID,
-        _ request: CreateUploadRequest,
-        _ key: IdempotencyKey?,
-        _ target: ObjectLocation
+        for request: CreateUploadRequest,
+ key: IdempotencyKey?,
+ at target: ObjectLocation
     ) -> Upload {
         Upload(
             id: id,
             manifest: self.metadata.ballots.manifest(in: target.key.partition),
             ceiling: self.metadata.ceiling(for: target.key),
             storageClass: request.storageClass,
-            initiated: id.hasRegister ? id.time : self.metadata.ballots.now(),
+            initiated: id.time,
             checksum: request.checksum,
             metadata: request.metadata,
             tags: request.tags,
@@ -134,15 +127,10 @@ final class MultipartUploads: Sendable {
         )
     }
 
-    /// Creates the manifest of an upload, and then executes the change that names it (rule U1).
-    private func create<Change: RegisterChange>(
-        _ upload: Upload,
-        of target: ObjectLocation,
-        from promised: SharedBallot?,
-        _ change: Change
-    ) async throws(ClusterError) -> Change.Outcome {
-        let place = target.upload(upload.id)
-        async let promise = self.metadata.promise(place.key, unless: promised)
+    /// Creates the manifest of an upload, and then the register that names it (rule U1).
+    private func create(_ upload: Upload, of target: ObjectLocation) async throws(ClusterError) -> UploadRegisterChange.Outcome {
+let place = target.upload(upload.id)
+        async let promise = self.metadata.promise(place.key, unless: nil)
         let reference = ManifestReference(upload, of: target)
         self.manifests.begin([.manifest(upload.manifest)])
         defer { self.manifests.end([.manifest(upload.manifest)]) }
@@ -153,34 +141,9 @@ final class MultipartUploads: Sendable {
             for: Reference(owner: reference.owner, ceiling: reference.ceiling)
         )
         return try await self.manifests.commit(at: place, reference: reference, from: await promise)
-        { _ in change }
+        { _ in UploadRegisterChange.create(upload) }
     }
 
-    private func createInRecord(_ request: CreateUploadRequest, _ attempt: RequestTry?)
-        async throws(ClusterError) -> UploadSummary
-    {
-        let (target, promised) = try await self.metadata.prepare(request.name)
-        try self.metadata.checkRoom(in: target.key.partition)
-        let random = self.metadata.environment.random
-        let upload = self.upload(
-            UploadID(high: random.next() | 1 << 63, low: random.next()),
-            request,
-            attempt?.key,
-            target
-        )
-        let reference = ManifestReference(upload, of: target)
-        let change = OpenUploadChange(upload, isFirstTry: attempt?.isFirst ?? false)
-        switch try await self.create(upload, of: target, from: promised, change) {
-        case .opened(let opened): return UploadSummary(opened)
-        case .repeated(let first):
-            self.manifests.discard(reference, of: target)
-            self.idempotency.countRepetition(.createUpload)
-            return UploadSummary(first)
-        case .full:
-            self.manifests.discard(reference, of: target)
-            throw ClusterError(.tooManyUploads, facts: ["max": "\(Limit.uploads)"])
-        }
-    }
 
     func upload(_ name: UploadName) async throws(ClusterError) -> UploadSummary {
         UploadSummary(try await self.metadata.openUpload(name).upload)
@@ -188,23 +151,10 @@ final class MultipartUploads: Sendable {
 
     /// Closes an upload; the garbage collector removes its parts.
     func abortUpload(_ name: UploadName) async throws(ClusterError) {
-        guard name.id.hasRegister else { return try await self.abortInRecord(name) }
         let (target, _) = try await self.metadata.openUpload(name)
         guard try await self.metadata.uploads.abort(name.id, of: target) else {
             throw ClusterError(.uploadNotFound)
         }
     }
 
-    private func abortInRecord(_ name: UploadName) async throws(ClusterError) {
-        let (target, promised) = try await self.metadata.prepare(name.object)
-        switch try await self.metadata.change(
-            target,
-            AbortUploadChange(name.id, now: self.metadata.ballots.now()),
-            WriteTerms(promised: promised)
-        ) {
-        case .aborted: return
-        case .notOpen: throw ClusterError(.uploadNotFound)
-        case .refused(let refusal): throw ClusterError(refusal)
-        }
-    }
 }

@@ -56,8 +56,7 @@ extension PartWriter {
     ) async throws(ClusterError) -> PartRecord {
         let change = PartChange(
             part,
-            keepsChunks: keepsChunks,
-            listsReplaced: self.metadata.clusterFormat >= .replacedParts
+            keepsChunks: keepsChunks
         )
         for _ in 0..<Self.crowdedRetriesMax {
             switch try await self.metadata.change(place, change, terms) {

@@ -149,11 +149,10 @@ final class UploadCompleter: Sendable {
         )
         self.manifests.begin([.version(version.id)])
         defer { self.manifests.end([.version(version.id)]) }
-        guard var change = CompleteUploadChange(version, condition: request.condition) else {
+        guard var change = CompleteUploadChange(version, manifest: upload.manifest, condition: request.condition) else {
             throw ClusterError(.internalError)
         }
         change.attempt = attempt
-        change.registered = upload.id.hasRegister ? upload.manifest : nil
         do throws(ClusterError) {
             let stored = try await self.commit(change, upload, assembly, plan)
             room?.end(isStored: true)
@@ -216,10 +215,10 @@ final class UploadCompleter: Sendable {
         ObjectRecord, Upload?
     ) {
         async let registered = outcome { () throws(ClusterError) in
-            id.hasRegister ? try await self.metadata.uploads.find(id, of: target) : nil
+            try await self.metadata.uploads.find(id, of: target)
         }
         let record = try await self.metadata.record(target)
-        guard id.hasRegister, !record.hasClosed(id) else { return (record, record.upload(id)) }
+        guard !record.hasClosed(id) else { return (record, nil) }
         guard let upload = try await registered.get() else {
             return (try await self.metadata.record(target), nil)
         }
@@ -253,7 +252,7 @@ final class UploadCompleter: Sendable {
         let reference =
             assembly.size > 0 ? try await self.seal(upload, version, assembly, plan) : nil
         if let reference { version.content = reference.content(assembly.segments) }
-        let entry: ReferenceGuard?
+        let entry: ReferenceGuard
         do throws(ClusterError) {
             try await self.ensureReplacedPartsAreReplicated(assembly, of: upload, plan)
             entry = try await entered.get()
@@ -293,11 +292,10 @@ final class UploadCompleter: Sendable {
         }
     }
 
-    /// Enters the completion in the upload's register; nil if it has none.
+    /// Enters the completion in the upload's register (rule U2).
     private func enter(_ version: VersionID, in upload: Upload, _ plan: Plan)
-        async throws(ClusterError) -> ReferenceGuard?
-    {
-        guard upload.id.hasRegister else { return nil }
+        async throws(ClusterError) -> ReferenceGuard
+{
         let ceiling = plan.promised?.ballot.ceiling ?? self.metadata.ceiling(for: plan.target.key)
         let completion = UploadRecord.Completion(version: version, ceiling: ceiling)
         guard
@@ -314,7 +312,6 @@ final class UploadCompleter: Sendable {
 
     /// Closes the register of a completed upload in the background, so that listings skip it.
     private func close(_ upload: Upload, of target: ObjectLocation) {
-        guard upload.id.hasRegister else { return }
         self.metadata.environment.background.run {
             // Best effort: garbage collection closes it otherwise.
             try? await self.metadata.uploads.close(

@@ -40,7 +40,6 @@ package final class ArchiveCompactor: MaintenancePart {
     /// versions are rewritten.
     package func compact(_ key: RegisterKey, generation: UInt64 = 0, isThorough: Bool = false) async
     {
-        guard self.local.clusterFormat >= .archives else { return }
         await self.flights.run(key) {
             for _ in 0..<Self.roundsMax {
                 let plan = await self.logger.attempt("plan a compaction of \(key)") {

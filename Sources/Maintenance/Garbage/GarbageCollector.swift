@@ -319,14 +319,11 @@ extension GarbageCollector {
     private func collect(_ garbage: Garbage, of key: RegisterKey, leavingChunks: Bool)
         async throws(ClusterError)
     {
-        if let upload = garbage.entry.registeredUpload {
+        if let upload = garbage.entry.upload {
             // The garbage is then in the upload's register (rule U4).
             return try await self.metadata.uploads.close(upload, of: key, generation: 0)
         }
         try await self.release(garbage, of: key, leavingChunks: leavingChunks)
-        if case .upload(let upload) = garbage.entry {
-            try await self.uploads.clear(upload, of: garbage.manifest, key)
-        }
     }
 
     /// Releases the reference of a closed upload, and removes its parts and its record.

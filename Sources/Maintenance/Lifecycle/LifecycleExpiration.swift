@@ -69,7 +69,7 @@ package final class LifecycleExpiration: MaintenancePart {
                 guard bucket.settings[.lifecycle] != nil else { continue }
                 await self.expire(in: name, bucket.id, &pass) { .judged(bucket.id, prefix: $0) }
                 await self.expire(in: name, bucket.id, &pass) {
-                    .uploadRegisters(bucket.id, prefix: UploadRowName.shifted($0), delimiter: nil)
+                    .uploads(bucket.id, prefix: UploadRowName.shifted($0), delimiter: nil)
                 }
             }
         } catch { self.recordFailure(error, of: "the list of buckets", &pass) }

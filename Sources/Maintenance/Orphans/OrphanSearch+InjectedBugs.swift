@@ -153,7 +153,7 @@ extension ObjectRecord {
     /// Whether the record has the entry, whichever manifest it names.
     func hasEntry(_ entry: Entry) -> Bool {
         switch entry {
-        case .upload(let upload): self.upload(upload) != nil
+        case .upload: false
         case .version(let id): self.holders.contains { $0.id == id }
         }
     }

@@ -52,13 +52,8 @@ extension OrphanSearch {
         // closed.
         let state = try await self.metadata.completed(key.register(of: upload))
         // As long as it is garbage, garbage collection removes its parts.
-        if upload.hasRegister {
-            if state.body != nil { return false }
-        } else {
-            let record = try decoding { try ObjectRecord(state.value) }
-            if record.upload(upload) != nil || record.hasClosed(upload) { return false }
-        }
-        try await self.uploads.clear(upload, of: manifest, key)
+        guard state.body == nil else { return false }
+try await self.uploads.clear(upload, of: manifest, key)
         return true
     }
 }

@@ -187,9 +187,8 @@ extension ChunkRepair {
 
     private func execute(_ pulls: [Pull]) async -> [(pull: Pull, outcome: CopyOutcome)] {
         var pulled: [(pull: Pull, outcome: CopyOutcome)] = []
-        let knowsShort = self.local.clusterFormat >= .archives
         for isShort in [true, false] {
-            let some = pulls.filter { ($0.isShort && knowsShort) == isShort }
+            let some = pulls.filter { $0.isShort == isShort }
             let width = isShort ? Self.shortPullsMax : self.manifests.chunks.settings.parallelPulls
             let outcomes = await self.environment.background.map(some, width: width) {
                 await self.pull($0.chunk, isShort: isShort, to: $0.node, from: $0.sources)

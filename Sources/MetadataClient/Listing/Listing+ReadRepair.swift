@@ -89,7 +89,7 @@ extension Listing {
     ) async throws(ClusterError) -> Finding {
         var (after, rows) = (start, Self.searchRows)
         repeat {
-            let scan = ScanRequest(group, after: after, limit: rows, provingAbsence: true)
+            let scan = ScanRequest(group, after: after, limit: rows)
             let round = try await self.round(scan)
             var reads = RegisterReads()
             for index in round.keys.indices {

@@ -82,18 +82,10 @@ extension Listing {
         let answers = await gather(
             from: nodes,
             background: self.environment.background,
-            request: { node in await self.scan(node, scan, by: layout) },
-            enough: { answers in
-                answers.contains { $0.reply?.isRefusal == true }
-                    || enough(answers.filter { $0.reply != nil }.map(\.node))
-            }
-        )
-        if answers.contains(where: { $0.reply?.isRefusal == true }) {
-            // Pages have to be comparable: all nodes get the request of release 0.1.0.
-            let old = ScanRequest(scan.subject, after: scan.after, limit: scan.limit)
-            return try await self.round(old, of: nodes, by: layout, enough: enough)
-        }
-        let answered = answers.filter { $0.reply != nil }.map(\.node)
+            request: { node in await self.scan(scan, on: node, by: layout) },
+            enough: { answers in enough(answers.filter { $0.reply != nil }.map(\.node)) }
+)
+let answered = answers.filter { $0.reply != nil }.map(\.node)
         #if INJECTED_BUGS
         let isEnough = enough(answered) || self.settings.injects(.listingSkipsPartitions)
         #else
@@ -107,7 +99,7 @@ extension Listing {
         }
         return ListingRound(
             answers.compactMap { answer in
-                guard case .page(let page)? = answer.reply else { return nil }
+                guard let page = answer.reply else { return nil }
                 #if INJECTED_BUGS
                 if self.settings.injects(.tombstonesNeverReported) {
                     return (
@@ -124,37 +116,9 @@ extension Listing {
         )
     }
 
-    private enum ScanAnswer: Sendable {
-        case page(ScanPage)
-        /// The node runs release 0.1.0, which has no scans that prove absence.
-        case refusal
 
-        var isRefusal: Bool { if case .refusal = self { true } else { false } }
-    }
-
-    /// A page of a node's rows; nil if it fails.
-    private func scan(
-        _ node: NodeID,
-        _ scan: ScanRequest,
-        by layout: Layout
-    ) async -> ScanAnswer? {
-        do throws(PeerCallError) {
-            return .page(
-                try await self.caller.rows(
-                    scan,
-                    on: node,
-                    under: layout.epoch,
-                    within: self.settings.registerTimeout
-                )
-            )
-        } catch {
-            // A round without enough replies says so.
-            guard case .failure(let failure) = error,
-                failure.code == .badRequest
-            else { return nil }
-            // Release 0.1.0 has no such rows, and none is written while it is a member.
-            if case .uploadRegisters = scan.subject { return .page(ScanPage(rows: [], next: nil)) }
-            return scan.provesAbsence ? .refusal : nil
-        }
+    /// A page of a node's rows; nil if the request fails, which a round without enough replies reports.
+    private func scan(_ scan: ScanRequest, on node: NodeID, by layout: Layout) async -> ScanPage? {
+        try? await self.caller.rows(scan, on: node, under: layout.epoch, within: self.settings.registerTimeout)
     }
 }

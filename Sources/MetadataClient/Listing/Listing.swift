@@ -107,7 +107,7 @@ package struct Listing: Sendable {
         var (after, rows) = (start, min(Limit.scanRows, gathered.left + 1))
         let deadline = self.environment.time.now.advanced(by: self.settings.emptyPageTimeout)
         for number in 1...Self.roundsMax {
-            let scan = ScanRequest(subject, after: after, limit: rows, provingAbsence: true)
+            let scan = ScanRequest(subject, after: after, limit: rows)
             let round = try await self.round(scan)
             let stop = try await self.decide(round, scan, into: &gathered, until: deadline)
             if gathered.left <= 0 { break }

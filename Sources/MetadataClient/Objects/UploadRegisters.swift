@@ -15,11 +15,10 @@ package struct UploadRegisters: Sendable {
 
     package init(_ metadata: MetadataClient) { self.metadata = metadata }
 
-    /// An upload, wherever it is stored; nil unless it is open.
+    /// Reads an upload; nil unless it is open.
     package func find(_ id: UploadID, of target: ObjectLocation) async throws(ClusterError)
         -> Upload?
     {
-        guard id.hasRegister else { return try await self.metadata.record(target).upload(id) }
         guard let record = try await self.record(id, of: target), !record.isClosed else {
             return nil
         }

@@ -10,15 +10,12 @@ extension MetadataClient {
 
     /// All quotas, sorted by subject.
     package func quotas() async throws(ClusterError) -> [Quota] {
-        // Release 0.1.0 refuses the register, which is absent while such a node is a member.
-        guard self.clusterFormat >= .archives else { return [] }
         guard let body = try await self.read(.quotas).body else { return [] }
         return try decoding { try QuotasRecord(decoding: body).quotas }
     }
 
     /// Replaces the quota of a subject; each node applies it from its next measurement on.
     ///
-    /// - Precondition: all members read ``ClusterFormat/archives``.
     /// - Returns: false if there are ``Limit/quotas`` others.
     package func set(_ quota: Quota) async throws(ClusterError) -> Bool {
         try await self.writer.change(.quotas, QuotasChange(quota)).outcome

@@ -74,7 +74,6 @@ final class ReplicaClient: Sendable {
         self.detachedLists = DetachedListCache(leastBytes: settings.detachedListBytes)
     }
 
-    var clusterFormat: ClusterFormat { self.local.clusterFormat }
 
     func request(
         _ request: RegisterRequest,
@@ -92,7 +91,7 @@ final class ReplicaClient: Sendable {
     func read(_ key: RegisterKey, of group: ReplicaGroup) -> ReplicaRequest {
         var ownRow: RegisterReply?
         var short: RegisterRequest?
-        if group.members.contains(self.own), self.clusterFormat >= .archives {
+        if group.members.contains(self.own) {
             ownRow = self.tryOwnReply(to: ReplicaRequest(.read, about: key, under: group.epoch))
         }
         if case .row(let accepted, _)? = ownRow, accepted != .zero {

@@ -2,8 +2,7 @@ import S3Protocol
 import StoreModel
 
 extension WriteCondition {
-    /// Conditions that only deletions can have are encoded separately, which older nodes cannot
-    /// decode.
+    /// Converts the conditions of a deletion, which may also name a size and a time.
     init(_ condition: DeleteCondition) {
         let isPlain =
             !condition.isAnyRequired && condition.size == nil && condition.modified == nil

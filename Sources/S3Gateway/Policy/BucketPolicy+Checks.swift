@@ -7,9 +7,6 @@ extension BucketPolicy.Statement {
     /// Source: S3 User Guide, "Amazon S3 condition keys" ("Not all conditions make sense for all
     /// actions").
     func check() throws(S3Error) {
-        for case .unqualified(let id) in self.principals.names {
-            throw PolicyPrincipals.invalid(.object(["AWS": .text(id)]))
-        }
         for condition in self.conditions where condition.key.isMultivalued {
             guard condition.comparison.quantifier != .one || condition.comparison.kind == .null
             else {

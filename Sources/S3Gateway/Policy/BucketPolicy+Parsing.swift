@@ -27,23 +27,12 @@ extension BucketPolicy {
         }
     }
 
-    /// Parses the stored policy of a bucket.
-    ///
-    /// An older release may have accepted a policy that cannot be evaluated as in S3. It fails
-    /// closed: an invalid statement with `Allow` is ignored, one with `Deny` applies with its valid
-    /// elements, and an invalid document denies everything.
+    /// Parses the stored policy of a bucket; one that is invalid denies everything.
     init(stored bytes: [UInt8], bucket: String) {
-        guard let document = try? PolicyDocument(parsing: bytes), !document.statements.isEmpty
-        else {
+        if let policy = try? Self(parsing: bytes, bucket: bucket) {
+            self = policy
+        } else {
             self.statements = [.denial]
-            return
-        }
-        let isExact = (try? document.check()) != nil
-        self.statements = document.statements.compactMap { elements in
-            if isExact, let statement = try? Statement(elements, bucket, document.hasVariables) {
-                return statement
-            }
-            return Statement(denying: elements, bucket, document.hasVariables)
         }
     }
 }
@@ -136,19 +125,6 @@ extension BucketPolicy.Statement {
         self.conditions = try elements.conditions(hasVariables: hasVariables)
     }
 
-    /// The effective part of an invalid statement; nil if its effect is to allow.
-    fileprivate init?(denying elements: PolicyElements, _ bucket: String, _ hasVariables: Bool) {
-        guard elements["Effect"] != .text("Allow") else { return nil }
-        self = .denial
-        if let principals = try? elements.principals() { self.principals = principals }
-        if let actions = try? elements.actions() { self.actions = actions }
-        if let resources = try? elements.resources(of: bucket, hasVariables: hasVariables) {
-            self.resources = resources
-        }
-        if let conditions = try? elements.conditions(hasVariables: hasVariables) {
-            self.conditions = conditions
-        }
-    }
 }
 
 extension BucketPolicy.PatternSet {

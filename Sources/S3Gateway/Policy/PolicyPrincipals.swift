@@ -15,8 +15,6 @@ struct PolicyPrincipals: Hashable, Sendable {
         case absent
         /// Users of an identity provider: none here, but the public in S3.
         case federated
-        /// A canonical id under `AWS`, which only older releases accepted.
-        case unqualified(String)
     }
 
     var names: [Name]
@@ -48,7 +46,7 @@ extension PolicyPrincipals.Name {
         case .user(let name, let account):
             (account ?? principal.account) == principal.account
                 && (name == principal.name || name == principal.canonicalID)
-        case .canonicalUser(let id), .unqualified(let id): id == principal.canonicalID
+        case .canonicalUser(let id): id == principal.canonicalID
         case .absent, .federated: false
         }
     }
@@ -59,8 +57,6 @@ extension PolicyPrincipals.Name {
             self = .everyone
         } else if Self.isAccount(text) {
             self = .account(text)
-        } else if !text.hasPrefix("arn:"), !text.isEmpty, !text.contains("*") {
-            self = .unqualified(text)
         } else {
             self.init(
                 arn: text.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false)

@@ -70,8 +70,7 @@ extension S3Error {
         case .tooManyVersions:
             (
                 .slowDown,
-                "Old versions of the key cannot be archived now: too few nodes are available, "
-                    + "or not all are upgraded."
+                "Old versions of the key cannot be archived now: too few nodes are available."
             )
         case .bucketKeepsVersions:
             (
@@ -81,11 +80,6 @@ extension S3Error {
         case .tokenReused: (.idempotencyParameterMismatch, nil)
         case .busy: (.slowDown, nil)
         case .uploadNotFound: (.noSuchUpload, nil)
-        case .tooManyUploads:
-            (
-                .invalidRequest,
-                "Too many multipart uploads of this key are open. Complete or abort some."
-            )
         case .uploadConflict:
             (
                 .conditionalRequestConflict,

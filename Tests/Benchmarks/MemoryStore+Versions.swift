@@ -1,1 +1,0 @@
-../S3GatewayTests/MemoryStore+Versions.swift

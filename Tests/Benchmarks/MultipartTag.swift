@@ -1,1 +1,0 @@
-../S3GatewayTests/MultipartTag.swift
