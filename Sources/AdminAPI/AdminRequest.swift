@@ -2,19 +2,19 @@ import FoundationEssentials
 import HTTPServer
 import NIOCore
 import NIOHTTP1
-import S3Protocol
+package import S3Protocol
 
 /// One request to the admin port.
-struct AdminRequest: Sendable {
+package struct AdminRequest: Sendable {
     /// Largest body in bytes (2 MiB).
     static let bodyBytesMax = 2 << 20
 
     let method: HTTPMethod
     let headers: HTTPHeaders
-    let target: RequestTarget
+    package let target: RequestTarget
     let remote: SocketAddress?
     /// The path segments that match a `*` of the route, in order.
-    var parameters: [String] = []
+    package var parameters: [String] = []
     private let body: HTTPRequestBody
 
     /// - Throws: ``AdminError`` if the head is ambiguous, so that a proxy could parse it otherwise
@@ -45,7 +45,7 @@ struct AdminRequest: Sendable {
     ///
     /// - Throws: ``AdminError`` if it is larger than ``bodyBytesMax`` or does not decode,
     ///   ``HTTPConnectionError`` if the connection ends first.
-    func decode<Value: Decodable>(_ type: Value.Type) async throws -> Value {
+    package func decode<Value: Decodable>(_ type: Value.Type) async throws -> Value {
         var bytes = Data()
         while let part = try await self.body.next() {
             bytes.append(contentsOf: part.readableBytesView)

@@ -1,11 +1,11 @@
 import FoundationEssentials
-import HTTPServer
+package import HTTPServer
 import NIOCore
-import NIOHTTP1
+package import NIOHTTP1
 
 extension HTTPResponse {
     /// A JSON response with fields sorted by name.
-    static func json(
+    package static func json(
         _ value: some Encodable,
         _ status: HTTPResponseStatus = .ok,
         headers: ResponseHeaders = [:]

@@ -10,51 +10,10 @@ import S3Protocol
 /// A known path with another method gives status 405 and `Allow`. `HEAD` gives the response of
 /// `GET` without its body. Every change is logged with its client and its status.
 struct AdminRouter: HTTPResponder {
-    typealias Handler = @Sendable (AdminRequest) async throws -> HTTPResponse
-
-    private struct Route {
-        let method: HTTPMethod
-        /// Path segments; `*` matches any one segment.
-        let path: [Substring]
-        /// Nil if the route needs no authentication.
-        let authentication: BearerAuthentication?
-        let handler: Handler
-
-        func accepts(_ method: HTTPMethod) -> Bool {
-            method == self.method || method == .HEAD && self.method == .GET
-        }
-
-        func matches(_ path: [Substring]) -> Bool {
-            path.count == self.path.count
-                && zip(path, self.path).allSatisfy { $0 == $1 || $1 == "*" }
-        }
-    }
-
+    let routes: [AdminRoute]
+    let token: AdminToken?
     let browsers: BrowserRequests
     let logger: Logger
-    private var routes: [Route] = []
-
-    init(browsers: BrowserRequests, logger: Logger) {
-        self.browsers = browsers
-        self.logger = logger
-    }
-
-    /// Adds a route; without `authentication` every client may use it.
-    mutating func on(
-        _ method: HTTPMethod,
-        _ path: String,
-        _ authentication: BearerAuthentication?,
-        _ handler: @escaping Handler
-    ) {
-        self.routes.append(
-            Route(
-                method: method,
-                path: path.split(separator: "/"),
-                authentication: authentication,
-                handler: handler
-            )
-        )
-    }
 
     func answer(_ exchange: HTTPExchange) async {
         guard let head = exchange.head else { return }
@@ -121,9 +80,9 @@ struct AdminRouter: HTTPResponder {
                 "invalid method \(request.method.rawValue) for \(path) (valid: \(allowed))"
             )
         }
-        if let authentication = route.authentication {
+        if route.access != .open {
             try self.browsers.check(request)
-            try authentication.check(request)
+            try BearerAuthentication(token: self.token, guardsReads: route.access == .token).check(request)
         }
         var request = request
         request.parameters = zip(segments, route.path).filter { $1 == "*" }.map { String($0.0) }

@@ -52,14 +52,3 @@ package struct LayoutChangeRequest: Hashable, Sendable, Codable {
     }
 }
 
-/// Result of a layout change when its request ends.
-package struct LayoutChangeOutcome: Hashable, Sendable {
-    /// False if the change is still in progress.
-    package var isDone: Bool
-    package var report: LayoutReport
-
-    package init(isDone: Bool, report: LayoutReport) {
-        self.isDone = isDone
-        self.report = report
-    }
-}

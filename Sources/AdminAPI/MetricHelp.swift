@@ -8,6 +8,8 @@ enum MetricHelp {
 
     private static let texts: [String: String] = [
         "build_info": "Always 1; the version is in the labels.",
+        "worker_steps_total": "Steps of each background job, failed ones included.",
+        "worker_failures_total": "Steps of each background job that failed, and are repeated.",
         "process_resident_memory_bytes": "Memory of the process that is in RAM.",
         "process_resident_memory_peak_bytes": "Most memory the process ever had in RAM.",
         "process_open_fds": "Open file descriptors.",

@@ -10,7 +10,7 @@ package struct StatusReport: Hashable, Sendable, Codable {
 
     package struct Node: Hashable, Sendable, Codable {
         package var layout: LayoutReport.Node
-        /// Null for a node that is down, or runs release 0.1.0.
+        /// Null for a node that is down, or whose report this release cannot read.
         package var status: NodeStatus?
 
         package init(_ layout: LayoutReport.Node, _ status: NodeStatus?) {
@@ -79,9 +79,9 @@ package struct NodeStatus: Hashable, Sendable, Codable {
     /// Of the file system of the data directory; free space is that above the reserve.
     package var diskBytes: UInt64 = 0
     package var freeBytes: UInt64 = 0
-    /// The setting `tuning.disk_reserve`, and how much of it is free; null from older nodes.
-    package var reserveBytes: UInt64?
-    package var reserveLeftBytes: UInt64?
+    /// The setting `tuning.disk_reserve`, and how much of it is free.
+ package var reserveBytes: UInt64 = 0
+ package var reserveLeftBytes: UInt64 = 0
     /// Physical bytes of chunks.
     package var chunkBytes: UInt64 = 0
     /// When the disk is full at its recent growth; null if it does not grow, or that is unknown.

@@ -8,8 +8,7 @@ package struct UsageReport: Hashable, Sendable, Codable {
     /// Open multipart uploads.
     package var uploads: Int64 = 0
     package var uploadBytes: Int64 = 0
-    /// Null from older nodes.
-    package var deleteMarkers: Int64?
+    package var deleteMarkers: Int64 = 0
 
     package init() {}
 

@@ -10,7 +10,7 @@ extension ChunkReplicas {
     ///
     /// - Throws: as ``store(_:as:_:)``, if fewer than a write quorum have it.
     package func storePage(_ bytes: [UInt8], as segment: SegmentRun) async throws(ClusterError) {
-        let chunk = await self.environment.workers.run {
+        let chunk = await self.environment.threads.run {
             StoredChunk.encode(ByteBuffer(bytes: bytes))
         }
         let finished = AsyncPromise<Void>()

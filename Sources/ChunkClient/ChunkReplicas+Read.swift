@@ -125,7 +125,7 @@ extension ChunkReplicas {
             guard slice.header.blocks == blocks else { throw .invalid(.invalid("blocks")) }
             self.instruments.received(storedBytes: slice.blocks.readableBytes)
             // Nodes verify what they send: whatever the error, the bytes have changed in transit.
-            let content = await self.environment.workers.run { try? slice.content() }
+            let content = await self.environment.threads.run { try? slice.content() }
             guard let content else { throw .invalid(.invalid("blocks damaged in transit")) }
             return .success(content)
         } catch {

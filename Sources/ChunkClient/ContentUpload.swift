@@ -177,7 +177,7 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
             if bytes <= Self.encodedInlineBytes {
                 StoredChunk.encode(content)
             } else {
-                await self.replicas.environment.workers.run { StoredChunk.encode(content) }
+                await self.replicas.environment.threads.run { StoredChunk.encode(content) }
             }
         let observer = ChunkObserver(finished: {
             self.replicas.uploads.release(bytes)

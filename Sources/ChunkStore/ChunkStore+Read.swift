@@ -104,7 +104,7 @@ extension ChunkStore {
 
     func verify(_ slice: ChunkSlice) async throws(BlockError) {
         if slice.blocks.readableBytes <= Self.inlineBytes { return try slice.verify() }
-        let result = await self.environment.workers.run { () -> Result<Void, BlockError> in
+        let result = await self.environment.threads.run { () -> Result<Void, BlockError> in
             do throws(BlockError) {
                 return .success(try slice.verify())
             } catch {

@@ -114,14 +114,4 @@ package final class Coordinator: Sendable {
     /// How registers were changed since the start.
     package var writeCounts: WriteCounts { self.metadata.writeCounts }
 
-    /// Runs the node's maintenance, and finishes layout changes whose coordinator has failed.
-    ///
-    /// Returns when the task is cancelled.
-    package func runMaintenance() async {
-        await withDiscardingTaskGroup { group in
-            group.addTask { await self.membership.negotiateFormat() }
-            group.addTask { await self.maintenance.run() }
-            group.addTask { await self.membership.runLayoutRecovery() }
-        }
-    }
 }

@@ -2,7 +2,7 @@ package import Logging
 package import Manifests
 import MetadataClient
 package import PeerProtocol
-import Runtime
+package import Runtime
 package import StoreModel
 
 /// Background work of one node on its own rows and chunks.
@@ -58,22 +58,18 @@ package final class Maintenance: Sendable {
         manifests.metadata.writer.compactor = self
     }
 
-    /// Runs everything but lifecycle rules; returns when the task is cancelled.
-    package func run() async {
-        await withDiscardingTaskGroup { group in
-            group.addTask { await self.antiEntropy.run() }
-            group.addTask { await self.orphans.run() }
-            group.addTask { await self.repair.run() }
-            group.addTask { await self.tombstones.run() }
-            let settings = self.context.settings
-            var isBehind = false
-            while !Task.isCancelled {
-                let pause = isBehind ? .zero : settings.collectionInterval
-                await self.context.manifests.metadata.environment.time.sleep(for: pause)
-                let summary = await self.garbage.collect()
-                isBehind = summary.isBehind(rowsMax: settings.collectionRows)
-            }
-        }
+    /// The background jobs of all parts.
+    package var workers: [any Worker] {
+        let settings = self.context.settings
+        return self.repair.workers + [
+            self.antiEntropy,
+            self.garbage,
+            self.orphans,
+            self.lifecycle.worker,
+            PeriodicWorker("settle-tombstones", every: settings.settlingInterval) {
+                await self.tombstones.settle()
+            },
+        ]
     }
 }
 
@@ -84,7 +80,7 @@ extension Maintenance: RecordCompactor {
 
     package func makeRoom(in key: RegisterKey, generation: UInt64) async {
         // Not cancelled with the request: its pages would stay in flight for ever.
-        await self.context.manifests.metadata.environment.background.runLong {
+        await self.garbage.environment.background.runLong {
             await self.garbage.collectCrowded(key, generation: generation)
             await self.compactor.compact(key, generation: generation)
         }?.value

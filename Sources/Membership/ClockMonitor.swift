@@ -45,13 +45,6 @@ package final class ClockMonitor: Sendable {
     /// The result of the last measurement; nil before the first.
     package var skew: ClockSkew? { self.state.withLock { $0.skew } }
 
-    /// Measures once per ``interval``, until the task is cancelled.
-    package func run() async {
-        while !Task.isCancelled {
-            await self.measure()
-            await self.time.sleep(for: Self.interval)
-        }
-    }
 
     package func measure() async {
         let members = self.metadata.layouts.layout?.members ?? []

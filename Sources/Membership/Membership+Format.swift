@@ -11,19 +11,17 @@ import StoreModel
 ///
 /// Source: docs/protocol/layout.md, "Cluster format".
 extension Membership {
-    /// Pause between two requests for the formats of all members: doubles, up to the longest.
-    private static let formatPauses = (
-        first: Duration.milliseconds(250), longest: Duration.seconds(5)
-    )
 
-    /// Returns once the own node writes the newest format, or the task is cancelled.
-    package func negotiateFormat() async {
-        var pause = Self.formatPauses.first
-        while self.local.clusterFormat < .newest, !Task.isCancelled {
-            await self.raiseFormat()
-            guard self.local.clusterFormat < .newest else { return }
-            await self.environment.time.sleep(for: pause)
-            pause = min(pause * 2, Self.formatPauses.longest)
+    /// Requests the formats of all members until the local node writes the newest one.
+    struct FormatWorker: Worker {
+        let name = "negotiate-format"
+        let retryPauseMax = Duration.seconds(5)
+        let membership: Membership
+
+        func step() async throws -> NextStep {
+            await self.membership.raiseFormat()
+            guard self.membership.local.clusterFormat < .newest else { return .never }
+            throw ClusterError(.notReady, "a member is down, or runs an older release")
         }
     }
 

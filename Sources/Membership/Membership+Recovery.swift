@@ -12,7 +12,7 @@ import StoreModel
 /// Source: docs/protocol/layout.md, "Recovery of interrupted changes".
 extension Membership {
     /// What recovery remembers between two checks.
-    private struct RecoveryState {
+    struct RecoveryState {
         var epoch: UInt64
         /// When this node first had the layout.
         var since: MonotonicInstant
@@ -21,36 +21,42 @@ extension Membership {
         var migration: PartitionMigration?
     }
 
-    /// Checks for an interrupted change in each `layoutRecoveryInterval`; returns when the task is
-    /// cancelled.
+    /// Checks for an interrupted change once in each `layoutRecoveryInterval`.
+    struct RecoveryWorker: Worker {
+        let name = "resume-layout-change"
+        private let membership: Membership
+        private var state: RecoveryState
+
+        init(_ membership: Membership) {
+            self.membership = membership
+            self.state = RecoveryState(epoch: 0, since: membership.environment.time.now)
+        }
+
+        var firstPause: Duration { self.membership.settings.layoutRecoveryInterval }
+
+        mutating func step() async -> NextStep {
+            await self.membership.recoverLayout(&self.state)
+            return .after(self.firstPause)
+        }
+    }
+
+    /// Resumes an interrupted change, and fetches what the local node has missed of the last one.
     ///
     /// The first node of the system set resumes a change at once, each further one after another
     /// `layoutRecoveryTurn`. Two nodes may execute the same change.
-    package func runLayoutRecovery() async {
-        var state = RecoveryState(epoch: 0, since: self.environment.time.now)
-        while !Task.isCancelled {
-            await self.environment.time.sleep(for: self.settings.layoutRecoveryInterval)
-            guard let layout = self.metadata.layouts.layout else { continue }
-            self.log.record(layout)
-            let now = self.environment.time.now
-            if layout.epoch != state.epoch {
-                state = RecoveryState(
-                    epoch: layout.epoch,
-                    since: now,
-                    completeEpoch: state.completeEpoch
-                )
-            }
-            let turn = layout.replicaSet(of: .system).firstIndex(of: self.local.id)
-            if let turn,
-                now.elapsed(since: state.since) >= self.settings.layoutRecoveryTurn * turn
-            {
-                await self.resumeChange(of: layout, &state)
-            }
-            if !layout.isJoint, layout.epoch > max(state.completeEpoch, 1),
-                await self.fetchMissed(by: layout)
-            {
-                state.completeEpoch = layout.epoch
-            }
+    private func recoverLayout(_ state: inout RecoveryState) async {
+        guard let layout = self.metadata.layouts.layout else { return }
+        self.log.record(layout)
+        let now = self.environment.time.now
+        if layout.epoch != state.epoch {
+            state = RecoveryState(epoch: layout.epoch, since: now, completeEpoch: state.completeEpoch)
+        }
+        let turn = layout.replicaSet(of: .system).firstIndex(of: self.local.id)
+        if let turn, now.elapsed(since: state.since) >= self.settings.layoutRecoveryTurn * turn {
+            await self.resumeChange(of: layout, &state)
+        }
+        if !layout.isJoint, layout.epoch > max(state.completeEpoch, 1), await self.fetchMissed(by: layout) {
+            state.completeEpoch = layout.epoch
         }
     }
 

@@ -6,14 +6,14 @@ import MetadataClient
 package import ObjectStore
 package import PeerProtocol
 import Placement
-import Runtime
+package import Runtime
 import StoreModel
 
 /// Membership: forms a cluster, changes its layout, and recovers interrupted changes.
 ///
 ///     formCluster ─► layout 1 ─► changeLayout ─► joint layout ─► migration ─► stable layout
 ///                                                      ▲
-///                                runLayoutRecovery ────┘ if the executing node is gone
+///                                   RecoveryWorker ────┘ if the executing node is gone
 ///
 /// Source: docs/protocol/layout.md.
 package final class Membership: Sendable {
@@ -47,6 +47,17 @@ package final class Membership: Sendable {
         self.logger = logger
         self.log = LayoutChangeLog(logger, self.environment.time)
         self.clocks = ClockMonitor(metadata: manifests.metadata, logger: logger)
+    }
+
+    /// The background jobs of a member.
+    package var workers: [any Worker] {
+        [
+            FormatWorker(membership: self),
+            RecoveryWorker(self),
+            PeriodicWorker("compare-clocks", every: ClockMonitor.interval, startsAtOnce: true) {
+                await self.clocks.measure()
+            },
+        ]
     }
 
     /// Pause between two checks of the own node's layout.

@@ -5,12 +5,12 @@ package import Runtime
 /// Unlike ``RocksEngine`` it stays usable after an error.
 package final class ReadOnlyEngine: KeyValueEngine {
     private let database: RocksDatabase
-    private let workers: any Workers
+    private let threads: any ThreadPool
     /// Whether it could only be opened by skipping damage, such as records of its log.
     package let isDamaged: Bool
 
     /// Blocks its thread while the log is replayed; `workers` execute all later reads.
-    package init(path: String, workers: any Workers) throws(EngineError) {
+    package init(path: String, threads: any ThreadPool) throws(EngineError) {
         let intact = try? RocksDatabase(path: path, settings: RocksSettings(), access: .read)
         self.isDamaged = intact == nil
         if let intact {
@@ -22,7 +22,7 @@ package final class ReadOnlyEngine: KeyValueEngine {
                 access: .salvage
             )
         }
-        self.workers = workers
+        self.threads = threads
     }
 
     deinit { self.database.close() }
@@ -30,7 +30,7 @@ package final class ReadOnlyEngine: KeyValueEngine {
     package var syncCount: Int { 0 }
 
     package func get(_ family: ColumnFamily, _ key: [UInt8]) async throws(EngineError) -> [UInt8]? {
-        try await self.workers.run {
+        try await self.threads.run {
             Result { () throws(EngineError) in try self.database.get(family, key) }
         }.get()
     }
@@ -42,7 +42,7 @@ package final class ReadOnlyEngine: KeyValueEngine {
         _ state: State,
         visit: @escaping @Sendable (inout State, RawSpan, RawSpan) -> IterationStep
     ) async throws(EngineError) -> State {
-        try await self.workers.run {
+        try await self.threads.run {
             Result { () throws(EngineError) in
                 var state = state
                 try self.database.iterate(family, from: start, to: end) { visit(&state, $0, $1) }

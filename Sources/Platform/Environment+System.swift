@@ -9,7 +9,7 @@ extension Environment {
             time: SystemTime(),
             random: SystemRandom(),
             background: background,
-            workers: WorkerThreads.shared
+            threads: WorkerThreads.shared
         )
     }
 }

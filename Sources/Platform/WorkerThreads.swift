@@ -3,7 +3,7 @@ import NIOPosix
 import Runtime
 
 /// Thread pool for compression and hashing, by default with a thread for each core.
-package final class WorkerThreads: Workers {
+package final class WorkerThreads: ThreadPool {
     /// The threads that all parts share, as long as the process runs.
     package static let shared = WorkerThreads(threads: System.coreCount)
 

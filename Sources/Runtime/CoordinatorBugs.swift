@@ -183,6 +183,8 @@ package struct CoordinatorBugs: OptionSet, Hashable, Sendable {
     package static let firstTryCountsAsRetry = CoordinatorBugs(rawValue: 1 << 91)
     /// A completion seals parts that it has read before replaced parts were freed (H6).
     package static let sealIgnoresFreedParts = CoordinatorBugs(rawValue: 1 << 92)
+    /// Lifecycle expiry deletes a key that its scan has found due, whatever the key has by then.
+    package static let expiryTrustsScan = CoordinatorBugs(rawValue: 1 << 94)
     /// The creation of a manifest that a layout change has interrupted is given up.
     package static let creationNotRepeated = CoordinatorBugs(rawValue: 1 << 93)
 }

@@ -38,7 +38,7 @@ extension Background {
 }
 
 /// Threads for work that would block the event loops: compression and hashing of large buffers.
-package protocol Workers: Sendable {
+package protocol ThreadPool: Sendable {
     func run<Value: Sendable>(_ work: @escaping @Sendable () -> Value) async -> Value
 }
 
@@ -50,7 +50,7 @@ package struct Environment: Sendable {
     package let time: any TimeSource
     package let random: any RandomSource
     package let background: any Background
-    package let workers: any Workers
+    package let threads: any ThreadPool
     /// Called at each failpoint; nil except in the simulation.
     package var onFailpoint: (@Sendable (Failpoint) async -> Void)?
 
@@ -58,12 +58,12 @@ package struct Environment: Sendable {
         time: any TimeSource,
         random: any RandomSource,
         background: any Background,
-        workers: any Workers
+        threads: any ThreadPool
     ) {
         self.time = time
         self.random = random
         self.background = background
-        self.workers = workers
+        self.threads = threads
     }
 
     /// A failpoint: the simulation can delay the caller here or crash its machine.

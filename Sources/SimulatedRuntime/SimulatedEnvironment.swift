@@ -32,7 +32,7 @@ package final class SimulatedRandom: RandomSource {
 }
 
 /// Runs the work at once, in the caller's task.
-package struct InlineWorkers: Workers {
+package struct InlineThreadPool: ThreadPool {
     package init() {}
 
     package func run<Value: Sendable>(_ work: @escaping @Sendable () -> Value) async -> Value {

@@ -272,7 +272,7 @@ extension Simulator {
             time: SimulatedTime(simulator: self, skewMicroseconds: skewMicroseconds),
             random: SimulatedRandom(seed: self.draw { $0.next() }),
             background: life,
-            workers: InlineWorkers()
+            threads: InlineThreadPool()
         )
     }
 

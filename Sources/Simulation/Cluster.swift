@@ -33,8 +33,7 @@ final class Cluster: Sendable {
             (1...scenario.nodes).map { number in
                 Member(
                     simulator.machine("n\(number)"),
-                    zone: "z\(number)",
-                    isLagging: number == 1 && scenario.hasLaggingNode && !scenario.hasRetries
+                    zone: "z\(number)"
                 )
             }
         )

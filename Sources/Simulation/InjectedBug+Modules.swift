@@ -68,6 +68,7 @@ extension InjectedBug {
         case .idempotencyKeyPerNode: .idempotencyKeyPerNode
         case .refusalIgnoresFirstTry: .refusalIgnoresFirstTry
         case .firstTryCountsAsRetry: .firstTryCountsAsRetry
+        case .expiryTrustsScan: .expiryTrustsScan
         case .sealIgnoresFreedParts: .sealIgnoresFreedParts
         case .creationNotRepeated: .creationNotRepeated
         default: self.archiveBugs

@@ -27,6 +27,7 @@ extension InjectedBug {
         case .progressNotCompared: "a snapshot of a running node passes, since no start is missing"
         case .rowsIgnoreReserve: "a node with a full disk goes on storing small objects"
         case .firstTryCountsAsRetry: "a first try with a known id is taken for a retry (D2)"
+        case .expiryTrustsScan: "lifecycle expiry deletes a key without judging its present version"
         case .sealIgnoresFreedParts:
             "a completion seals a replaced part whose chunks are freed (H6)"
         case .creationNotRepeated:

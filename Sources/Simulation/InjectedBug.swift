@@ -27,6 +27,9 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
     case partRowBeforeReference, sealRemovesUploadReference, completionIgnoresSealedParts
     case replacedPartDeletedEarly, borrowReleasedWhileOpen, sealIgnoresFreedParts
     case noRepair
+
+ // Lifecycle rules.
+ case expiryTrustsScan
     // Layout changes.
     case fenceIgnored, migrationBeforeSwitch, noRowMigration, jointQuorumOfNewSet
     case migrationIgnoresPromises, noContentMigration, contentNotReplicated, creationNotRepeated
@@ -85,7 +88,8 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
             .migrationBeforeSwitch, .missingDetachedListIsEmpty, .renameWithoutFence,
             .renameWithoutSecondRead, .writeBeforeRenameFinishes, .idempotencyKeyWithoutUser,
             .idempotencyKeyPerNode, .refusalIgnoresFirstTry, .firstTryCountsAsRetry,
-            .progressNotCompared, .rowsIgnoreReserve, .creationNotRepeated, .sealIgnoresFreedParts:
+            .progressNotCompared, .rowsIgnoreReserve, .creationNotRepeated, .sealIgnoresFreedParts,
+.expiryTrustsScan:
             true
         default: false
         }

@@ -1,3 +1,4 @@
+import Node
 import ChunkStore
 import Coordinator
 import Logging
@@ -16,14 +17,10 @@ import Synchronization
 ///
 /// Composed as in `triolet serve`, in a simulated environment.
 final class Member: Sendable {
-    /// The node and its coordinator between two crashes.
-    struct Running: Sendable {
-        let node: StorageNode
-        let coordinator: Coordinator
-    }
 
     private struct State {
-        var running: Running?
+        /// The node between two crashes.
+ var running: ClusterNode?
         /// Nodes of all incarnations.
         var nodes: [StorageNode] = []
         /// The last node id, running or not.
@@ -43,12 +40,9 @@ final class Member: Sendable {
     let machine: SimulatedMachine
     let address: String
     private let zone: String
-    /// See ``LaggingStorage``.
-    private let isLagging: Bool
     private let state = Mutex(State())
 
-    init(_ machine: SimulatedMachine, zone: String, isLagging: Bool = false) {
-        self.isLagging = isLagging
+    init(_ machine: SimulatedMachine, zone: String) {
         self.machine = machine
         self.address = "\(machine.name):7332"
         self.zone = zone
@@ -80,7 +74,7 @@ final class Member: Sendable {
     }
 
     /// Nil while it is down.
-    var node: StorageNode? { self.state.withLock { $0.running?.node } }
+    var node: StorageNode? { self.state.withLock { $0.running?.storage } }
 
     /// Register writes through this node so far.
     var writes: WriteCounts {
@@ -132,42 +126,21 @@ final class Member: Sendable {
                     address: self.address,
                     handler: handler
                 )
-                let own = LoopbackNetwork(own: node.id, handler: handler, remote: peers)
-                node.attach(own)
-                environment.background.run { await node.heartbeats.run() }
-                let coordinator = Coordinator(
-                    network: own,
-                    local: self.isLagging ? LaggingStorage(node: node) : node,
-                    layouts: node.layouts,
-                    environment: environment,
-                    ballots: BallotGenerator(
-                        incarnation: bugs.contains(.ballotsWithoutIncarnation)
-                            ? 1 : node.incarnation,
-                        clock: environment.time
-                    ),
-                    settings: settings,
-                    inFlightOperations: node.inFlightOperations
-                )
-                node.serve(changes: coordinator.receiver)
+                var overrides = ClusterNode.Overrides()
+                overrides.handler = handler
+                if bugs.contains(.ballotsWithoutIncarnation) { overrides.incarnation = 1 }
+                let running = ClusterNode(storage: node, remote: peers, environment: environment, settings: settings, overrides: overrides)
                 self.state.withLock { state in
-                    state.running = Running(node: node, coordinator: coordinator)
+                    state.running = running
                     state.id = node.id
                 }
-                try await coordinator.membership.formCluster(
-                    seeds: seeds.filter { $0 != self.address },
-                    own: node.description,
-                    connector: peers,
-                    plan: Cluster.firstLayout
-                )
-                try await coordinator.membership.waitForMembership()
-                self.state.withLock { $0.isReady = true }
-                log.record("\(self.name) is ready, incarnation \(node.incarnation)")
-                // Starts the count of sizes beside the clients' writes; they are checked at the
-                // end.
-                coordinator.metadata.environment.background.run {
-                    _ = try? await coordinator.metadata.usage(of: [])
+                try await running.run(seeds: seeds.filter { $0 != self.address }, connector: peers, plan: Cluster.firstLayout) {
+                    self.state.withLock { $0.isReady = true }
+                    log.record("\(self.name) is ready, incarnation \(node.incarnation)")
+                    // This starts the count of sizes beside the clients' writes; the run checks it
+                    // at its end.
+                    _ = try? await running.coordinator.metadata.usage(of: [])
                 }
-                await coordinator.runMaintenance()
             } catch {
                 self.state.withLock { $0.failure = "\(error)" }
                 log.record("\(self.name) cannot start: \(error)")

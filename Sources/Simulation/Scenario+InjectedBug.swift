@@ -13,13 +13,13 @@ extension Scenario {
         self.injectedDelays = [:]
         self.workload.retryPermille = 0
         self.workload.versions.clients = 0
-        self.hasLaggingNode = false
+        self.expiresObjects = false
         let isExposed =
             self.exposeRegisterBug(bug) || self.exposeDiskBug(bug) || self.exposeReferenceBug(bug)
             || self.exposeManifestBug(bug) || self.exposeUploadBug(bug)
             || self.exposeLayoutBug(bug) || self.exposeForwardingBug(bug)
             || self.exposeRetryBug(bug) || self.exposeArchiveBug(bug)
-            || self.exposeRegisterRangeBug(bug)
+            || self.exposeRegisterRangeBug(bug) || self.exposeExpiryBug(bug)
         precondition(isExposed, "\(bug) has no scenario.")
     }
 

@@ -15,7 +15,7 @@ extension Scenario {
     mutating func drawVersions() {
         var random = SplitMix64(seed: self.seed ^ 0x7665_7273_696F_6E73)
         self.workload.versions.clients = random.pick([0, 0, 0, 0, 0, 2])
-        self.hasLaggingNode = random.chance(permille: 300)
+        self.expiresObjects = random.chance(permille: 200)
     }
 
     /// Exposes bugs of archive pages.

@@ -46,8 +46,8 @@ package struct Scenario: Sendable {
     package var forwardAfter: Int
     /// Whether the run ends with checks of repair and garbage collection.
     package var checksCleanup: Bool
-    /// Whether the first node keeps storing uploads in records, as during a rolling upgrade.
-    package var hasLaggingNode = false
+    /// Whether a further bucket has a lifecycle rule: see ``ExpiryClient``.
+    package var expiresObjects = false
     /// Whether every operation must succeed, or be refused for a reason of its own.
     package var expectsNoFailure = false
     /// Length of each of the three phases, in virtual time.

@@ -199,7 +199,7 @@ extension Scenario {
             "scenario.workload.bodyBytesBeforePauses = \(workload.bodyBytesBeforePauses)",
             "scenario.workload.retryPermille = \(workload.retryPermille)",
             "scenario.workload.versions.clients = \(workload.versions.clients)",
-            "scenario.hasLaggingNode = \(self.hasLaggingNode)",
+            "scenario.expiresObjects = \(self.expiresObjects)",
             "scenario.workload.abortPercent = \(workload.abortPercent)",
             "scenario.workload.weights = [\(weights)]",
         ]

@@ -25,6 +25,8 @@ package struct Violation: Hashable, Sendable, CustomStringConvertible {
         case forgottenAccept
         /// A body, a size or an ETag differs from what was stored.
         case wrongBytes
+        /// Lifecycle expiry has deleted an object that was not due.
+        case wronglyExpired
         /// A live version has too few replicas, or no reference that protects its chunks.
         case contentAtRisk
         /// After repair, a chunk is not on exactly its primary replicas.
@@ -65,6 +67,7 @@ extension Violation.Kind {
         case .changeNotInForce: "an operator switches off a node that is still a member"
         case .reserveUsed: "a disk fills up, and its node can neither delete nor start"
         case .forgottenAccept: "an object loses its content if another node misses it, too"
+        case .wronglyExpired: "an object that no lifecycle rule expires is deleted"
         case .wrongBytes: "a client reads wrong bytes"
         case .contentAtRisk: "an object loses its content, at once or with the next disk"
         case .notRepaired: "an object stays on too few nodes"

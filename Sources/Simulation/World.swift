@@ -28,6 +28,7 @@ package struct World: Sendable {
     private let clients: [Client]
     private let changer: LayoutChanger?
     private let versions = VersionModel()
+ private let expiry: ExpiryClient?
 
     private init(_ scenario: Scenario, _ simulator: Simulator, _ log: EventLog) {
         let cluster = Cluster(
@@ -53,6 +54,8 @@ package struct World: Sendable {
             InjectedDelays(faults: self.faults, plan: scenario.injectedDelays)
         )
         if scenario.faults.has(.resettingClocks) { simulator.clockTick = 100_000 }
+        let isSkewed = scenario.faults.has(.skew) || scenario.faults.has(.resettingClocks)
+        self.expiry = scenario.expiresObjects ? ExpiryClient(cluster, history: history, areClocksExact: !isSkewed && !scenario.skewsFromStart) : nil
         self.changer = scenario.layoutChanges.map { LayoutChanger($0, cluster, history) }
         let uses: @Sendable (Member) -> Bool = { [faults] in !faults.isIdle($0) }
         let tokens = ClientTokens(scenario)
@@ -96,7 +99,8 @@ package struct World: Sendable {
         // A tombstone remembers requests for longer than clients retry.
         if scenario.hasRetries { settings.metadata.tombstoneAge = .seconds(60) }
         settings.maintenance.antiEntropyInterval = .seconds(4)
-        settings.partBytesMin = 0
+        if scenario.expiresObjects { settings.maintenance.lifecycleDay = ExpiryClient.day }
+ settings.partBytesMin = 0
         settings.maintenance.compaction.versions = 4
         settings.maintenance.compaction.pages = 2
         settings.maintenance.compaction.masks = 2
@@ -210,7 +214,8 @@ package struct World: Sendable {
         await self.abortUploads()
         // Replicas collect garbage in turn; this is the delay of the last one.
         await self.simulator.sleep(nanoseconds: 65_000_000_000)
-        await self.readEverything()
+ await self.readEverything()
+ await self.expiry?.check()
         let inspection = self.inspection
         await inspection.checkReferences(keys: self.scenario.workload.allKeys)
         await inspection.checkContent(keys: self.scenario.workload.allKeys)
@@ -261,7 +266,8 @@ package struct World: Sendable {
                 if self.workload.versions.clients > 0, await !self.versionClient.createBucket() {
                     continue
                 }
-                if await self.finalClient.createBucket(at: member) { return true }
+                if await self.expiry?.createBucket() == false { continue }
+ if await self.finalClient.createBucket(at: member) { return true }
             }
             await self.simulator.sleep(nanoseconds: 1_000_000_000)
         }
@@ -285,6 +291,11 @@ package struct World: Sendable {
             environment.background.run {
                 await client.run(until: start + 3 * phase)
                 finished.add()
+            }
+        }
+        if let expiry = self.expiry {
+            for writer in 1...ExpiryClient.writers {
+                environment.background.run { await expiry.run(writer: writer, until: start + 3 * phase) }
             }
         }
         if self.scenario.searchesOrphans {

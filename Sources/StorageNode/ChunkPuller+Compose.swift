@@ -28,7 +28,7 @@ extension ChunkPuller {
             let chunk = try await onChunks { () async throws(ChunkStoreError) in
                 try await self.chunks.chunk(request.target)
             }
-            let digest = await self.workers.run {
+            let digest = await self.threads.run {
                 (try? chunk.content()).map { Self.digest(of: $0) }
             }
             if let digest { return Fetched(bytes: 0, digest: digest) }
@@ -44,7 +44,7 @@ extension ChunkPuller {
             moved += stored
         }
         let whole = content
-        let (chunk, digest) = await self.workers.run {
+        let (chunk, digest) = await self.threads.run {
             (StoredChunk.encode(whole), Self.digest(of: whole))
         }
         try await self.write(request.target, chunk)
@@ -68,7 +68,7 @@ extension ChunkPuller {
                     throw PeerFailure(.sourceUnavailable, "reply has other blocks")
                 }
             }
-            let content = await self.workers.run { try? slice.content() }
+            let content = await self.threads.run { try? slice.content() }
             let base = blocks.lowerBound * Limit.blockBytes
             guard let content,
                 let bytes = content.getSlice(

@@ -26,7 +26,7 @@ final class ChunkPuller: Sendable {
     let reader: ChunkReader
     let own: NodeID
     let time: any TimeSource
-    let workers: any Workers
+    let threads: any ThreadPool
     private let background: any Background
     private let settings: StorageNodeSettings
     let instruments: NodeInstruments
@@ -47,7 +47,7 @@ final class ChunkPuller: Sendable {
         self.reader = reader
         self.own = own
         self.time = environment.time
-        self.workers = environment.workers
+        self.threads = environment.threads
         self.background = environment.background
         self.settings = settings
         self.instruments = instruments

@@ -2,7 +2,7 @@ import Logging
 import MetadataStore
 import PeerProtocol
 import Placement
-import Runtime
+package import Runtime
 package import StoreModel
 import Synchronization
 
@@ -48,16 +48,14 @@ package struct Heartbeats: Sendable {
     /// An unchanged heartbeat is repeated after this time.
     private static let heartbeatRefresh = Duration.seconds(30)
 
-    /// Measures the disk and sends heartbeats once a second, until the task is cancelled.
-    package func run() async {
-        while !Task.isCancelled {
+    /// Measures the disk and sends heartbeats, once a second.
+    package var worker: any Worker {
+        PeriodicWorker("heartbeats", every: Self.heartbeatInterval, startsAtOnce: true) {
             await self.measureSpace()
-            if self.node.reserve.isFull, self.node.isInService {
-                self.node.environment.background.runLong {
-                    await self.node.reserve.compactIfWorthwhile(self.node.rows.space)
-                }
+            guard self.node.reserve.isFull, self.node.isInService else { return }
+            self.node.environment.background.runLong {
+                await self.node.reserve.compactIfWorthwhile(self.node.rows.space)
             }
-            await self.node.environment.time.sleep(for: Self.heartbeatInterval)
         }
     }
 

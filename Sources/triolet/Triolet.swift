@@ -38,11 +38,11 @@ struct Triolet: AsyncParsableCommand {
             RepairCommand.self,
             ScrubCommand.self,
             LayoutCommand.self,
-            RingCommand.self,
+            
             ConfigCommand.self,
             DevCertCommand.self,
             VersionCommand.self,
-        ]
+ ] + Endpoints.reports.map { $0.commandType }
     )
 
     /// Runs the command of the process's arguments.
@@ -71,15 +71,3 @@ struct Triolet: AsyncParsableCommand {
     }
 }
 
-/// Unbuffered output of commands; errors of closed streams are ignored.
-enum Terminal {
-    /// Writes a line to standard error.
-    static func printError(_ line: String) {
-        try? PlainFile.write(line + "\n", to: STDERR_FILENO)
-    }
-
-    /// Writes a line to standard output at once, also into a pipe.
-    static func print(_ line: String) {
-        try? PlainFile.write(line + "\n", to: STDOUT_FILENO)
-    }
-}

@@ -37,7 +37,7 @@ struct HealthChecksTests {
                 time: self.time,
                 random: TestRandom(),
                 background: RunningBackground(),
-                workers: InlineWorkers()
+                threads: InlineThreadPool()
             ),
             logger: Logger(label: "test") { _ in lines },
             isReady: isReady

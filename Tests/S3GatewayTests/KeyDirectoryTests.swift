@@ -21,7 +21,7 @@ struct KeyDirectoryTests {
                     time: self.time,
                     random: TestRandom(),
                     background: self.background,
-                    workers: InlineWorkers()
+                    threads: InlineThreadPool()
                 ),
                 readKeys: { [store] () async throws(ClusterError) in try await store.accessKeys() }
             )

@@ -35,6 +35,6 @@ struct NoBackground: Background {
     }
 }
 
-struct InlineWorkers: Workers {
+struct InlineThreadPool: ThreadPool {
     func run<Value: Sendable>(_ work: @escaping @Sendable () -> Value) async -> Value { work() }
 }

@@ -81,7 +81,7 @@ struct TestServer: Sendable {
                     time: TestTime(seconds: seconds),
                     random: TestRandom(),
                     background: NoBackground(),
-                    workers: InlineWorkers()
+                    threads: InlineThreadPool()
                 ),
                 logger: Logger(label: "test") { _ in lines }
             ),

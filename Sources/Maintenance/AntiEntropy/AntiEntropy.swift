@@ -4,7 +4,7 @@ import ObjectStore
 import PeerProtocol
 import Placement
 import Register
-import Runtime
+package import Runtime
 import StoreModel
 
 /// Anti-entropy: compares the rows of the own node with those of the other replicas, and fetches
@@ -13,15 +13,11 @@ import StoreModel
 ///     digest of each partition ─► of each range ─► ballot of each row ─► chosen value
 ///
 /// Each node repairs its own rows only. Source: docs/protocol/registers.md, "Anti-entropy".
-package final class AntiEntropy: MaintenancePart {
+package final class AntiEntropy: MaintenancePart, WakeableWorker {
     /// Rows that are fetched together.
     private static let batchRows = 256
 
-    /// Pause after an incomplete pass: doubles each time, up to the longest.
-    private static let retryPauses = (first: Duration.seconds(1), longest: Duration.seconds(30))
 
-    /// Pause between two checks whether repair has requested a pass.
-    private static let requestPause = Duration.seconds(1)
 
     let context: MaintenanceContext
     private let repairState: RepairState
@@ -32,26 +28,24 @@ package final class AntiEntropy: MaintenancePart {
         self.repairState = repairState
     }
 
-    /// Compares rows at once after a start, then in each interval, or earlier if repair requests
-    /// it; returns when the task is cancelled.
-    package func run() async {
-        var retryPause = Self.retryPauses.first
-        while !Task.isCancelled {
-            self.repairState.update { $0.isAntiEntropyRequested = false }
-            let compared = await self.compare()
-            // Repair has not checked the chunks of manifests that were unknown here.
-            if compared.rows > 0 { self.repairState.requestRound(.rowsFetched) }
-            var postponed = compared.postponed
-            if self.isScrubDue { postponed += await self.scrub().postponed }
-            let interval = self.settings.antiEntropyInterval
-            if postponed > 0 {
-                await self.waitForRequest(atMost: min(interval, retryPause))
-                retryPause = min(retryPause * 2, Self.retryPauses.longest)
-            } else {
-                await self.waitForRequest(atMost: interval)
-                retryPause = Self.retryPauses.first
-            }
+    package var name: String { "anti-entropy" }
+    package var retryPauseMax: Duration { min(self.settings.antiEntropyInterval, .seconds(30)) }
+    package var isRequested: Bool { self.repairState.update { $0.isAntiEntropyRequested } }
+
+    /// Compares all rows with the other replicas, and verifies the local ones if that is due.
+    ///
+    /// - Throws: `quorumUnavailable` if a part of the pass had to be postponed.
+    package func step() async throws -> NextStep {
+        self.repairState.update { $0.isAntiEntropyRequested = false }
+        let compared = await self.compare()
+        // Repair has not checked the chunks of manifests that were unknown here.
+        if compared.rows > 0 { self.repairState.requestRound(.rowsFetched) }
+        var postponed = compared.postponed
+        if self.isScrubDue { postponed += await self.scrub().postponed }
+        guard postponed == 0 else {
+            throw ClusterError(.quorumUnavailable, facts: ["postponed": "\(postponed)"])
         }
+        return .after(self.settings.antiEntropyInterval)
     }
 
     /// After a crash, once in each interval, and if the clock was set back.
@@ -61,14 +55,6 @@ package final class AntiEntropy: MaintenancePart {
         return now - last >= self.settings.scrubInterval.wholeMicroseconds
     }
 
-    private func waitForRequest(atMost pause: Duration) async {
-        let end = self.environment.time.now.advanced(by: pause)
-        while !Task.isCancelled, !self.repairState.update({ $0.isAntiEntropyRequested }) {
-            let remaining = self.environment.time.now.duration(to: end)
-            guard remaining > .zero else { return }
-            await self.environment.time.sleep(for: min(remaining, Self.requestPause))
-        }
-    }
 
     /// Compares the own rows with those of all other replicas, and fetches what is newer there.
     package func compare() async -> AntiEntropySummary {

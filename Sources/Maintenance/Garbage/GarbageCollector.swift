@@ -5,7 +5,7 @@ import MetadataClient
 import ObjectStore
 import PeerProtocol
 import Register
-import Runtime
+package import Runtime
 import StoreModel
 import Synchronization
 
@@ -385,5 +385,16 @@ extension GarbageCollector {
             of: garbage.manifest,
             sparingInFlight: false
         )
+    }
+}
+
+extension GarbageCollector: Worker {
+    package var name: String { "collect-garbage" }
+    package var firstPause: Duration { self.settings.collectionInterval }
+
+    /// Runs one pass; the next one follows at once if this one has left a backlog.
+    package func step() async -> NextStep {
+        let isBehind = await self.collect().isBehind(rowsMax: self.settings.collectionRows)
+        return .after(isBehind ? .zero : self.settings.collectionInterval)
     }
 }

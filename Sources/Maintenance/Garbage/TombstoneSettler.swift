@@ -18,13 +18,6 @@ package final class TombstoneSettler: MaintenancePart {
 
     init(_ context: MaintenanceContext) { self.context = context }
 
-    /// Returns when the task is cancelled.
-    func run() async {
-        while !Task.isCancelled {
-            await self.environment.time.sleep(for: self.settings.settlingInterval)
-            await self.settle()
-        }
-    }
 
     /// Compares the tombstones that were queued before the previous call with the other replicas.
     package func settle() async {

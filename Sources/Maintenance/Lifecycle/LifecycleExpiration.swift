@@ -5,7 +5,7 @@ import MetadataClient
 package import ObjectStore
 import PeerProtocol
 import Placement
-import Runtime
+package import Runtime
 package import StoreModel
 
 /// Lifecycle rules: deletes versions and uploads that the rules of their bucket expire.
@@ -41,22 +41,32 @@ package final class LifecycleExpiration: MaintenancePart {
         LifecycleDay(microseconds: max(1, self.settings.lifecycleDay.wholeMicroseconds))
     }
 
-    /// One pass at the beginning of each day; returns when the task is cancelled.
+    /// Runs one pass at the beginning of each day.
     ///
     /// After a start the first pass comes at most an hour later. A pass with failures is repeated
     /// the same day.
-    package func run() async {
-        let day = self.lifecycleDay
-        var completed: UInt64?
-        while !Task.isCancelled {
-            let now = self.environment.time.wallMicroseconds
-            let left = day.microseconds - now % day.microseconds
-            let pause = min(left, max(1, day.microseconds / Self.checksPerDay))
-            await self.environment.time.sleep(for: .microseconds(pause))
-            let today = day.number(at: self.environment.time.wallMicroseconds)
-            guard !Task.isCancelled, today != completed else { continue }
-            let summary = await self.expire()
-            completed = summary.failures == 0 ? today : nil
+    package var worker: any Worker { DailyWorker(lifecycle: self) }
+
+    private struct DailyWorker: Worker {
+        let name = "expire-objects"
+        let lifecycle: LifecycleExpiration
+        /// The day of the last pass, unless that pass had failures.
+        var completedDay: UInt64?
+
+        private var now: UInt64 { self.lifecycle.environment.time.wallMicroseconds }
+
+        /// The time until the next check, or until the day ends.
+        var firstPause: Duration {
+            let day = self.lifecycle.lifecycleDay.microseconds
+            return .microseconds(min(day - self.now % day, max(1, day / checksPerDay)))
+        }
+
+        mutating func step() async -> NextStep {
+            let today = self.lifecycle.lifecycleDay.number(at: self.now)
+            if today != self.completedDay {
+                self.completedDay = await self.lifecycle.expire().failures == 0 ? today : nil
+            }
+            return .after(self.firstPause)
         }
     }
 
@@ -67,8 +77,8 @@ package final class LifecycleExpiration: MaintenancePart {
         do throws(ClusterError) {
             for (name, bucket) in try await self.metadata.listing().buckets(keeping: [.lifecycle]) {
                 guard bucket.settings[.lifecycle] != nil else { continue }
-                await self.expire(in: name, bucket.id, &pass) { .judged(bucket.id, prefix: $0) }
-                await self.expire(in: name, bucket.id, &pass) {
+                await self.scanBucket(name, id: bucket.id, into: &pass) { .judged(bucket.id, prefix: $0) }
+                await self.scanBucket(name, id: bucket.id, into: &pass) {
                     .uploads(bucket.id, prefix: UploadRowName.shifted($0), delimiter: nil)
                 }
             }
@@ -107,13 +117,13 @@ package final class LifecycleExpiration: MaintenancePart {
 // MARK: - Own rows
 
 extension LifecycleExpiration {
-    /// One bucket, page by page.
+    /// Expires what is due among the local rows of one bucket, page by page.
     ///
     /// Reads the bucket before each page: its rules may have changed.
-    private func expire(
-        in name: BucketName,
-        _ id: BucketID,
-        _ pass: inout Pass,
+    private func scanBucket(
+_ name: BucketName,
+ id: BucketID,
+ into pass: inout Pass,
         rows subject: ([UInt8]) -> ScanRequest.Subject
     ) async {
         var after: [UInt8]?
@@ -148,7 +158,7 @@ extension LifecycleExpiration {
                 return
             }
             let due = await self.dueKeys(in: page, by: rules, &pass)
-            await self.expire(due, in: name, bucket, &pass)
+            await self.expireKeys(due, in: name, as: bucket, into: &pass)
             after = page.next
             if after != nil { await self.environment.time.sleep(for: self.settings.lifecyclePause) }
         } while after != nil && !Task.isCancelled
@@ -203,11 +213,11 @@ extension LifecycleExpiration {
 // MARK: - Changes
 
 extension LifecycleExpiration {
-    private func expire(
-        _ due: [RegisterKey],
-        in bucket: BucketName,
-        _ record: BucketRecord,
-        _ pass: inout Pass
+    private func expireKeys(
+_ due: [RegisterKey],
+ in bucket: BucketName,
+ as record: BucketRecord,
+ into pass: inout Pass
     ) async {
         let outcomes = await self.metadata.inBatches(due) { key -> ExpireChange.Outcome? in
             await self.logger.attempt("expire \(key)") {
@@ -246,6 +256,14 @@ extension LifecycleExpiration {
         async throws(ClusterError) -> ExpireChange.Outcome
     {
         var total = ExpireChange.Outcome()
+        #if INJECTED_BUGS
+        if self.settings.injects(.expiryTrustsScan) {
+            let (target, promised) = try await self.metadata.prepare(name, in: bucket)
+            let change = DeleteChange(condition: .none, now: self.metadata.ballots.now())
+            _ = try await self.metadata.change(target, change, WriteTerms(promised: promised))
+            return total
+        }
+        #endif
         var refusals = 0
         var bucket = bucket
         for _ in 0..<Self.changesMax {
@@ -254,7 +272,7 @@ extension LifecycleExpiration {
             total.next = outcome.next ?? total.next
             total.objects += outcome.objects
             total.versions += outcome.versions
-            total.uploads += outcome.uploads
+            
             total.refusal = outcome.refusal
             let isRefused = outcome.refusal != nil
             refusals = isRefused && outcome.isEmpty ? refusals + 1 : 0

@@ -4,7 +4,7 @@ import MetadataClient
 import PeerProtocol
 import Placement
 import Register
-import Runtime
+package import Runtime
 import StoreModel
 
 /// Orphan search: deletes what crashed operations have left.
@@ -16,7 +16,7 @@ import StoreModel
 ///
 /// Every node searches its own rows and chunks. Ages and passes only spread the load: nothing is
 /// deleted because of its age. Source: docs/protocol/content.md, "Orphan search".
-package final class OrphanSearch: MaintenancePart {
+package final class OrphanSearch: MaintenancePart, Worker {
     /// Pages after which a list counts as long: an hour's, by default.
     private static let longPages = 60
     /// Most further pages of long lists in one interval.
@@ -40,13 +40,14 @@ package final class OrphanSearch: MaintenancePart {
         self.missingLimiter = LogLimiter(context.manifests.metadata.environment.time)
     }
 
-    /// Searches one page after the other; returns when the task is cancelled.
-    func run() async {
-        while !Task.isCancelled {
-            await self.environment.time.sleep(for: self.settings.orphanSearchInterval)
-            _ = await self.search()
-            await self.searchLongLists()
-        }
+    package var name: String { "search-orphans" }
+    package var firstPause: Duration { self.settings.orphanSearchInterval }
+
+    /// Searches one page of each list, and further pages of long lists.
+    package func step() async -> NextStep {
+        _ = await self.search()
+        await self.searchLongLists()
+        return .after(self.settings.orphanSearchInterval)
     }
 
     /// Searches further pages of long lists, for a twentieth of the interval.

@@ -20,14 +20,16 @@ extension ChunkRepair {
     /// Pause between two steps of a pass that an operator has requested.
     private static let forcedPause = Duration.milliseconds(10)
 
-    /// Verifies chunks step by step; returns when the task is cancelled.
-    func runScrubber() async {
-        while !Task.isCancelled {
-            let isForced = self.state.update { $0.scrub.isForced }
-            let pause = isForced ? Self.forcedPause : self.settings.chunkScrubPause
-            await self.environment.time.sleep(for: pause)
-            guard !Task.isCancelled, !self.isAheadOfSchedule() else { continue }
-            await self.scrubChunks()
+    /// Verifies some chunks in each step.
+    struct ScrubWorker: Worker {
+        let name = "scrub-chunks"
+        let repair: ChunkRepair
+
+        var firstPause: Duration { self.repair.settings.chunkScrubPause }
+
+        func step() async -> NextStep {
+            if !self.repair.isAheadOfSchedule() { await self.repair.scrubChunks() }
+            return .after(self.repair.scrubStatus.isForced ? ChunkRepair.forcedPause : self.firstPause)
         }
     }
 

@@ -4,7 +4,7 @@ import Manifests
 import MetadataClient
 import PeerProtocol
 import Placement
-import Runtime
+package import Runtime
 package import StoreModel
 
 /// Chunk repair: every chunk of every live manifest is intact on all of its primary replicas.
@@ -15,8 +15,6 @@ package import StoreModel
 ///
 /// Source: docs/protocol/content.md, "Repair".
 package final class ChunkRepair: MaintenancePart {
-    /// Checks in one ``MaintenanceSettings/probeInterval`` whether a round is requested.
-    private static let probeSteps = 10
 
     let context: MaintenanceContext
     let state: RepairState
@@ -35,77 +33,19 @@ package final class ChunkRepair: MaintenancePart {
         )
     }
 
-    /// Runs the scrubber, the repair queue and repair rounds; returns when the task is cancelled.
-    package func run() async {
+    /// The scrubber, the repair queue and repair rounds.
+    package var workers: [any Worker] {
         #if INJECTED_BUGS
-        if self.settings.injects(.noRepair) { return }
+        if self.settings.injects(.noRepair) { return [] }
         #endif
-        await withDiscardingTaskGroup { group in
-            group.addTask { await self.runScrubber() }
-            group.addTask {
-                while !Task.isCancelled {
-                    await self.environment.time.sleep(for: self.settings.repairPause)
-                    await self.drainQueue()
-                }
-            }
-            await self.runRounds()
-        }
+        return [
+            ScrubWorker(repair: self),
+            PeriodicWorker("repair-queue", every: self.settings.repairPause) { await self.drainQueue() },
+            RepairRoundWorker(self),
+        ]
     }
 
-    private func runRounds() async {
-        var log = RepairLog(self.logger, self.environment.time)
-        var schedule = RepairSchedule(self.settings)
-        var hasQueueOverflown = false
-        while !Task.isCancelled {
-            let wasSuspended = await self.waitForProbe()
-            let epoch = self.metadata.layouts.epoch
-            let up = await self.metadata.nodesUp()
-            if let layout = self.metadata.layouts.layout { log.record(up, of: layout) }
-            hasQueueOverflown = self.queue.takeIncomplete() || hasQueueOverflown
-            let isQueueIncomplete = hasQueueOverflown
-            let probe = self.state.update { state in
-                let isNodeBack = !up.isSubset(of: state.up)
-                // A node that did not respond has missed rows; so has this one if it was suspended.
-                if isNodeBack || wasSuspended { state.isAntiEntropyRequested = true }
-                defer { (state.up, state.requestedRound) = (up, nil) }
-                return RepairSchedule.Probe(
-                    epoch: epoch,
-                    requested: state.requestedRound,
-                    isNodeBack: isNodeBack,
-                    wasSuspended: wasSuspended,
-                    isIncomplete: isQueueIncomplete || state.repair.last.postponed > 0
-                )
-            }
-            guard let reason = schedule.reason(for: probe, at: self.environment.time.now) else {
-                continue
-            }
-            hasQueueOverflown = false
-            log.started(reason)
-            let summary = await self.runRound(up: up)
-            log.completed(summary, reason)
-            schedule.completed(
-                at: self.environment.time.now,
-                under: epoch,
-                manifests: summary.manifests
-            )
-        }
-    }
 
-    /// Waits until nodes are to be probed, or until a round is requested.
-    ///
-    /// - Returns: whether the process was suspended meanwhile, for longer than others wait for its
-    ///   replies.
-    private func waitForProbe() async -> Bool {
-        let step = self.settings.probeInterval / Self.probeSteps
-        let longest = step + self.metadata.settings.registerTimeout
-        for _ in 0..<Self.probeSteps where !Task.isCancelled {
-            let begin = self.environment.time.now
-            await self.environment.time.sleep(for: step)
-            if self.environment.time.now.elapsed(since: begin) > longest { return true }
-            if self.state.update({ $0.requestedRound != nil }) { break }
-        }
-        return false
-    }
 
     /// One round: has missing copies made, then returns handoffs.
     ///

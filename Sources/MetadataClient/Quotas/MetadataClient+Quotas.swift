@@ -1,7 +1,7 @@
 import Content
 package import ObjectStore
 import Register
-import Runtime
+package import Runtime
 package import StoreModel
 
 extension MetadataClient {
@@ -42,5 +42,23 @@ extension MetadataClient {
             for subject in bucket.subjects { sums[subject, default: .zero] += usage }
         }
         sizes = sums
+    }
+}
+
+/// Measures the sizes that quotas limit, once a second.
+package struct QuotaWorker: Worker {
+    package let name = "measure-quotas"
+    private let metadata: MetadataClient
+
+    package init(_ metadata: MetadataClient) { self.metadata = metadata }
+
+    /// The node is not ready before the first measurement, so that one is repeated sooner.
+    package var retryPauseMax: Duration {
+        self.metadata.quotaLedger.isInitialized ? MetadataClient.quotaInterval : .milliseconds(100)
+    }
+
+    package func step() async throws -> NextStep {
+        try await self.metadata.measureQuotas()
+        return .after(self.retryPauseMax)
     }
 }

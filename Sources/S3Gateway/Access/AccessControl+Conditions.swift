@@ -16,15 +16,15 @@ extension AccessControl {
         _ request: GatewayRequest
     ) async throws(S3Error) {
         let comparesObject: Bool
-        switch operation {
-        case .putObject, .copyObject, .completeMultipartUpload:
+        switch operation.effect {
+ case .createsObject:
             comparesObject = try TargetCondition(request.headers).comparesObject
-        case .deleteObject:
+        case .deletesObject:
             comparesObject = try DeleteCondition(request.headers).comparesObject
-        case .renameObject:
+        case .renamesObject:
             comparesObject = ReadConditions(reading: request.headers).comparesObject
-        default: return
-        }
+        case .none, .preparesObject: return
+}
         guard comparesObject else { return }
         try await self.checkReading(
             of: request.object,
@@ -46,7 +46,7 @@ extension AccessControl {
         _ context: PolicyContext
     ) async throws(S3Error) {
         guard let access = try request.sender.bound(by: request.access) else { return }
-        let (action, authority) = S3Operation.getObject.access(request, hasVersion: version != nil)
+        let (action, authority) = (S3Operation.getObject.action(hasVersion: version != nil), S3Operation.getObject.authority)
         var context = context
         context["s3:VersionId"] = version.map { [$0.description] }
         let authorization = try access.authorization(

@@ -28,7 +28,7 @@ final class AccessControl: StoreClient {
         _ operation: S3Operation
     ) async throws(S3Error) -> GatewayRequest {
         let version = request.target["versionId"]
-        let (action, authority) = operation.access(request, hasVersion: version != nil)
+        let (action, authority) = (operation.action(hasVersion: version != nil), operation.authority)
         if authority == .allUsers { return request }
         if authority == .authenticatedUsers {
             guard request.sender.user != nil else { throw S3Error(.accessDenied) }
@@ -38,7 +38,7 @@ final class AccessControl: StoreClient {
         guard !request.sender.isRoot else { return request }
         let access = await self.access(of: request.sender, to: try await self.bucket(request))
         // The keys of a DeleteObjects are authorized one by one, a part together with its upload.
-        guard operation != .deleteObjects, operation != .getPart else {
+        guard !operation.traits.contains(.authorizedByHandler) else {
             if operation == .deleteObjects, request.sender.user == nil, !access.hasPolicy {
                 // No key can be allowed without this: the body need not be waited for.
                 _ = try access.authorization(action, authority, key: nil, PolicyContext())
@@ -78,7 +78,7 @@ final class AccessControl: StoreClient {
         also further: [String] = []
     ) throws(S3Error) -> Authorization {
         guard let access else { return .root }
-        let (action, authority) = operation.access(request, hasVersion: source.version != nil)
+        let (action, authority) = (operation.action(hasVersion: source.version != nil), operation.authority)
         return try access.authorization(
             action,
             also: further,
@@ -119,7 +119,7 @@ final class AccessControl: StoreClient {
     ) throws(S3Error) {
         guard let access = try request.sender.bound(by: request.access) else { return }
         let hasVersion = version != nil
-        let (action, authority) = S3Operation.deleteObject.access(request, hasVersion: hasVersion)
+        let (action, authority) = (S3Operation.deleteObject.action(hasVersion: hasVersion), S3Operation.deleteObject.authority)
         var context = context
         context["s3:VersionId"] = version.map { [$0] }
         context["s3:if-match"] = etag.map { [$0] }

@@ -60,28 +60,25 @@ extension GatewayRequest {
             context[PolicyConditionKey.copySource] = nil
             context["s3:x-amz-metadata-directive"] = nil
         }
-        switch operation {
-        case .putObject, .copyObject, .completeMultipartUpload, .renameObject:
+        switch operation.effect {
+ case .createsObject, .renamesObject:
             context["s3:ObjectCreationOperation"] = ["true"]
             // An invalid condition fails the operation later.
             guard let condition = try? TargetCondition(self.headers), let name = condition.header
             else { break }
             context["s3:\(name)"] = self.headers.first(name.lowercased()).map { [$0] }
-        case .createMultipartUpload, .uploadPart, .uploadPartCopy:
+        case .preparesObject:
             context["s3:ObjectCreationOperation"] = ["false"]
-        case .deleteObject: context["s3:if-match"] = self.headers.first("if-match").map { [$0] }
-        default: break
+        case .deletesObject: context["s3:if-match"] = self.headers.first("if-match").map { [$0] }
+        case .none: break
         }
         return context
     }
 
     /// What the object that the operation creates takes from its source, whatever the headers say.
     func inheritance(of operation: S3Operation) -> Set<PolicyContext.Inheritance> {
-        switch operation {
-        case .renameObject: [.tags, .accessList, .storageClass, .websiteRedirect]
-        case .copyObject where self.headers.first("x-amz-tagging-directive") != "REPLACE": [.tags]
-        default: []
-        }
+        if operation == .renameObject { return [.tags, .accessList, .storageClass, .websiteRedirect] }
+        return operation == .copyObject && self.headers.first("x-amz-tagging-directive") != "REPLACE" ? [.tags] : []
     }
 
     private func add(_ verified: VerifiedSignature, _ user: S3User, to context: inout PolicyContext)

@@ -56,7 +56,7 @@ struct SourceAuthorization: Sendable {
                 [$0]
             }
         }
-        let (action, authority) = self.operation.access(self.request, hasVersion: false)
+        let (action, authority) = (self.operation.action(hasVersion: false), self.operation.authority)
         _ = try target.authorization(
             action,
             also: further,

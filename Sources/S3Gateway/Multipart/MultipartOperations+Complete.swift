@@ -38,7 +38,7 @@ extension MultipartOperations {
             ignoresChecksums: true
         )
         // Parsing 10,000 parts would delay other requests of the event loop.
-        let list = await self.workers.run {
+        let list = await self.threads.run {
             Result { () throws(S3Error) in try CompletedParts(parsing: body) }
         }
         return try list.get()

@@ -11,20 +11,20 @@ final class MultipartOperations: StoreClient {
     let settings: S3Settings
     let credentials: any Credentials
     let accessControl: AccessControl
-    let workers: any Workers
+    let threads: any ThreadPool
 
     init(
         store: any ObjectStore,
         settings: S3Settings,
         credentials: any Credentials,
         accessControl: AccessControl,
-        workers: any Workers
+        threads: any ThreadPool
     ) {
         self.store = store
         self.settings = settings
         self.credentials = credentials
         self.accessControl = accessControl
-        self.workers = workers
+        self.threads = threads
     }
 
     func createUpload(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {

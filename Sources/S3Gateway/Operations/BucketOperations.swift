@@ -194,31 +194,6 @@ final class BucketOperations: StoreClient {
         return .xml(writer.bytes)
     }
 
-    func bucketConfiguration(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
-        let bucket = try await self.bucket(request)
-        if let kind = request.bucketDocument, let document = bucket.settings[kind],
-            !BucketDocuments.isNothing(kind, document)
-        {
-            return BucketDocuments.response(kind, document)
-        }
-        if request.target.contains("policyStatus") { return self.policyStatus(bucket) }
-        if self.settings.hasEncryptedDisks, request.target.contains("encryption") {
-            return .xml(DiskEncryption.document)
-        }
-        for item in request.target.query {
-            switch BucketConfiguration.defaults[item.name] {
-            case nil: continue
-            case .missing(let code):
-                throw S3Error(code, nil, [.init("BucketName", request.bucket.text)])
-            case .value(let root, let element):
-                let document = XMLWriter.document(root) { writer in
-                    if let element { writer.element(element.name, element.text) }
-                }
-                return .xml(document)
-            }
-        }
-        preconditionFailure("The router accepts known configurations only.")
-    }
 }
 
 /// The page of buckets that the request selects.

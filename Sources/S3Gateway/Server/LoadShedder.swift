@@ -84,15 +84,3 @@ extension RequestRecord.Fields {
     }
 }
 
-extension S3Operation {
-    /// Whether the response is prompt unless the node is overloaded: the operation reads or writes
-    /// one object or part.
-    ///
-    /// A form counts as such after its fields have been read.
-    var isShort: Bool {
-        switch self {
-        case .putObject, .uploadPart, .getObject, .headObject, .deleteObject: true
-        default: false
-        }
-    }
-}

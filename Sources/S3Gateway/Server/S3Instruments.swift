@@ -95,12 +95,8 @@ final class S3Instruments: Sendable {
         if fields.status == 403 || fields.status == 503, let code = fields.error {
             Counter(label: "s3_refused_total", dimensions: [("error", code)]).increment()
         }
-        switch fields.operation {
-        case .copyObject:
-            self.countCopy("object", fields, duration: duration)
-        case .uploadPartCopy:
-            self.countCopy("part", fields, duration: duration)
-        default: break
+        if let operation = fields.operation, operation.route.variant == .copy {
+            self.countCopy(operation == .copyObject ? "object" : "part", fields, duration: duration)
         }
     }
 

@@ -18,9 +18,9 @@ package final class S3Service: HTTPResponder {
     let authenticator: S3Authenticator
     let accessControl: AccessControl
     let objects: ObjectOperations
-    private let buckets: BucketOperations
-    private let copies: CopyOperations
-    private let multipart: MultipartOperations
+    let buckets: BucketOperations
+    let copies: CopyOperations
+    let multipart: MultipartOperations
     private let instruments: S3Instruments
     private let slots: RequestSlots
     /// The share of ``slots`` of all senders without a key, divided among their addresses.
@@ -66,7 +66,7 @@ package final class S3Service: HTTPResponder {
             settings: settings,
             credentials: credentials,
             accessControl: accessControl,
-            workers: environment.workers
+            threads: environment.threads
         )
         self.instruments = S3Instruments()
         self.slots = RequestSlots(count: settings.requestsMax)
@@ -231,15 +231,11 @@ package final class S3Service: HTTPResponder {
         _ request: GatewayRequest,
         _ identity: ResponseIdentity
     ) async throws(S3Error) {
-        let operation = try S3Operation(
-            request.method,
-            request.target,
-            request.resource,
-            headers: request.headers
+        let operation = try S3Operation.route(request.method, to: request.resource, target: request.target, headers: request.headers
         )
         request.record.update {
             $0.operation = operation
-            $0.isShort = operation.isShort
+            $0.isShort = operation.traits.contains(.short)
         }
         let request = try await self.accessControl.authorize(request, operation)
         try RefusedHeaders.check(
@@ -249,7 +245,7 @@ package final class S3Service: HTTPResponder {
         if self.settings.hasEncryptedDisks {
             try DiskEncryption.check(request.headers, of: operation)
         }
-        switch try await self.perform(operation, request, identity) {
+        switch try await operation.handler(self, request, identity) {
         case .sent(let bytes, let error):
             request.record.update {
                 $0.status = 200
@@ -267,52 +263,6 @@ package final class S3Service: HTTPResponder {
         }
     }
 
-    private func perform(
-        _ operation: S3Operation,
-        _ request: GatewayRequest,
-        _ identity: ResponseIdentity
-    ) async throws(S3Error) -> GatewayResponse {
-        switch operation {
-        case .listBuckets: try await self.buckets.listBuckets(request)
-        case .createBucket: try await self.buckets.createBucket(request)
-        case .headBucket: try await self.buckets.headBucket(request)
-        case .deleteBucket: try await self.buckets.deleteBucket(request)
-        case .getBucketLocation: try await self.buckets.bucketLocation(request)
-        case .getBucketVersioning: try await self.buckets.bucketVersioning(request)
-        case .putBucketVersioning: try await self.buckets.setBucketVersioning(request)
-        case .getBucketConfiguration: try await self.buckets.bucketConfiguration(request)
-        case .getBucketAcl, .getObjectAcl: try await self.accessControl.accessList(request)
-        case .putBucketAcl, .putObjectAcl: try await self.accessControl.setAccessList(request)
-        case .listObjects: try await self.buckets.listObjects(request)
-        case .listObjectsV2: try await self.buckets.listObjectsV2(request)
-        case .listObjectVersions: try await self.buckets.listObjectVersions(request)
-        case .deleteObjects: try await self.objects.deleteObjects(request)
-        case .putObject: try await self.objects.putObject(request)
-        case .postObject: try await self.postObject(request)
-        case .copyObject: try await self.copies.copyObject(request, identity)
-        case .renameObject: try await self.copies.renameObject(request)
-        case .getObject: try await self.objects.getObject(request)
-        case .headObject: try await self.objects.getObject(request)
-        case .deleteObject: try await self.objects.deleteObject(request)
-        case .getObjectAttributes: try await self.objects.objectAttributes(request)
-        case .getObjectTagging: try await self.objects.objectTagging(request)
-        case .putObjectTagging: try await self.objects.setObjectTagging(request)
-        case .deleteObjectTagging: try await self.objects.deleteObjectTagging(request)
-        case .setBucketConfiguration: try await self.buckets.setBucketConfiguration(request)
-        case .deleteBucketConfiguration: try await self.buckets.deleteBucketConfiguration(request)
-        case .putBucketEncryption: try await self.buckets.setBucketEncryption(request)
-        case .deleteBucketEncryption: try await self.buckets.deleteBucketEncryption(request)
-        case .preflight: try await self.buckets.preflight(request)
-        case .createMultipartUpload: try await self.multipart.createUpload(request)
-        case .uploadPart: try await self.multipart.uploadPart(request)
-        case .getPart: try await self.multipart.getPart(request)
-        case .uploadPartCopy: try await self.multipart.uploadPartCopy(request, identity)
-        case .completeMultipartUpload: try await self.multipart.completeUpload(request, identity)
-        case .abortMultipartUpload: try await self.multipart.abortUpload(request)
-        case .listParts: try await self.multipart.listParts(request)
-        case .listMultipartUploads: try await self.multipart.listUploads(request)
-        }
-    }
 
     // MARK: Sending
 

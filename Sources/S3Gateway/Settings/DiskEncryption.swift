@@ -26,12 +26,8 @@ enum DiskEncryption {
     ///
     /// - Throws: `InvalidArgument`.
     static func check(_ headers: [HeaderField], of operation: S3Operation) throws(S3Error) {
-        switch operation {
-        case .getObject, .headObject, .uploadPart: break
-        default: return
-        }
-        guard let value = headers.first(Self.header) else { return }
-        throw .invalidArgument(
+        guard operation.traits.contains(.refusesEncryption), let value = headers.first(Self.header) else { return }
+throw .invalidArgument(
             "\(Self.header) header is not supported for this operation.",
             Self.header,
             value
@@ -40,13 +36,8 @@ enum DiskEncryption {
 
     /// Reports the encryption where S3 does: in responses about objects and their parts.
     static func report(in response: inout HTTPResponse, to operation: S3Operation) {
-        switch operation {
-        case .putObject, .postObject, .copyObject, .getObject, .headObject, .getPart,
-            .createMultipartUpload, .uploadPart, .uploadPartCopy, .completeMultipartUpload:
-            guard response.status.code < 304 else { return }
-            response.headers.add(name: Self.header, value: Self.algorithm)
-        default: return
-        }
+        guard operation.traits.contains(.reportsEncryption), response.status.code < 304 else { return }
+        response.headers.add(name: Self.header, value: Self.algorithm)
     }
 
     // MARK: Default encryption of buckets

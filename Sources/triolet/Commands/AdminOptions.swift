@@ -29,43 +29,25 @@ struct NodeSelection: ParsableArguments, AdminOptions {
     @Option(help: "Only this member: its name or a prefix of its id.")
     var node: String?
 
-    @Argument(
-        help: ArgumentHelp(
-            "Only the node with this admin address, as in release 0.1.0.",
-            visibility: .hidden
-        )
-    )
-    var address: String?
-
     @OptionGroup var port: AdminOption
 
-    var admin: String { self.address ?? self.port.admin }
+    var admin: String { self.port.admin }
     var tokenFile: String? { self.port.tokenFile }
     var json: Bool { self.port.json }
 
-    /// Sends a request for each selected node; `path` follows `/v1/nodes/NAME`.
+    /// Calls an endpoint for each selected node, whose name is the `*` of the path.
     ///
     /// A node that does not respond is reported on standard error, unless it is the only one.
     ///
     /// - Returns: the reports by name, and whether all nodes have responded.
-    func sendToEach<Report: Decodable>(_ method: HTTPMethod, _ path: String, as _: Report.Type)
-        async throws -> (reports: [(node: String, report: Report)], isComplete: Bool)
-    {
-        if let address { return ([(address, try await self.send(method, "/v1" + path))], true) }
-        if let node {
-            return (
-                [(node, try await self.send(method, "/v1/nodes/\(node.pathSegment)\(path)"))], true
-            )
-        }
-        let members = try await self.send(.GET, "/v1/nodes", as: [String: [NodeReport]].self)[
-            "nodes",
-            default: []
-        ].filter { $0.capacityBytes > 0 }
+    func callEach<Report>(_ endpoint: Endpoint<NoBody, Report>) async throws -> (reports: [(node: String, report: Report)], isComplete: Bool) {
+        if let node { return ([(node, try await self.call(endpoint, of: node))], true) }
+        let members = try await self.call(Endpoints.nodes).nodes.filter { $0.capacityBytes > 0 }
         var reports: [(node: String, report: Report)] = []
         for member in members.sorted(by: { $0.name < $1.name }) {
             do {
                 reports.append(
-                    (member.name, try await self.send(method, "/v1/nodes/\(member.id)\(path)"))
+                    (member.name, try await self.call(endpoint, of: member.id))
                 )
             } catch let failure as Failure where failure.kind != .usage {
                 Terminal.printError("triolet: \(failure)")
@@ -76,42 +58,33 @@ struct NodeSelection: ParsableArguments, AdminOptions {
 
     /// Prints the report of a node; with its name if the command acts on all.
     func print(_ report: some Encodable, of node: String, _ lines: [String]) throws {
-        guard self.node == nil, self.address == nil else { return try self.print(report, lines) }
+        guard self.node == nil else { return try self.print(report, lines) }
         try self.print([node: report], lines.map { "\(node)  \($0)" })
     }
 }
 
 extension AdminOptions {
-    func client() throws(Failure) -> AdminClient {
-        try AdminClient(self.admin, tokenFile: self.tokenFile)
+    /// Calls an endpoint that takes no body; `names` replace the `*` of its path.
+    func call<Response>(_ endpoint: Endpoint<NoBody, Response>, of names: String..., query: String = "") async throws -> Response {
+        try await self.send(NoBody(), to: endpoint, at: endpoint.target(of: names) + query).response
     }
 
-    /// Sends a request and decodes the response.
-    func send<Report: Decodable>(
-        _ method: HTTPMethod,
-        _ path: String,
-        body: (any Encodable)? = nil,
-        as _: Report.Type = Report.self
-    ) async throws -> Report {
-        let data = try body.map { try JSONEncoder().encode($0) } ?? Data()
-        let response = try await self.client().send(
-            method,
-            path,
-            body: String(decoding: data, as: UTF8.self),
-            valid: [200, 201, 202]
-        )
-        return try self.decode(response.text)
+    /// Calls an endpoint with a body; `names` replace the `*` of its path.
+    ///
+    /// - Returns: the response, and whether the work is complete; otherwise it goes on in the node.
+    @discardableResult
+    func send<Body, Response>(_ body: Body, to endpoint: Endpoint<Body, Response>, of names: String...) async throws -> (response: Response, isComplete: Bool) {
+        try await self.send(body, to: endpoint, at: endpoint.target(of: names))
     }
 
-    /// Sends a change that has no response.
-    func put(_ body: some Encodable, to path: String) async throws {
-        _ = try await self.client().send(.PUT, path, body: try Self.encode(body), valid: [204])
-    }
-
-    func decode<Report: Decodable>(_ text: String) throws(Failure) -> Report {
-        do {
-            return try JSONDecoder().decode(Report.self, from: Data(text.utf8))
-        } catch { throw Failure("unexpected response from \(self.admin): is it an admin port?") }
+    private func send<Body, Response>(_ body: Body, to endpoint: Endpoint<Body, Response>, at target: String) async throws -> (response: Response, isComplete: Bool) {
+        let (status, text) = try await AdminClient(self.admin, tokenFile: self.tokenFile).send(
+            endpoint.method, target, body: body is NoBody ? "" : try Self.encode(body), valid: [200, 201, 202, 204])
+        if let none = NoBody() as? Response, status == 204 { return (none, true) }
+        guard let response = try? JSONDecoder().decode(Response.self, from: Data(text.utf8)) else {
+            throw Failure("unexpected response from \(self.admin): is it an admin port?")
+        }
+        return (response, status != 202)
     }
 
     /// Prints a report as JSON or as these lines.
@@ -140,7 +113,3 @@ extension AdminOptions {
     }
 }
 
-extension String {
-    /// Percent-encoded as one segment of a path.
-    var pathSegment: String { PercentEncoding.encode(self.utf8) }
-}

@@ -18,7 +18,7 @@ struct BucketCommand: AsyncParsableCommand {
         @OptionGroup var port: AdminOption
 
         func run() async throws {
-            let list = try await self.port.send(.GET, "/v1/buckets", as: BucketList.self).buckets
+            let list = try await self.port.call(Endpoints.buckets).buckets
             try self.port.print(list, BucketText.table(list), empty: "no buckets")
         }
     }
@@ -36,12 +36,7 @@ struct BucketCommand: AsyncParsableCommand {
 
         func run() async throws {
             let request = BucketRequest(name: self.bucket, owner: self.owner)
-            let report = try await self.port.send(
-                .POST,
-                "/v1/buckets",
-                body: request,
-                as: BucketReport.self
-            )
+            let report = try await self.port.send(request, to: Endpoints.createBucket).response
             try self.port.print(report, ["created \(report.name), owned by \(report.owner.name)"])
         }
     }
@@ -56,8 +51,7 @@ struct BucketCommand: AsyncParsableCommand {
         @OptionGroup var port: AdminOption
 
         func run() async throws {
-            let path = "/v1/buckets/\(self.bucket.pathSegment)"
-            let report = try await self.port.send(.GET, path, as: BucketReport.self)
+            let report = try await self.port.call(Endpoints.bucket, of: self.bucket)
             try self.port.print(report, BucketText.lines(report))
         }
     }
@@ -80,8 +74,7 @@ struct BucketCommand: AsyncParsableCommand {
                     .usage
                 )
             }
-            let path = "/v1/buckets/\(self.bucket.pathSegment)"
-            _ = try await self.port.client().send(.DELETE, path, valid: [204])
+            _ = try await self.port.call(Endpoints.deleteBucket, of: self.bucket)
             try self.port.print(["deleted": self.bucket], ["deleted \(self.bucket)"])
         }
     }

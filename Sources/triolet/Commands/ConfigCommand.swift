@@ -17,9 +17,6 @@ struct ConfigCommand: AsyncParsableCommand {
 
         func run() async throws {
             let configuration = try self.options.load()
-            for setting in configuration.renamedSettings {
-                Terminal.printError("\(setting.old) is an old name of \(setting.new)")
-            }
             Terminal.print(
                 "valid configuration of node \(configuration.node.name),"
                     + " \(configuration.peer.seeds.count) seeds"

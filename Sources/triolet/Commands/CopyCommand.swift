@@ -59,7 +59,7 @@ struct CopyCommand: AsyncParsableCommand {
 
 extension NodeSelection {
     fileprivate func copies() async throws -> CopiesReport {
-        let reports = try await self.sendToEach(.GET, "/copies", as: CopiesReport.self).reports
+        let reports = try await self.callEach(Endpoints.copiesOfNode).reports
         return CopiesReport(copies: reports.flatMap(\.report.copies))
     }
 }

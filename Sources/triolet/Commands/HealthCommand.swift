@@ -15,11 +15,8 @@ struct HealthCommand: AsyncParsableCommand {
     @Option(help: "Longest wait, in seconds.")
     var timeout: UInt16 = 60
 
-    @Argument(help: ArgumentHelp("The same, as in release 0.1.0.", visibility: .hidden))
-    var address: String?
-
     func run() async throws {
-        let address = try SocketName(argument: self.address ?? self.node.text)
+        let address = try SocketName(argument:  self.node.text)
         let deadline = ContinuousClock.now + .seconds(self.wait ? Int(self.timeout) : 0)
         while ContinuousClock.now < deadline,
             (try? await HTTPClient.admin(address).get("/health/ready"))?.status != 200

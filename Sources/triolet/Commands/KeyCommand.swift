@@ -41,7 +41,7 @@ struct KeyCommand: AsyncParsableCommand {
                     request.secretKey = try SecretFile.read(file).text
                 }
             } catch { throw Failure("\(error)", .usage) }
-            let new = try await self.port.send(.POST, "/v1/keys", body: request, as: NewKey.self)
+            let new = try await self.port.send(request, to: Endpoints.createKey).response
             try self.port.print(new, KeyText.lines(new))
         }
     }
@@ -54,7 +54,7 @@ struct KeyCommand: AsyncParsableCommand {
         @OptionGroup var port: AdminOption
 
         func run() async throws {
-            let keys = try await self.port.send(.GET, "/v1/keys", as: KeyList.self).keys
+            let keys = try await self.port.call(Endpoints.keys).keys
             try self.port.print(keys, KeyText.table(keys), empty: "no keys")
         }
     }
@@ -69,8 +69,7 @@ struct KeyCommand: AsyncParsableCommand {
         @OptionGroup var port: AdminOption
 
         func run() async throws {
-            let path = "/v1/keys/\(self.key.pathSegment)"
-            let key = try await self.port.send(.GET, path, as: KeyReport.self)
+            let key = try await self.port.call(Endpoints.key, of: self.key)
             try self.port.print(key, KeyText.lines(key))
         }
     }
@@ -93,8 +92,7 @@ struct KeyCommand: AsyncParsableCommand {
                     .usage
                 )
             }
-            let path = "/v1/keys/\(self.key.pathSegment)"
-            let key = try await self.port.send(.DELETE, path, as: KeyReport.self)
+            let key = try await self.port.call(Endpoints.deleteKey, of: self.key)
             try self.port.print(
                 key,
                 ["deleted \(key.id) of \(key.user.name); all nodes refuse it within 5 s"]
@@ -111,12 +109,7 @@ struct KeyCommand: AsyncParsableCommand {
         @OptionGroup var port: AdminOption
 
         func run() async throws {
-            let report = try await self.port.send(
-                .PUT,
-                self.subject.path,
-                body: self.subject.permissions,
-                as: GrantReport.self
-            )
+            let report = try await self.port.send(self.subject.permissions, to: Endpoints.grant, of: self.subject.key, self.subject.bucket).response
             try self.port.print(report, [KeyText.line(report)])
         }
     }
@@ -131,11 +124,7 @@ struct KeyCommand: AsyncParsableCommand {
 
         func run() async throws {
             let names = self.subject.permissions.names.joined(separator: ",")
-            let report = try await self.port.send(
-                .DELETE,
-                "\(self.subject.path)?permissions=\(names)",
-                as: GrantReport.self
-            )
+            let report = try await self.port.call(Endpoints.revoke, of: self.subject.key, self.subject.bucket, query: "?permissions=\(names)")
             try self.port.print(report, [KeyText.line(report)])
         }
     }
@@ -160,9 +149,6 @@ struct GrantSubject: ParsableArguments {
         }
     }
 
-    var path: String {
-        "/v1/keys/\(self.key.pathSegment)/grants/\(self.bucket.pathSegment)"
-    }
 
     var permissions: GrantPermissions {
         GrantPermissions(

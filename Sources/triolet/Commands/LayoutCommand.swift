@@ -144,19 +144,10 @@ struct LayoutCommand: AsyncParsableCommand {
     }
 }
 
-/// The name of ``LayoutCommand`` in 0.1, accepted for one release.
-struct RingCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "ring",
-        abstract: "Old name of layout.",
-        shouldDisplay: false,
-        subcommands: LayoutCommand.configuration.subcommands
-    )
-}
 
 extension AdminOptions {
     fileprivate func layout() async throws -> LayoutReport {
-        try await self.send(.GET, "/v1/layout")
+        try await self.call(Endpoints.layout)
     }
 }
 
@@ -174,20 +165,12 @@ struct LayoutChangeOptions: ParsableArguments {
 
     /// Changes the layout, waits until it is stable again, and prints it.
     func run(_ change: LayoutChangeRequest) async throws {
-        let plan: PlanReport = try await self.port.send(.POST, "/v1/layout/plan", body: change)
+        let plan: PlanReport = try await self.port.send(change, to: Endpoints.planLayout).response
         guard !self.plan else { return try self.port.print(plan, LayoutText.lines(plan)) }
         if let note = LayoutText.note(plan) { Terminal.printError(note) }
         let before = try await self.port.layout()
-        let body = String(decoding: try JSONEncoder().encode(change), as: UTF8.self)
-        let response = try await self.port.client().send(
-            .POST,
-            "/v1/layout/change",
-            body: body,
-            valid: [200, 202]
-        )
-        var report: LayoutReport = try self.port.decode(response.text)
-        var isDone = response.status == 200
-        if !isDone {
+        var (report, isDone) = try await self.port.send(change, to: Endpoints.changeLayout)
+if !isDone {
             // A change takes two epochs: joint, stable.
             isDone = try await self.port.wait(for: \.isMigration, atMost: self.wait.duration) {
                 $0.epoch >= before.epoch + 2

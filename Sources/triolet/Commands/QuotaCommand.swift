@@ -32,13 +32,13 @@ struct QuotaCommand: AsyncParsableCommand {
         @OptionGroup var port: AdminOption
 
         func run() async throws {
-            let accounts = try await self.port.send(.GET, "/v1/usage", as: AccountList.self)
+            let accounts = try await self.port.call(Endpoints.usage)
                 .accounts
             let rows = accounts.map { account in
                 let quota = account.quota
                 return [quota.bucket == nil ? "user" : "bucket", quota.bucket ?? quota.user ?? ""]
                     + BucketText.cells(account.usage)
-                    + ["\(account.usage.deleteMarkers ?? 0)"] + Self.cells(quota)
+                    + ["\(account.usage.deleteMarkers)"] + Self.cells(quota)
             }
             try self.port.print(
                 accounts,
@@ -90,7 +90,7 @@ struct QuotaCommand: AsyncParsableCommand {
                 objects: self.objects,
                 buckets: self.buckets
             )
-            try await self.port.put(quota, to: "/v1/quotas")
+            try await self.port.send(quota, to: Endpoints.setQuota)
             let size = quota.bytes.map(ByteSize.text) ?? "any size"
             let count = quota.objects.map { "\($0)" } ?? "any number of"
             let buckets = quota.buckets.map { " in \($0) buckets" } ?? ""
@@ -112,7 +112,7 @@ struct QuotaCommand: AsyncParsableCommand {
 
         func run() async throws {
             let quota = QuotaReport(bucket: self.subject.bucket, user: self.subject.user)
-            try await self.port.put(quota, to: "/v1/quotas")
+            try await self.port.send(quota, to: Endpoints.setQuota)
             try self.port.print(quota, ["no quota from now on"])
         }
     }

@@ -51,11 +51,11 @@ struct RecoverCommand: AsyncParsableCommand {
         try await NodeProcess.run(configuration) { try await Self.recover(salvage, on: $0) }
     }
 
-    private static func recover(_ salvage: Salvage, on admin: NodeAdmin) async throws {
-        try await self.waitUntilReady(admin, salvage)
+    private static func recover(_ salvage: Salvage, on startup: NodeStartup) async throws {
+        try await self.waitUntilReady(startup, salvage)
         let output = SalvageOutput()
         do {
-            let summary = try await ClusterRecovery(into: admin.coordinator).run(
+            let summary = try await ClusterRecovery(into: startup.node.coordinator).run(
                 salvage,
                 report: output.report
             )
@@ -74,14 +74,14 @@ struct RecoverCommand: AsyncParsableCommand {
         }
     }
 
-    private static func waitUntilReady(_ admin: NodeAdmin, _ salvage: Salvage) async throws {
+    private static func waitUntilReady(_ startup: NodeStartup, _ salvage: Salvage) async throws {
         var last = ""
         let start = ContinuousClock.now
         while ContinuousClock.now - start < Self.formationTimeout {
-            let readiness = await admin.readiness()
-            try self.checkIsNew(admin.coordinator.layout?.nodes.map(\.id) ?? [], salvage)
-            // Archive pages and quotas need the newest format.
-            if readiness == .ready, admin.node.clusterFormat == .newest { return }
+            let readiness = await startup.readiness()
+            try self.checkIsNew(startup.node.coordinator.layout?.nodes.map(\.id) ?? [], salvage)
+            // The old cluster may have used the newest format.
+            if readiness == .ready, startup.node.storage.clusterFormat == .newest { return }
             if case .notReady(let reason) = readiness, reason != last,
                 ContinuousClock.now - start > .seconds(2)
             {

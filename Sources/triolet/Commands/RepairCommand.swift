@@ -85,15 +85,11 @@ extension NodeSelection {
     fileprivate func repairs() async throws -> (
         reports: [(node: String, report: RepairReport)], isComplete: Bool
     ) {
-        try await self.sendToEach(.GET, "/repairs", as: RepairReport.self)
+        try await self.callEach(Endpoints.repairsOfNode)
     }
 
     fileprivate func start(_ work: RepairWork, waiting time: WaitTime?) async throws {
-        let (started, isComplete) = try await self.sendToEach(
-            .POST,
-            "/repairs/\(work.rawValue)",
-            as: RepairReport.self
-        )
+        let (started, isComplete) = try await self.callEach(Endpoints.startOnNode(work))
         for (node, report) in started {
             try self.print(report, of: node, ["\(work.rawValue) started"])
         }

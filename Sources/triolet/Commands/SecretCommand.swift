@@ -32,11 +32,7 @@ struct SecretCommand: AsyncParsableCommand {
             guard let kind = SecretKind(rawValue: self.secret) else {
                 throw Failure("no such secret: \(self.secret) (valid: cluster, root)", .usage)
             }
-            let report: RotationReport = try await self.port.send(
-                .POST,
-                "/v1/secrets/rotate",
-                body: RotationRequest(kind, force: self.force)
-            )
+            let report: RotationReport = try await self.port.send(RotationRequest(kind, force: self.force), to: Endpoints.rotateSecret).response
             var lines = [
                 (report.changed ? "" : "the files are unchanged: ")
                     + "\(report.nodes) nodes accept "

@@ -38,7 +38,7 @@ struct ServeCommand: AsyncParsableCommand {
         self.prepareProcess()
         let configuration = try load()
         configuration.log.bootstrap(node: configuration.node.name)
-        configuration.logStart()
+        for entry in configuration.startupLog { entry.write(to: Logger(label: "triolet.node")) }
         #if INJECTED_BUGS
         let environment = ProcessInfo.processInfo.environment
         try await NodeProcess.run(InjectedBugs.inject(into: configuration, by: environment))

@@ -29,7 +29,7 @@ struct SettingsCommand: AsyncParsableCommand {
                 throw Failure("\(self.file) exists and is no export: choose another name", .usage)
             }
 
-            let document: SettingsDocument = try await self.port.send(.GET, "/v1/settings")
+            let document: SettingsDocument = try await self.port.call(Endpoints.exportSettings)
             try document.write(to: self.file)
             try self.port.print(["exported": "\(document)"], ["exported \(document)"])
         }
@@ -62,12 +62,12 @@ struct SettingsCommand: AsyncParsableCommand {
             defer { progress.clear() }
             var part = document
             part.buckets = []
-            try await self.port.put(part, to: "/v1/settings")
+            try await self.port.send(part, to: Endpoints.importSettings)
             (part.keys, part.quotas) = ([], [])
             for start in stride(from: 0, to: document.buckets.count, by: Self.bucketsMax) {
                 progress.show(ProgressLine.bar(Double(start) / Double(document.buckets.count)))
                 part.buckets = Array(document.buckets[start...].prefix(Self.bucketsMax))
-                try await self.port.put(part, to: "/v1/settings")
+                try await self.port.send(part, to: Endpoints.importSettings)
             }
 
         }

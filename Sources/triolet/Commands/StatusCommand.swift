@@ -35,7 +35,7 @@ struct StatusCommand: AsyncParsableCommand {
 }
 
 extension AdminOptions {
-    func status() async throws -> StatusReport { try await self.send(.GET, "/v1/status") }
+    func status() async throws -> StatusReport { try await self.call(Endpoints.status) }
 
     /// Shows the progress of some tasks once a second, until `isDone` or `limit`.
     ///
@@ -141,7 +141,7 @@ enum StatusText {
             : node.status?.notReady != nil
                 ? "not ready" : layout.state == .member ? "up" : layout.state.rawValue
         guard let status = node.status else {
-            return [layout.name, state, layout.up ? "0.1.0" : "-", layout.zone]
+            return [layout.name, state, "-", layout.zone]
                 + [String](repeating: "-", count: 5)
         }
         let sizes = [
@@ -149,7 +149,7 @@ enum StatusText {
             status.freeBytes,
         ]
         return [layout.name, state, status.version, layout.zone] + sizes.map(ByteSize.text) + [
-            status.reserveLeftBytes.map(ByteSize.text) ?? "-", status.fullAt.map(self.day) ?? "-",
+            ByteSize.text(bytes: status.reserveLeftBytes), status.fullAt.map(StatusReport.day) ?? "-",
         ]
     }
 
@@ -186,10 +186,6 @@ enum StatusText {
 
     static func size(_ bytes: Int64) -> String { ByteSize.text(bytes: UInt64(clamping: bytes)) }
 
-    /// The day in UTC of a time in seconds since 1970.
-    static func day(_ seconds: Double) -> String {
-        seconds > 32e9 ? "never" : String(KeyText.time(seconds).prefix(10))
-    }
 
     private static func time(_ seconds: Double) -> String {
         let seconds = Int(min(seconds, 1e9).rounded(.up))

@@ -119,7 +119,7 @@ struct LocalCluster: Sendable {
         while true {
             switch await self.state(number) {
             case .ready: return
-            case .notReady(let reason) where reason.contains(NodeAdmin.notMember):
+            case .notReady(let reason) where reason.contains(NodeStartup.notMember):
                 throw Failure(
                     "node n\(number) is \(reason)\n"
                         + "If its data directory is lost, replace the old node by this one:"

@@ -47,7 +47,7 @@ extension Salvage {
     /// Nil if the database cannot be opened.
     static func rows(in directory: String) async -> OfflineRows? {
         let engine = await WorkerThreads.shared.run {
-            try? ReadOnlyEngine(path: directory + "/rows", workers: WorkerThreads.shared)
+            try? ReadOnlyEngine(path: directory + "/rows", threads: WorkerThreads.shared)
         }
         guard let engine else { return nil }
         return await OfflineRows(engine, isDamaged: engine.isDamaged)
@@ -66,6 +66,8 @@ extension Salvage {
                 .usage
             )
         }
+        // A directory that has lost the file is read nevertheless: its rows have versions, too.
+        if FileManager.default.fileExists(atPath: path + "/format") { try DirectoryFormat.check(path) }
         if let lock = try? PlainFile(path + "/lock", O_RDONLY),
             flock(lock.descriptor, LOCK_SH | LOCK_NB) != 0, errno == EWOULDBLOCK
         {

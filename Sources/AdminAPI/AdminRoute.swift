@@ -1,0 +1,36 @@
+package import HTTPServer
+package import NIOHTTP1
+
+/// A method and a path of the admin port, and the code that answers them.
+package struct AdminRoute: Sendable {
+    /// Which requests need the admin token. Source: docs/reference/admin-api.md.
+    package enum Access: Hashable, Sendable {
+        /// None, and every `Host` is accepted: load balancers send these requests.
+        case open
+        /// All but reads from the node's own machine.
+        case localReads
+        /// All, if a token is configured.
+        case token
+    }
+
+    package let method: HTTPMethod
+    /// The segments of the path; `*` matches any one segment.
+    package let path: [Substring]
+    package let access: Access
+    let handler: @Sendable (AdminRequest) async throws -> HTTPResponse
+
+    package init(_ method: HTTPMethod, _ path: String, access: Access, handler: @escaping @Sendable (AdminRequest) async throws -> HTTPResponse) {
+        self.method = method
+        self.path = path.split(separator: "/")
+        self.access = access
+        self.handler = handler
+    }
+
+    func accepts(_ method: HTTPMethod) -> Bool {
+        method == self.method || method == .HEAD && self.method == .GET
+    }
+
+    func matches(_ path: [Substring]) -> Bool {
+        path.count == self.path.count && zip(path, self.path).allSatisfy { $0 == $1 || $1 == "*" }
+    }
+}

@@ -1,0 +1,122 @@
+import AdminAPI
+import Coordinator
+import MetadataClient
+import ObjectStore
+import StoreModel
+
+/// Sizes and quotas of all buckets and of their owners.
+struct ClusterSizes: Sendable {
+    struct Account: Sendable {
+        let report: AccountList.Account
+        let usage: Usage
+
+        var used: QuotaLedger.Amount { QuotaLedger.Amount(self.usage) }
+
+        /// The used share of the nearer limit; nil without a quota.
+        var usedRatio: Double? {
+            [
+                (self.used.bytes, self.report.quota.bytes),
+                (self.used.objects, self.report.quota.objects),
+            ].compactMap { used, limit in
+                limit.map { $0 == 0 ? 1 : Double(used) / Double($0) }
+            }.max()
+        }
+    }
+
+    /// Buckets, then users.
+    var accounts: [Account] = []
+    var total = Usage.zero
+
+    /// Logical bytes without content of their own.
+    var savedBytes: Int64 {
+        max(0, self.total.bytes &+ self.total.oldBytes &- self.total.ownedBytes)
+    }
+}
+
+extension NodeAccess {
+    func sizes() async throws(AdminError) -> ClusterSizes {
+        let roster = try await self.roster()
+        let (quotas, buckets, counted) = try await self.mapErrors { () throws(ClusterError) in
+            let metadata = self.store.metadata
+            let buckets = try await metadata.listing().buckets()
+            return (
+                try await metadata.quotas(), buckets,
+                try await metadata.usage(of: buckets.map(\.1.id))
+            )
+        }
+        var sums: [QuotaSubject: Usage] = [:]
+        var sizes = ClusterSizes(total: counted.buckets.reduce(counted.manifests, +))
+        for ((name, record), usage) in zip(buckets, counted.buckets) {
+            sums[.bucket(name)] = usage
+            sums[.user(record.settings.access.owner), default: .zero] += usage
+        }
+        let limits = Dictionary(quotas.map { ($0.subject, $0) }) { first, _ in first }
+        sizes.accounts = Set(sums.keys).union(limits.keys).sorted().map { subject in
+            var quota = QuotaReport(limits[subject] ?? Quota(of: subject))
+            quota.user = quota.user.map { roster.user($0).shown }
+            let usage = sums[subject] ?? .zero
+            return .init(report: .init(quota, UsageReport(usage)), usage: usage)
+        }
+        return sizes
+    }
+
+    /// The sizes of all buckets by name; empty if they are not available.
+    func bucketSizes() async -> [String: UsageReport] {
+        var sizes: [String: UsageReport] = [:]
+        for report in (try? await self.sizes())?.accounts.map(\.report) ?? [] {
+            if let bucket = report.quota.bucket { sizes[bucket] = report.usage }
+        }
+        return sizes
+    }
+
+    /// Sets the quota of a bucket, which need not exist yet, or of a user.
+    ///
+    /// With `isUserKnown` a user is named by a canonical id, which is not looked up.
+    func set(_ quota: QuotaReport, isUserKnown: Bool = false) async throws(AdminError) {
+        guard quota.buckets == nil || quota.bucket == nil else {
+            throw AdminError(.invalid, "only the quota of a user can limit buckets")
+        }
+        let subject: QuotaSubject
+        switch (quota.bucket, quota.user) {
+        case (let name?, nil): subject = .bucket(try Self.bucketName(name, .invalid))
+        case (nil, let id?) where isUserKnown && (id.isEmpty || KeyUser.isID(id)):
+            subject = .user(id)
+        case (nil, let name?): subject = .user(try await self.roster().recordID(ofUser: name))
+        default: throw AdminError(.invalid, "expected exactly one of bucket and user")
+        }
+        let isSet = try await self.mapErrors { () throws(ClusterError) in
+            try await self.store.metadata.set(
+                Quota(
+                    of: subject,
+                    bytes: quota.bytes,
+                    objects: quota.objects,
+                    buckets: quota.buckets
+                )
+            )
+        }
+        guard isSet else {
+            throw AdminError(.conflict, "too many quotas (at most \(Limit.quotas)): remove some")
+        }
+    }
+}
+
+extension UsageReport {
+    init(_ usage: Usage) {
+        self.init()
+        (self.objects, self.bytes) = (usage.objects, usage.bytes)
+        (self.oldVersions, self.oldBytes) = (usage.oldVersions, usage.oldBytes)
+        (self.uploads, self.uploadBytes) = (usage.uploads, usage.uploadBytes)
+        self.deleteMarkers = usage.markers
+    }
+}
+
+extension QuotaReport {
+    /// A user is named as in records.
+    init(_ quota: Quota) {
+        self.init(bytes: quota.bytes, objects: quota.objects, buckets: quota.buckets)
+        switch quota.subject {
+        case .bucket(let name): self.bucket = name.text
+        case .user(let id): self.user = id
+        }
+    }
+}

@@ -1,0 +1,99 @@
+package import AdminAPI
+import HTTPServer
+package import NIOHTTP1
+import S3Protocol
+
+/// The body of a request or a response that has none.
+package struct NoBody: Codable, Sendable {
+    package init() {}
+}
+
+/// An operation of the admin API, declared once: the server answers it, commands call it, and a test
+/// compares docs/reference/admin-api.md with it.
+///
+/// `Body` and `Response` travel as JSON. Recipe: CONTRIBUTING.md, "An admin endpoint".
+package struct Endpoint<Body: Codable & Sendable, Response: Codable & Sendable>: AnyEndpoint {
+    /// One request, as its handler sees it.
+    package struct Call: Sendable {
+        let body: Body
+        /// The segments of the path that match a `*`, in order.
+        let names: [String]
+        /// Subscripts give the parameters of the query.
+        let query: RequestTarget
+        /// The status of the response, if the handler succeeds.
+        var status: HTTPResponseStatus
+    }
+
+    package let method: HTTPMethod
+    package let path: String
+    package let access: AdminRoute.Access
+    private let status: HTTPResponseStatus
+    private let handler: @Sendable (Administrator, inout Call) async throws -> Response
+
+    /// `status` is that of a success; a response without a body has 204. The handler throws
+    /// ``AdminError``; any other error gives 500.
+    init(
+        _ method: HTTPMethod,
+        _ path: String,
+        access: AdminRoute.Access,
+        status: HTTPResponseStatus = .ok,
+        handler: @escaping @Sendable (Administrator, inout Call) async throws -> Response
+    ) {
+        self.method = method
+        self.path = path
+        self.access = access
+        self.status = status
+        self.handler = handler
+    }
+
+    /// The path with a percent-encoded name in the place of each `*`.
+    package func target(of names: [String]) -> String {
+        let parts = self.path.split(separator: "*", omittingEmptySubsequences: false)
+        precondition(parts.count == names.count + 1, "A call has one name for each `*` of the path.")
+        return zip(parts, names + [""]).map { $0 + PercentEncoding.encode($1.utf8) }.joined()
+    }
+
+    package func route(to administrator: Administrator) -> AdminRoute {
+        AdminRoute(self.method, self.path, access: self.access) { request in
+            let body = if let none = NoBody() as? Body { none } else { try await request.decode(Body.self) }
+            var call = Call(body: body, names: request.parameters, query: request.target, status: self.status)
+            let response = try await self.handler(administrator, &call)
+            guard !(response is NoBody) else { return HTTPResponse(.noContent) }
+            // Responses that need the token may contain secrets.
+            return try .json(response, call.status, headers: self.access == .token ? ["Cache-Control": "no-store"] : [:])
+        }
+    }
+}
+
+/// An ``Endpoint`` without the types of its bodies.
+package protocol AnyEndpoint: Sendable {
+    var method: HTTPMethod { get }
+    /// The path, with a `*` for each segment that is a name.
+    var path: String { get }
+    var access: AdminRoute.Access { get }
+
+    func route(to administrator: Administrator) -> AdminRoute
+}
+
+/// The response of an endpoint that is all of a command: `triolet NAME` requests it and prints it.
+package protocol CommandReport: Codable, Sendable {
+    static var endpoint: Endpoint<NoBody, Self> { get }
+    /// The name of the command, and its line in `triolet --help`.
+    static var command: (name: String, abstract: String) { get }
+    /// The text output, with the header as the first row.
+    var table: [[String]] { get }
+}
+
+/// All endpoints of the admin API.
+package enum Endpoints {
+    /// The endpoints that are commands, too.
+    package static let reports: [any CommandReport.Type] = [
+        WorkerList.self
+    ]
+
+    package static let all: [any AnyEndpoint] = Self.ofCluster + Self.ofNodes + Self.ofAccess + Self.reports.map { $0.anyEndpoint }
+}
+
+extension CommandReport {
+    fileprivate static var anyEndpoint: any AnyEndpoint { self.endpoint }
+}

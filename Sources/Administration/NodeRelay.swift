@@ -1,0 +1,119 @@
+import AdminAPI
+import Coordinator
+import FoundationEssentials
+import Membership
+import PeerProtocol
+import StorageNode
+import StoreModel
+
+/// Requests of operators that the node at the admin port relays to others, as JSON.
+///
+/// Source: docs/protocol/messages.md, "Requests of operators".
+struct NodeRelay: Sendable {
+    enum Request: Codable, Sendable {
+        case status
+        /// The sender waits to be added.
+        case introduce(address: String)
+        case copies
+        case repairs(start: RepairWork?)
+        case secret(
+            kind: SecretKind,
+            step: RotatingSecret.Step,
+            challenge: String,
+            fingerprint: String?
+        )
+    }
+
+    /// One of the two is set.
+    private struct Reply<Value: Codable>: Codable {
+        var value: Value?
+        var error: String?
+    }
+
+    /// Longer than a node needs to find that it has no quorum.
+    private static let timeout = Duration.seconds(5)
+
+    let monitor: NodeMonitor
+
+    /// Sends a request to a member, which may be this node.
+    ///
+    /// - Throws: `unavailable` if it does not respond; `conflict` if it refuses the request.
+    func send<Value: Codable>(_ request: Request, to node: LayoutNode) async throws(AdminError)
+        -> Value
+    {
+        let bytes: [UInt8]
+        do throws(PeerCallError) {
+            bytes = try await self.monitor.admin.caller.relay(
+                Self.encode(request),
+                to: node.id,
+                within: Self.timeout
+            )
+        } catch {
+            throw AdminError(.unavailable, "\(node.name) does not respond")
+}
+let reply = try? JSONDecoder().decode(Reply<Value>.self, from: Data(bytes))
+        guard let value = reply?.value else {
+            throw AdminError(
+                .conflict,
+                "\(node.name): \(reply?.error ?? "unexpected reply, from another release?")"
+            )
+        }
+        return value
+    }
+
+    /// Sends the address of this node to all members, if it waits to be added.
+    func introduce() async {
+        let admin = self.monitor.admin
+        guard !admin.coordinator.membership.isMember else { return }
+        await withDiscardingTaskGroup { group in
+            for member in admin.coordinator.layout?.nodes ?? [] where member.capacityBytes > 0 {
+                // Repeated a second later.
+                group.addTask {
+                    _ =
+                        try? await self.send(
+                            .introduce(address: admin.node.description.address),
+                            to: member
+                        ) as Bool
+                }
+            }
+        }
+    }
+
+    /// Executes a request on this node.
+    func answer(_ bytes: [UInt8]) async -> [UInt8] {
+        let admin = self.monitor.admin
+        do throws(AdminError) {
+            switch try? JSONDecoder().decode(Request.self, from: Data(bytes)) {
+            case .status?: return Self.encode(Reply(value: await self.monitor.status()))
+            case .introduce(let address)?:
+                admin.introductions.add(address)
+                return Self.encode(Reply(value: true))
+            case .copies?: return Self.encode(Reply(value: await admin.copies()))
+            case .repairs(let work)?:
+                if let work { await admin.start(work) }
+                return Self.encode(Reply(value: await admin.repairs()))
+            case .secret(let kind, let step, let challenge, let fingerprint)?:
+                guard let secret = self.monitor.secrets.first(where: { $0.kind == kind }) else {
+                    throw AdminError(.conflict, "no cluster secret is set")
+                }
+                return Self.encode(
+                    Reply(
+                        value: try secret.execute(
+                            step,
+                            challenge: challenge,
+                            fingerprint: fingerprint
+                        )
+                    )
+                )
+            case nil: throw AdminError(.invalid, "unknown request: upgrade this node")
+            }
+        } catch {
+            return Self.encode(Reply<Bool>(error: error.message))
+        }
+    }
+
+    /// Empty, which the receiver refuses, for a number that is not finite.
+    private static func encode(_ value: some Encodable) -> [UInt8] {
+        Array((try? JSONEncoder().encode(value)) ?? Data())
+    }
+}

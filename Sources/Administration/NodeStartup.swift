@@ -1,0 +1,131 @@
+package import AdminAPI
+package import Configuration
+import Coordinator
+import Logging
+package import Membership
+import MetadataClient
+package import Node
+import ObjectStore
+import Placement
+import Runtime
+import StorageNode
+import StoreModel
+import Synchronization
+
+/// Takes a node from its start until it is ready, and says what it waits for.
+package final class NodeStartup: Sendable {
+    /// Start of the readiness reason that only a layout change resolves.
+    package static let notMember = "not a member of the cluster"
+
+
+    package let node: ClusterNode
+    let configuration: NodeConfiguration
+    let connector: any SeedConnector
+    private let isSecretRefused: @Sendable () -> Bool
+    private let logger = Logger(label: "triolet.node")
+    /// Whether the buckets of the settings exist.
+    private let hasBuckets = Atomic(false)
+
+    /// `isSecretRefused` returns whether other nodes have refused the cluster secret.
+    package init(_ node: ClusterNode, configuration: NodeConfiguration, connector: any SeedConnector, isSecretRefused: @escaping @Sendable () -> Bool) {
+        self.node = node
+        self.configuration = configuration
+        self.connector = connector
+        self.isSecretRefused = isSecretRefused
+        node.coordinator.metadata.quotaLedger.refuseUntilMeasured()
+    }
+
+    /// Runs the node until the task is cancelled.
+    package func run() async {
+        do {
+            try await self.node.run(seeds: self.configuration.peer.seeds, connector: self.connector, plan: { try LayoutPlan.first(nodes: $0) }) {
+                self.logDifferences()
+                await self.node.coordinator.membership.raiseFormat()
+                await self.node.runner.run(BucketCreator(startup: self))
+            }
+        } catch {
+            // A node that is out of service keeps running, so that its admin port says why.
+            try? await Task.sleep(for: .seconds(100 * 365 * 86_400))
+            self.logger.info("stopped before this node became a member of a cluster")
+        }
+    }
+
+    private func logDifferences() {
+        let options = self.configuration.differences(from: self.node.coordinator.layout, as: self.node.storage.id).joined(separator: " ")
+        guard !options.isEmpty else { return }
+        let name = self.configuration.node.name
+        self.logger.warning(
+            "the settings of this node differ from the layout, which stays in force",
+            metadata: ["hint": "if they are right, run: triolet layout set \(name) \(options)"]
+        )
+    }
+
+    /// Creates the buckets of the settings; the runner retries, so nodes can start in any order.
+    private struct BucketCreator: Worker {
+        let name = "create-buckets"
+        let retryPauseMax = Duration.seconds(1)
+        let startup: NodeStartup
+
+        func step() async throws -> NextStep {
+            for bucket in self.startup.configuration.buckets {
+                do throws(ClusterError) {
+                    try await self.startup.node.coordinator.createBucket(bucket)
+                    self.startup.logger.info("bucket created", metadata: ["bucket": "\(bucket)"])
+                } catch where error.code == .bucketAlreadyOwned {}
+            }
+            self.startup.hasBuckets.store(true, ordering: .relaxed)
+            return .never
+        }
+    }
+
+    /// Ready if this node is a member with a usable clock, has announced its restart, and a quorum
+    /// replies.
+    ///
+    /// A quorum read of a bucket that does not exist proves the latter. In a rolling restart the
+    /// next node may stop once this one is ready.
+    package func readiness() async -> NodeReadiness {
+        let readiness = await self.localReadiness()
+        guard readiness != .ready, self.isSecretRefused() else { return readiness }
+        return .notReady("the other nodes refuse this node's cluster secret: correct peer.secret_file")
+    }
+
+    private func localReadiness() async -> NodeReadiness {
+        let (node, coordinator) = (self.node.storage, self.node.coordinator)
+        if let outage = node.outageText {
+            return .notReady("out of service, the data directory has failed: \(outage)")
+        }
+        guard node.layouts.layout != nil else {
+            return .notReady("waiting for the other nodes to form the cluster")
+        }
+        guard coordinator.membership.isMember else {
+            return .notReady("\(Self.notMember): the data directory is a new one")
+        }
+        guard node.layouts.layout?.members.contains(node.id) == true else {
+            return .notReady("removed from the cluster: stop this node")
+        }
+        guard node.hasAnnouncedRestart else {
+            return .notReady("announcing the restart to the other nodes")
+        }
+        guard let probe = BucketName("triolet-readiness-probe") else { return .ready }
+        do throws(ClusterError) {
+            _ = try await coordinator.bucket(probe)
+        } catch  where error.code != .bucketNotFound {
+            return .notReady("no quorum of nodes answers")
+        } catch {}
+        guard let skew = coordinator.membership.clocks.skew else {
+            return .notReady("comparing the clock with the other nodes")
+        }
+        guard skew.level < .excessive else {
+            let direction = skew.seconds > 0 ? "ahead of" : "behind"
+            return .notReady(
+                "the clock is \(abs(skew.wholeSeconds)) s \(direction) the other nodes: "
+                    + "run timedatectl set-ntp true"
+            )
+        }
+        guard self.hasBuckets.load(ordering: .relaxed), coordinator.metadata.quotaLedger.isInitialized else {
+            return .notReady("negotiating the cluster format, creating buckets and reading quotas")
+        }
+        return .ready
+    }
+
+}

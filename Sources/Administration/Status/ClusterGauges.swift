@@ -1,0 +1,124 @@
+import AdminAPI
+import Coordinator
+import FoundationEssentials
+import Logging
+import Maintenance
+import MetadataClient
+import Placement
+import Runtime
+import StorageNode
+import StoreModel
+
+/// Keeps the metrics up to date that need other nodes, so that a scrape waits for none.
+struct ClusterGauges: Worker {
+    private static let interval = Duration.seconds(5)
+    /// Sizes are measured once in so many intervals.
+    private static let usageIntervals = 3
+    /// Buckets with series of their own, and likewise users: three series each.
+    private static let accountsMax = 33
+
+    let name = "cluster-gauges"
+ let relay: NodeRelay
+    let access: NodeAccess
+    let registry: MetricsRegistry
+ /// Steps since the node was last found not ready.
+ var readySteps = 0
+
+    private var monitor: NodeMonitor { self.relay.monitor }
+
+    mutating func step() async -> NextStep {
+        await self.relay.introduce()
+        let status = await self.monitor.status()
+        self.record(status)
+        await self.recordTolerance()
+        guard status.notReady == nil else {
+            self.record(nil)
+            self.readySteps = 0
+            // The first figures come soon after the node is ready.
+            return .after(.seconds(1))
+        }
+        if self.readySteps % Self.usageIntervals == 0 { self.record(try? await self.access.sizes()) }
+        self.readySteps += 1
+        return .after(Self.interval)
+    }
+
+    private func setGauge(_ name: String, _ value: Double?) {
+        self.registry.replaceGauge(name, by: value.map { [([], $0)] } ?? [])
+    }
+
+    private func record(_ status: NodeStatus) {
+        self.setGauge("ready", status.notReady == nil ? 1 : 0)
+        self.setGauge(
+            "disk_full_in_seconds",
+            status.fullAt.map { max(0, $0 - Date().timeIntervalSince1970) }
+        )
+        func tasks(_ value: (TaskReport) -> Double?) -> [(
+            labels: [(String, String)], value: Double
+        )] {
+            status.tasks.compactMap { task in
+                value(task).map { ([("task", task.kind.rawValue)], $0) }
+            }
+        }
+        self.registry.replaceGauge("task_progress_ratio", by: tasks { $0.fraction })
+        self.registry.replaceGauge("task_remaining_seconds", by: tasks { $0.secondsLeft })
+        self.registry.replaceGauge("task_blocked", by: tasks { $0.waitsFor == nil ? 0 : 1 })
+        self.registry.replaceGauge(
+            "secrets_valid",
+            by: self.monitor.secrets.map { ([("secret", $0.kind.rawValue)], Double($0.validCount)) }
+        )
+    }
+
+    private func recordTolerance() async {
+        let admin = self.monitor.admin
+        guard let layout = admin.node.layouts.layout else { return }
+        let up = await admin.coordinator.metadata.nodesUp().intersection(layout.members)
+        let tolerance = FaultTolerance(of: layout, up: up)
+        self.setGauge("cluster_nodes_up", Double(up.count))
+        self.setGauge("cluster_tolerated_failures", Double(tolerance.nodes))
+        self.setGauge("cluster_partitions_degraded", Double(tolerance.degradedPartitions))
+        self.setGauge("layout_changing", layout.isJoint ? 1 : 0)
+        self.registry.replaceGauge(
+            "cluster_zone_tolerated",
+            by: tolerance.zones.map { ([("zone", $0.name)], $0.isTolerated ? 1 : 0) }
+        )
+    }
+
+    /// Without `sizes` the series disappear.
+    private func record(_ sizes: ClusterSizes?) {
+        let accounts = (sizes?.accounts ?? []).sorted { $0.used.bytes > $1.used.bytes }
+        let largest = [true, false].flatMap { isBucket in
+            accounts.filter { ($0.report.quota.bucket != nil) == isBucket }.prefix(Self.accountsMax)
+        }
+        func series(_ values: (Usage) -> [Int64]) -> [(labels: [(String, String)], value: Double)] {
+            largest.flatMap { account in
+                zip(["current", "old", "upload"], values(account.usage)).map {
+                    (account.labels + [("state", $0)], Double($1))
+                }
+            }
+        }
+        self.registry.replaceGauge(
+            "usage_objects",
+            by: series { [$0.objects, $0.oldVersions, $0.uploads] }
+        )
+        self.registry.replaceGauge(
+            "usage_bytes",
+            by: series { [$0.bytes, $0.oldBytes, $0.uploadBytes] }
+        )
+        self.setGauge("usage_saved_bytes", sizes.map { Double($0.savedBytes) })
+        let ratios = accounts.compactMap { account in
+            account.usedRatio.map { (labels: account.labels, value: $0) }
+        }
+        self.registry.replaceGauge("quota_used_ratio", by: ratios.sorted { $0.value > $1.value })
+    }
+}
+
+extension ClusterSizes.Account {
+    fileprivate var labels: [(String, String)] {
+        let quota = self.report.quota
+        return [
+            ("scope", quota.bucket == nil ? "user" : "bucket"),
+            ("name", quota.bucket ?? quota.user ?? ""),
+        ]
+    }
+}
+

@@ -1,0 +1,356 @@
+import ChunkClient
+import ChunkStore
+import Content
+import Coordinator
+import HTTPServer
+import Maintenance
+import MetadataClient
+import MetadataStore
+import S3Gateway
+import StoreModel
+
+extension Setting {
+    /// All settings of a node, by section.
+    static let all: [Setting] =
+        identity + ports + tls + accounts + lifecycle + bounds + logs
+
+    static let keys = Set(all.map(\.key))
+
+    private static let identity = [
+        Setting(
+            "node.name",
+            .text,
+            "[the host's name]",
+            "Name of the node in logs and commands, unique in the cluster."
+        ),
+        Setting(
+            "node.data",
+            .path,
+            "/var/lib/triolet",
+            "Directory of all durable data, on a local disk. Each node needs its own."
+        ),
+        Setting(
+            "node.zone",
+            .text,
+            "default",
+            "Failure domain, such as a rack or a room. Replicas are spread over zones if possible."
+        ),
+        Setting(
+            "node.capacity",
+            .size((64 << 20)...(1 << 60)),
+            "[the size of the file system]",
+            "The node's share of the data is proportional to its capacity."
+        ),
+    ]
+
+    private static let ports = [
+        Setting(
+            "s3.listen",
+            .address,
+            "0.0.0.0:7330",
+            "Address for S3 clients. Requests are signed, so that all interfaces are safe."
+        ),
+        Setting(
+            "s3.region",
+            .text,
+            S3Settings().region,
+            "Region reported to clients; signatures for any region are valid. With the name of "
+                + "an AWS region, AWS clients presign with signature version 2, which is refused."
+        ),
+        Setting(
+            "s3.domains",
+            .list,
+            S3Settings().domains.joined(separator: ","),
+            "Base domains for virtual-hosted requests, as in photos.s3.example.com."
+        ),
+        Setting(
+            "s3.connections",
+            .count(1...100_000),
+            "\(HTTPLimits().connectionsMax)",
+            "Most open client connections; a further one replaces the one idle for longest."
+        ),
+        Setting(
+            "s3.connections_per_client",
+            .count(1...100_000),
+            "[three quarters of s3.connections]",
+            "Most connections of one client address (IPv6: of one /64), except a trusted proxy."
+        ),
+        Setting(
+            "s3.trusted_proxies",
+            .list,
+            "[none]",
+            "Addresses or ranges (10.0.0.0/28) of load balancers, which name the client for logs, "
+                + "policies and limits. No client may have one of them."
+        ),
+        Setting(
+            "s3.proxy_header",
+            .choice(TrustedProxies.Header.allCases.map(\.rawValue)),
+            TrustedProxies.Header.xForwardedFor.rawValue,
+            "How all of s3.trusted_proxies name the client. The other ways are ignored."
+        ),
+        Setting(
+            "s3.requests",
+            .count(1...100_000),
+            "\(S3Settings().requestsMax)",
+            "Most requests in progress, with up to 4 MiB of memory each; others get 503 SlowDown."
+        ),
+        Setting(
+            "s3.copy_limit",
+            .limit(1...(1 << 50)),
+            ByteSize.setting(bytes: S3Settings().copyBytesMax),
+            "Largest source of one CopyObject. AWS has 5GiB; copies by reference cost the same "
+                + "at any size."
+        ),
+        Setting(
+            "s3.recognize_retries",
+            .choice(["false", "true"]),
+            "true",
+            "Whether a retried write gets the answer of its first try. With false every request "
+                + "is executed, whatever ids it has."
+        ),
+        Setting(
+            "s3.encrypted_disks",
+            .choice(["false", "true"]),
+            "false",
+            "Declares that the disks of all nodes are encrypted: SSE-S3 (AES256) is then "
+                + "accepted and reported."
+        ),
+        Setting(
+            "admin.listen",
+            .address,
+            "127.0.0.1:7331",
+            "Address for health checks, metrics and administration. Keep it on the loopback "
+                + "interface unless other machines need it."
+        ),
+        Setting(
+            "admin.token",
+            .secret,
+            "[none]",
+            "Bearer token, required for every change and for clients of other machines."
+        ),
+        Setting(
+            "admin.token_file",
+            .path,
+            "[none]",
+            "File whose first line is the admin token."
+        ),
+        Setting(
+            "admin.hosts",
+            .list,
+            "[the host's name, and those in admin.listen and peer.advertise]",
+            "Valid host names in requests to admin.listen, besides localhost and IP addresses."
+        ),
+        Setting(
+            "peer.listen",
+            .address,
+            "0.0.0.0:7332",
+            "Address for other nodes. Connections are authenticated with the cluster secret."
+        ),
+        Setting(
+            "peer.advertise",
+            .address,
+            "[peer.listen]",
+            "Address at which other nodes reach peer.listen; required for 0.0.0.0 in a cluster."
+        ),
+        Setting(
+            "peer.seeds",
+            .list,
+            "[this node alone]",
+            "Peer addresses of all nodes. The cluster forms when all of them reply."
+        ),
+        Setting(
+            "peer.secret",
+            .secret,
+            "[generated for a node that is alone]",
+            "Cluster secret of at least 16 characters, the same on every node."
+        ),
+        Setting(
+            "peer.secret_file",
+            .path,
+            "[none]",
+            "File whose first line is the cluster secret."
+        ),
+    ]
+
+    private static let tls = [
+        Setting(
+            "tls.cert",
+            .path,
+            "[none: S3 in the clear]",
+            "PEM file with the certificate chain of the S3 port."
+        ),
+        Setting(
+            "tls.key",
+            .path,
+            "[none]",
+            "PEM file with the private key of tls.cert, not readable by all users."
+        ),
+        Setting(
+            "tls.reload",
+            .duration(.seconds(1)...(.seconds(86_400))),
+            "60s",
+            "Interval at which both files are read again; new connections use the last valid pair."
+        ),
+    ]
+
+    private static let accounts = [
+        Setting(
+            "root.access_key",
+            .text,
+            "[generated once for a node that is alone]",
+            "Access key id of the root user, who has all permissions; the same on every node."
+        ),
+        Setting(
+            "root.secret_key",
+            .secret,
+            "[generated once]",
+            "Secret access key of the root user."
+        ),
+        Setting(
+            "root.secret_key_file",
+            .path,
+            "[none]",
+            "File whose first line is the secret access key."
+        ),
+        Setting(
+            "users.file",
+            .path,
+            "[none]",
+            "File with further users and their access keys, the same on every node."
+        ),
+        Setting(
+            "buckets",
+            .list,
+            "[none]",
+            "Buckets created at start if they do not exist. S3_BUCKET is an alias."
+        ),
+    ]
+
+    private static let lifecycle = [
+        Setting(
+            "lifecycle.day",
+            .duration(.seconds(1)...(.seconds(86_400))),
+            DurationText.setting(CoordinatorSettings().maintenance.lifecycleDay),
+            "Length of a day in lifecycle rules; shorter only for tests. The same on every node."
+        )
+    ]
+
+    private static let bounds = [
+        Setting(
+            "tuning.upload_memory",
+            .size((16 << 20)...(16 << 30)),
+            ByteSize.setting(bytes: UInt64(CoordinatorSettings().chunks.uploadBytes)),
+            "Memory for the content of all uploads. Increase it for many clients and slow nodes."
+        ),
+        Setting(
+            "tuning.row_cache",
+            .size((4 << 20)...(1 << 40)),
+            ByteSize.setting(bytes: UInt64(RocksSettings().blockCacheBytes)),
+            "Block cache of the metadata store. Increase it if many objects are read at random."
+        ),
+        Setting(
+            "tuning.record_versions",
+            .count(8...512),
+            "\(CoordinatorSettings().maintenance.compaction.versions)",
+            "Versions of a key above which old ones are archived. More make each write larger."
+        ),
+        Setting(
+            "tuning.parallel_chunks",
+            .count(1...16),
+            "\(CoordinatorSettings().chunks.parallelChunks)",
+            "Parallel chunk transfers of one request. Increase it for networks with high latency."
+        ),
+        Setting(
+            "tuning.parallel_pulls",
+            .count(1...64),
+            "\(CoordinatorSettings().chunks.parallelPulls)",
+            "Parallel chunk transfers of one independent copy."
+        ),
+        Setting(
+            "tuning.register_timeout",
+            .duration(.milliseconds(50)...(.seconds(60))),
+            DurationText.setting(CoordinatorSettings().metadata.registerTimeout),
+            "Timeout of one metadata request to a replica. Several times the slowest disk sync."
+        ),
+        Setting(
+            "tuning.chunk_timeout",
+            .duration(.milliseconds(500)...(.seconds(300))),
+            DurationText.setting(CoordinatorSettings().chunks.chunkTimeout),
+            "Timeout of the transfer of one chunk (4 MiB) to or from a replica."
+        ),
+        Setting(
+            "tuning.change_deadline",
+            .duration(.seconds(1)...(.seconds(300))),
+            DurationText.setting(CoordinatorSettings().metadata.changeDeadline),
+            "Deadline of a contended metadata change (then 503 SlowDown). Below the clients' "
+                + "timeout."
+        ),
+        Setting(
+            "tuning.release_grace",
+            .duration(.seconds(1)...(.seconds(86_400))),
+            DurationText.setting(CoordinatorSettings().maintenance.releaseGrace),
+            "Time before deleted content is removed, for reads in progress. Longer than a "
+                + "download."
+        ),
+        Setting(
+            "tuning.collection_interval",
+            .duration(.seconds(1)...(.seconds(3_600))),
+            DurationText.setting(CoordinatorSettings().maintenance.collectionInterval),
+            "Interval of garbage collection, which removes deleted content."
+        ),
+        Setting(
+            "tuning.orphan_interval",
+            .duration(.seconds(1)...(.seconds(86_400))),
+            DurationText.setting(CoordinatorSettings().maintenance.orphanSearchInterval),
+            "Interval between batches of the search for orphans: data that crashed operations "
+                + "left."
+        ),
+        Setting(
+            "tuning.orphan_rows",
+            .count(1...1_000),
+            "\(CoordinatorSettings().maintenance.orphanSearchRows)",
+            "Manifests in a batch. More find orphans sooner and cost more reads."
+        ),
+        Setting(
+            "tuning.orphan_age",
+            .duration(.seconds(1)...(.seconds(2_592_000))),
+            DurationText.setting(CoordinatorSettings().maintenance.orphanAge),
+            "Minimum age of an orphan. Longer than any operation."
+        ),
+        Setting(
+            "tuning.repair_interval",
+            .duration(.seconds(10)...(.seconds(7 * 86_400))),
+            DurationText.setting(CoordinatorSettings().maintenance.repairInterval),
+            "Interval of repair rounds, which restore missing replicas of chunks; another "
+                + "follows each node's return."
+        ),
+        Setting(
+            "tuning.scrub_period",
+            .duration(.seconds(60)...(.seconds(365 * 86_400))),
+            DurationText.setting(CoordinatorSettings().maintenance.chunkScrubPeriod),
+            "Time in which each node verifies all its chunks. Shorter costs more disk reads."
+        ),
+        Setting(
+            "tuning.disk_reserve",
+            .size((16 << 20)...(1 << 40)),
+            ByteSize.setting(bytes: ChunkStoreSettings().reserveBytes),
+            "Free disk space that is kept for deletions; with less, writes get 503. A ballast file "
+                + "takes half as much again, at most 128MiB."
+        ),
+    ]
+
+    private static let logs = [
+        Setting(
+            "log.level",
+            .choice(["trace", "debug", "info", "warning", "error", "critical"]),
+            "info",
+            "Lowest level that is logged."
+        ),
+        Setting(
+            "log.format",
+            .choice(["auto", "json", "console"]),
+            "auto",
+            "json for log collectors, console for people; auto selects console on a terminal."
+        ),
+    ]
+}

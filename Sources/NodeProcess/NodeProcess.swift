@@ -1,0 +1,236 @@
+package import Configuration
+package import Administration
+import Node
+import AdminAPI
+import Coordinator
+import FoundationEssentials
+import Logging
+import MetadataClient
+import MetadataStore
+import Metrics
+import NIOPosix
+import PeerProtocol
+import Peering
+import Placement
+import Platform
+import Runtime
+import S3Gateway
+import S3Protocol
+import ServiceLifecycle
+import StorageNode
+import StoreModel
+import UnixSignals
+
+/// Composition root of a node: what `triolet serve` runs.
+///
+///     data directory ─► engine, disk ─► StorageNode ◄── PeerServer ◄── other nodes
+///                                            ▲
+///     S3 clients ──► S3Gateway ──► Coordinator ──► LoopbackNetwork ──► PeerNetwork ──► other nodes
+///                                            ▲
+///     admin port ──► AdminServer ────────────┘
+///
+/// Opens all parts in this order and closes them in reverse.
+package enum NodeProcess {
+    /// Longest time for requests in progress after SIGTERM or SIGINT.
+    private static let drainTimeout = Duration.seconds(45)
+    /// Longest time after that for background tasks of completed requests.
+    private static let backgroundTimeout = Duration.seconds(5)
+
+    /// Runs the node until SIGTERM or SIGINT; returns when all parts are closed.
+    ///
+    /// With `work` the node runs only until that has ended.
+    package static func run(
+        _ configuration: NodeConfiguration,
+        work: (@Sendable (NodeStartup) async throws -> Void)? = nil
+    ) async throws {
+        let logger = Logger(label: "triolet.node")
+        let registry = MetricsRegistry()
+        MetricsSystem.bootstrap(registry)
+        let group = MultiThreadedEventLoopGroup.singleton
+
+        // Storage.
+        let directory = try DataDirectory.open(
+            configuration.node.data,
+            reserveBytes: configuration.diskReserveBytes
+        )
+        let root =
+            try configuration.root
+            ?? RootKeyFile.readOrCreate(in: directory.path, print: configuration.printsNewRootKey)
+        let background = TaskBackground()
+        let environment = Environment.system(background: background)
+        let engine = try await self.openEngine(directory, configuration)
+        let node = try await self.openNode(directory, engine, environment, configuration)
+
+        // Connections between nodes.
+        let peering = try configuration.peering(of: node)
+        let layouts = node.layouts
+        let remote = PeerNetwork(peering, group: group, logger: Logger(label: "triolet.peering")) {
+            layouts.layout?.address(of: $0)
+        }
+        let clusterNode = ClusterNode(storage: node, remote: remote, environment: environment, settings: configuration.coordinator, makeLogger: { Logger(label: $0) })
+let startup = NodeStartup(clusterNode, configuration: configuration, connector: remote, isSecretRefused: { remote.isSecretRefused })
+        let server = AsyncPromise<PeerServer>()
+        let clusterSecret = try configuration.clusterSecret(of: peering) {
+            background.run { await server.value.reauthenticate() }
+        }
+        let peers = try await self.bound("peer", configuration.peer.listen) {
+            try await PeerServer.start(
+                peering,
+                group: group,
+                handler: node,
+                logger: Logger(label: "triolet.peering"),
+                met: { remote.met($0) }
+            )
+        }
+
+        server.fulfil(peers)
+
+        // The S3 port.
+ let coordinator = clusterNode.coordinator
+let certificate = try configuration.tls.map { try CertificateFiles($0) }
+        let keys = configuration.keys(root: root, store: coordinator, environment: environment)
+        let gateway = configuration.gateway(
+            store: coordinator,
+            keys: keys,
+            environment: environment,
+            group: group,
+            tls: certificate?.handlers,
+            isReady: { await startup.readiness() == .ready }
+        )
+        // Administration.
+        let administrator = Administrator(
+            NodeAdmin(startup, connections: [gateway.connections, peers.handshakes], diskSpace: { try? directory.space() }),
+            rootKey: root.accessKey,
+            secrets: [clusterSecret, try configuration.rootSecret(root, of: keys, in: directory)].compactMap(\.self),
+            certificateExpiry: { certificate?.expires }
+        )
+        let admin = administrator.server(configuration.adminServer, registry: registry)
+
+        // The jobs that only a real process has; those of every node are in `ClusterNode.workers`.
+        let workers: [(any Worker)?] = [
+            MemoryTrimmer(engine: engine),
+            DiskWatcher(node: node, ballast: directory.ballast, log: DiskSpaceLog(reserveBytes: configuration.diskReserveBytes), logger: logger),
+            administrator.gauges(in: registry),
+            certificate?.worker,
+        ]
+        let retirement = WorkService {
+            await clusterNode.runner.run(RetirementWatcher(node: node))
+            guard Task.isCancelled else { throw Failure(retired: directory.path) }
+            logger.info("node stopping")
+        }
+
+        // Services stop in reverse order: client requests end while the node is still connected.
+        var services = ServiceGroupConfiguration(
+            services: [
+                .init(service: PeerService(server: peers)),
+                .init(service: configuration.admin.service(admin)),
+                .init(service: WorkService { await startup.run() }),
+                .init(service: WorkService { await clusterNode.runner.run(workers.compactMap(\.self)) }),
+                .init(service: configuration.s3.service(gateway)),
+                .init(service: retirement),
+            ],
+            gracefulShutdownSignals: [.sigterm, .sigint],
+            logger: Logger(label: "triolet.lifecycle")
+        )
+        if let address = configuration.statusPage {
+            services.services.append(
+                .init(
+                    service: StatusPage(address: address, s3: configuration.s3.listen) {
+                        await startup.readiness()
+                    }
+                )
+            )
+        }
+        if let work {
+            services.services.append(
+                .init(
+                    service: WorkService { try await work(startup) },
+                    successTerminationBehavior: .gracefullyShutdownGroup,
+                    failureTerminationBehavior: .gracefullyShutdownGroup
+                )
+            )
+        }
+        services.maximumGracefulShutdownDuration = self.drainTimeout
+        logger.info("node started", metadata: configuration.summary(of: node.id))
+        let outcome = await Result { try await ServiceGroup(configuration: services).run() }
+
+        // The last heartbeat, so that the others remember the writes of the last second, too.
+        await node.heartbeats.measureSpace()
+        let abandoned = await background.finish(within: self.backgroundTimeout)
+        node.detach()
+        await remote.shutdown()
+        await node.close()
+        await engine.close()
+        logger.info("node stopped", metadata: ["abandoned_tasks": "\(abandoned)"])
+        try outcome.get()
+    }
+
+    private static func openNode(
+        _ directory: DataDirectory,
+        _ engine: RocksEngine,
+        _ environment: Environment,
+        _ configuration: NodeConfiguration
+    ) async throws -> StorageNode {
+        do {
+            return try await StorageNode.open(
+                disk: try FileDirectory.open(directory.chunks),
+                engine: engine,
+                environment: environment,
+                settings: try configuration.storageNode(in: directory),
+                logger: Logger(label: "triolet.storage")
+            )
+        } catch let error as StorageNodeError { throw Failure(unusable: directory.path, error) }
+    }
+
+    private static func openEngine(
+        _ directory: DataDirectory,
+        _ configuration: NodeConfiguration
+    ) async throws -> RocksEngine {
+        let path = directory.rows
+        let syncs = SyncInstruments(.rows)
+        var settings = RocksSettings(blockCacheBytes: configuration.rowCacheBytes)
+        settings.fit(reserveBytes: configuration.diskReserveBytes)
+        let ballast = directory.ballast
+        // Opening replays the write-ahead log, which must not block an event loop.
+        let opened = await WorkerThreads.shared.run { [settings] in
+            defer { ballast.restore() }
+            return Result { () throws(EngineError) in
+                try RocksEngine(
+                    path: path,
+                    settings: settings,
+                    makeRoom: { ballast.makeRoom(for: $0) },
+                    onSync: { syncs.synced(writes: $0) }
+                )
+            }
+        }
+        switch opened {
+        case .success(let engine): return engine
+        case .failure(let error): throw Failure(unusable: path, error)
+        }
+    }
+
+    /// Adds the setting and the address to errors of `start`.
+    private static func bound<Server>(
+        _ name: String,
+        _ address: SocketName,
+        _ start: () async throws -> Server
+    ) async throws -> Server {
+        do { return try await start() } catch {
+            throw Failure("cannot listen on \(name).listen, \(address): \(PlainError.text(error))")
+        }
+    }
+}
+
+extension Result where Failure == any Error {
+    /// What `body` returns or throws.
+    init(_ body: () async throws -> Success) async {
+        do { self = .success(try await body()) } catch { self = .failure(error) }
+    }
+}
+
+extension Layout {
+    /// The address of a node's peer port; nil if the node is not in the layout.
+    func address(of node: NodeID) -> String? {
+        self.record.nodes.first { $0.id == node }?.address
+    }
+}

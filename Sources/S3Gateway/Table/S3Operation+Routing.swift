@@ -1,0 +1,78 @@
+import HTTPServer
+import NIOHTTP1
+import S3Protocol
+
+extension S3Operation {
+    /// All operations but ``preflight``, which answers on every path; the most frequent come first.
+    static let all: [S3Operation] = Self.ofObjects + Self.ofUploads + Self.ofBuckets + BucketDocumentType.all.flatMap(\.operations)
+
+    private static let withoutSubresource = Self.all.filter { $0.route.subresource == nil }
+    private static let bySubresource = Dictionary(grouping: Self.all, by: \.route.subresource)
+    /// The query parameters that select an operation, here or in S3.
+    static let subresources = Subresource.all.union(Self.all.compactMap(\.route.subresource))
+
+    /// Finds the operation of a request, and checks the names of its parameters.
+    ///
+    /// - Throws: `NotImplemented`, `MethodNotAllowed` or `InvalidArgument`.
+    static func route(
+        _ method: HTTPMethod,
+        to resource: RequestResource,
+        target: borrowing RequestTarget,
+        headers: borrowing [HeaderField]
+    ) throws(S3Error) -> S3Operation {
+        if method.isOptions { return .preflight }
+        let copySource = headers.first("x-amz-copy-source")
+        var route = Route(resource: resource.kind, method: method, subresource: try Self.subresource(of: target))
+        if route.subresource == nil, route.resource != .object {
+            guard route.resource == .bucket || method == .GET else {
+                throw .methodNotAllowed(method.rawValue, "SERVICE")
+            }
+            if route.resource == .bucket, method == .GET, let type = target["list-type"] {
+                guard type == "2" else {
+                    throw .invalidArgument("Invalid List Type specified", "list-type", type)
+                }
+                route.variant = .listV2
+            }
+        }
+        var copy = route
+        copy.variant = .copy
+        guard let operation = (copySource == nil ? nil : Self.find(copy)) ?? Self.find(route) else {
+            throw Subresource.missing(method, resource, route.subresource)
+        }
+        if let copySource, operation.route.variant != .copy {
+            throw .invalidArgument("You can only specify a copy source header for copy requests.", "x-amz-copy-source", copySource)
+        }
+        for item in target.query where item.name != route.subresource {
+            try operation.check(item, method: method)
+        }
+        return operation
+    }
+
+    private static func find(_ route: Route) -> S3Operation? {
+        let candidates = route.subresource == nil ? Self.withoutSubresource : Self.bySubresource[route.subresource]
+        return candidates?.first {
+            $0.route.resource == route.resource && $0.route.variant == route.variant && $0.route.method == route.method
+        }
+    }
+
+    /// The parameter that selects the operation; nil if there is none.
+    private static func subresource(of target: RequestTarget) throws(S3Error) -> String? {
+        guard !target.query.isEmpty else { return nil }
+        let subresources = target.query.map(\.name).filter { Self.subresources.contains($0) }
+        guard Set(subresources).count <= 1 || subresources.contains("uploadId") else {
+            throw .notImplemented("The combination \(subresources.joined(separator: " and "))")
+        }
+        // GetPart has `part` and `uploadId`.
+        return ["part", "uploadId"].first { subresources.contains($0) } ?? subresources.first
+    }
+}
+
+extension RequestResource {
+    fileprivate var kind: S3Operation.Route.Resource {
+        switch self {
+        case .service: .service
+        case .bucket: .bucket
+        case .object: .object
+        }
+    }
+}
