@@ -1,18 +1,21 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-/// The library of libFuzzer to link `triolet-fuzz` with; nil in every build but that of
-/// `cluster/fuzz`, which instruments all our modules.
-let fuzzer = Context.environment["TRIOLET_FUZZER"]
+/// What is built: the variable `TRIOLET_BUILD` selects it, and everything is built without it.
+///
+///     core            the layer Core and its tests, without any other package: `cluster/core`
+///     simulation      the simulation and the tests that it speeds up, with assertions in release builds
+///     unsimulated     all the rest, so that `cluster/test` compiles no test twice
+///     fuzzer:LIBRARY  `triolet-fuzz`, linked with this library of libFuzzer: `cluster/fuzz`
+let build = Context.environment["TRIOLET_BUILD"] ?? ""
+let isSimulated = build == "simulation"
+let fuzzer = build.hasPrefix("fuzzer:") ? String(build.dropFirst("fuzzer:".count)) : nil
 
 let instruments: [SwiftSetting] =
     fuzzer == nil ? [] : [.unsafeFlags(["-sanitize=address,fuzzer", "-enable-testing"])]
 
-/// Builds the simulation alone, and the tests that simulate whole clusters.
-let isSimulated = Context.environment["TRIOLET_SIMULATED"] != nil
-
 /// Injected bugs and assertions (docs/internals/testing.md): in debug builds, and in release builds
-/// with TRIOLET_SIMULATED set, for the simulation; never in the program that is shipped.
+/// of the simulation; never in the program that is shipped.
 let checks: [SwiftSetting] =
     isSimulated
     ? [
@@ -49,7 +52,7 @@ func module(
 
 func tests(
     _ name: String,
-    on modules: [String],
+    on modules: [String] = [],
     using products: [Target.Dependency] = []
 ) -> Target {
     .testTarget(
@@ -62,7 +65,7 @@ func tests(
 
 func tool(
     _ name: String,
-    on modules: [String],
+    on modules: [String] = [],
     using products: [Target.Dependency] = [],
     linked: [LinkerSetting] = []
 ) -> Target {
@@ -72,6 +75,14 @@ func tool(
         swiftSettings: settings,
         linkerSettings: linked
     )
+}
+
+/// Puts targets into their folders: `Sources/LAYER/NAME`, and `Tests/LAYER/NAME` for tests.
+func layer(_ name: String, _ targets: [Target]) -> [Target] {
+    for target in targets {
+        target.path = "\(target.type == .test ? "Tests" : "Sources")/\(name)/\(target.name)"
+    }
+    return targets
 }
 
 let nioCore = Target.Dependency.product(name: "NIOCore", package: "swift-nio")
@@ -102,236 +113,17 @@ let pinned: [Target.Dependency] = [
     .product(name: "Numerics", package: "swift-numerics"),
 ]
 
-/// The modules whose parsers of bytes from outside are fuzzed.
-let fuzzed: [Target.Dependency] = [
-    "StoreModel", "Register", "Content", "Wire", "S3Protocol", "Runtime", "PeerProtocol",
-    "Peering", "ChunkStore", "MetadataStore", "ObjectStore", "MetadataClient", "ChunkClient",
-    "Manifests", "Maintenance", "Membership", "Coordinator", "HTTPServer", "S3Gateway",
+/// The program that is shipped runs without a Swift installation.
+///
+/// The option `--static-swift-stdlib` would compile every package once more.
+let staticRuntime: [LinkerSetting] = [
+    .unsafeFlags(["-static-stdlib", "-l_FoundationCollections", "-l_FoundationCShims"], .when(configuration: .release))
 ]
 
-/// The same sources twice: a program that makes inputs up, and tests that replay those kept.
-let fuzzing: [Target] =
-    if let fuzzer {
-        [
-            .target(name: "CFuzzer", path: "Tests/CFuzzer"),
-            .executableTarget(
-                name: "triolet-fuzz",
-                dependencies: fuzzed + ["CFuzzer", nioCore, nioHTTP1],
-                path: "Tests/FuzzTests",
-                exclude: ["Corpus", "CorpusTests.swift"],
-                swiftSettings: settings,
-                linkerSettings: [
-                    .unsafeFlags(["-sanitize=address", "-Xlinker", fuzzer]),
-                    .linkedLibrary("stdc++"),
-                ]
-            ),
-        ]
-    } else {
-        [
-            .testTarget(
-                name: "FuzzTests",
-                dependencies: fuzzed + [nioCore, nioHTTP1],
-                exclude: ["Corpus", "Runner.swift"],
-                swiftSettings: settings
-            )
-        ]
-    }
+// MARK: Layers
 
-let package = Package(
-    name: "triolet",
-    products: [
-        .executable(name: "triolet", targets: ["triolet"])
-    ],
-    dependencies: [
-        .package(url: "https://github.com/apple/swift-nio", exact: "2.101.2"),
-        .package(url: "https://github.com/apple/swift-nio-ssl", exact: "2.37.6"),
-        .package(url: "https://github.com/apple/swift-log", exact: "1.16.2"),
-        .package(url: "https://github.com/apple/swift-metrics", exact: "2.13.0"),
-        .package(url: "https://github.com/apple/swift-argument-parser", exact: "1.8.2"),
-        .package(url: "https://github.com/swift-server/swift-service-lifecycle", exact: "2.13.0"),
-        .package(url: "https://github.com/HdrHistogram/hdrhistogram-swift", exact: "0.2.0"),
-        // What these need (`pinned`).
-        .package(url: "https://github.com/apple/swift-async-algorithms", exact: "1.1.4"),
-        .package(url: "https://github.com/apple/swift-atomics", exact: "1.3.0"),
-        .package(url: "https://github.com/apple/swift-collections", exact: "1.6.0"),
-        .package(url: "https://github.com/apple/swift-numerics", exact: "1.1.1"),
-    ],
-    targets: [
-        // The pure core.
-        module("StoreModel"),
-        module("Placement", on: ["StoreModel"]),
-        module("Register", on: ["StoreModel"]),
-        module("Content", on: ["Register", "StoreModel"]),
-        module("Wire", on: ["CChecksum", "CZlib", "StoreModel"], using: [nioCore]),
-        module("Cryptography", on: ["CLibcrypto", "CXxhash"]),
-        module("S3Protocol", on: ["Cryptography", "StoreModel"]),
-
-        // The environment of simulated code, and its production implementation.
-        module("Runtime", on: ["StoreModel"], using: [nioCore, logging, metrics]),
-        module(
-            "Peering",
-            on: ["Cryptography", "Runtime", "StoreModel", "Wire"],
-            using: [nioCore, nioPosix, logging, metrics]
-        ),
-        module("Platform", on: ["CPlatform", "Runtime"], using: [nioCore, nioPosix]),
-
-        module(
-            "PeerProtocol",
-            on: ["Placement", "Register", "Runtime", "StoreModel", "Wire"],
-            using: [nioCore]
-        ),
-
-        // A node.
-        module("ChunkStore", on: ["Runtime", "StoreModel", "Wire"], using: [nioCore, logging]),
-        module(
-            "MetadataStore",
-            on: ["CRocksDB", "CRocksReads", "Register", "Runtime", "StoreModel", "Wire"],
-            using: [nioPosix, logging]
-        ),
-        module(
-            "StorageNode",
-            on: [
-                "ChunkStore", "Cryptography", "MetadataStore", "PeerProtocol", "Placement",
-                "Register", "Runtime", "StoreModel", "Wire",
-            ],
-            using: [nioCore, logging, metrics]
-        ),
-        // A coordinator: from the API that the gateway calls down to the nodes.
-        module("ObjectStore", on: ["Content", "StoreModel"], using: [nioCore]),
-        module(
-            "MetadataClient",
-            on: [
-                "Content", "ObjectStore", "PeerProtocol", "Placement", "Register", "Runtime",
-                "StoreModel",
-            ],
-            using: [logging, metrics]
-        ),
-        module(
-            "ChunkClient",
-            on: [
-                "Cryptography", "ObjectStore", "PeerProtocol", "Placement", "Runtime", "StoreModel",
-                "Wire",
-            ],
-            using: [nioCore, logging, metrics]
-        ),
-        module(
-            "Manifests",
-            on: [
-                "ChunkClient", "Content", "MetadataClient", "ObjectStore", "PeerProtocol",
-                "Placement", "Register", "Runtime", "StoreModel",
-            ],
-            using: [logging, metrics]
-        ),
-        module(
-            "Maintenance",
-            on: [
-                "ChunkClient", "Content", "Manifests", "MetadataClient", "ObjectStore",
-                "PeerProtocol", "Placement", "Register", "Runtime", "StoreModel",
-            ],
-            using: [logging, metrics]
-        ),
-        module(
-            "Membership",
-            on: [
-                "ChunkClient", "Content", "Maintenance", "Manifests", "MetadataClient",
-                "ObjectStore", "PeerProtocol", "Placement", "Register", "Runtime", "StoreModel",
-            ],
-            using: [logging]
-        ),
-        module(
-            "Coordinator",
-            on: [
-                "ChunkClient", "Content", "Cryptography", "Maintenance", "Manifests", "Membership",
-                "MetadataClient", "ObjectStore", "PeerProtocol", "Placement", "Register", "Runtime",
-                "StoreModel",
-            ],
-            using: [nioCore, logging, metrics]
-        ),
-
-        module(
-            "Salvage",
-            on: [
-                "ChunkStore", "Content", "Coordinator", "MetadataClient", "MetadataStore",
-                "ObjectStore", "Placement", "Runtime", "StoreModel",
-            ],
-            using: [nioCore]
-        ),
-
-        // What users meet.
-        module(
-            "HTTPServer",
-            on: ["Runtime", "StoreModel"],
-            using: [nioCore, nioPosix, nioHTTP1, logging, lifecycle]
-        ),
-        module(
-            "S3Gateway",
-            on: [
-                "CChecksum", "CZlib", "Cryptography", "HTTPServer", "ObjectStore", "Runtime",
-                "S3Protocol", "StoreModel",
-            ],
-            using: [nioCore, nioHTTP1, logging, metrics, lifecycle]
-        ),
-        module(
-            "AdminAPI",
-            on: ["HTTPServer", "Runtime", "S3Protocol"],
-            using: [nioCore, nioHTTP1, logging, coreMetrics, lifecycle]
-        ),
-        module("S3Client", on: ["S3Protocol"], using: [nioCore, nioPosix, nioHTTP1]),
-        module(
-            "LoadGenerator",
-            on: ["Cryptography", "Platform", "S3Protocol", "StoreModel", "Wire"],
-            using: [histogram]
-        ),
-        tool(
-            "triolet",
-            on: [
-                "AdminAPI", "ChunkClient", "ChunkStore", "Content", "Coordinator", "Cryptography",
-                "HTTPServer", "LoadGenerator", "Maintenance", "Membership", "MetadataClient",
-                "MetadataStore", "ObjectStore", "PeerProtocol", "Peering", "Placement", "Platform",
-                "Runtime", "S3Client", "S3Gateway", "S3Protocol", "Salvage", "StorageNode",
-                "StoreModel",
-                "CYAML",
-            ],
-            using: [
-                nioCore, nioPosix, nioHTTP1, nioSSL, logging, metrics, lifecycle, unixSignals,
-                arguments,
-            ] + pinned,
-            // The program that is shipped runs without a Swift installation. The option
-            // `--static-swift-stdlib` would compile every package once more.
-            linked: [
-                .unsafeFlags(
-                    ["-static-stdlib", "-l_FoundationCollections", "-l_FoundationCShims"],
-                    .when(configuration: .release)
-                )
-            ]
-        ),
-
-        // The proof.
-        module("SimulatedRuntime", on: ["Runtime", "StoreModel"], using: [nioCore]),
-        module(
-            "Simulation",
-            on: [
-                "ChunkClient", "ChunkStore", "Content", "Coordinator", "Cryptography",
-                "Maintenance", "Manifests", "Membership", "MetadataClient", "MetadataStore",
-                "ObjectStore", "PeerProtocol", "Placement", "Register", "Runtime",
-                "SimulatedRuntime", "StorageNode", "StoreModel", "Wire",
-            ],
-            using: [nioCore, logging]
-        ),
-        tool("triolet-sim", on: ["Placement", "Simulation"], using: [arguments]),
-
-        .executableTarget(
-            name: "triolet-chaos",
-            dependencies: [
-                "S3Client", "S3Protocol", "Simulation", "SimulatedRuntime", arguments, nioCore,
-                nioPosix, nioHTTP1,
-            ],
-            path: "Tests/Chaos",
-            exclude: ["clock", "scenarios"],
-            swiftSettings: settings
-        ),
-
-        // C.
+/// C code, and the libraries of the system.
+let c = layer("C", [
         .target(name: "CChecksum"),
         .target(name: "CPlatform"),
         .target(name: "CRocksReads", linkerSettings: [.linkedLibrary("rocksdb")]),
@@ -357,130 +149,95 @@ let package = Package(
         ),
         .systemLibrary(name: "CRocksDB", providers: [.apt(["librocksdb-dev"])]),
 
-        // Tests.
+])
+
+// MARK: Tests across layers
+
+let support: [Target] = [
         .target(
             name: "TestSupport",
             dependencies: ["StoreModel"],
-            path: "Tests/TestSupport",
+            path: "Tests/Support/TestSupport",
             swiftSettings: settings
         ),
         .target(
             name: "EventLoopSupport",
             dependencies: [nioCore],
-            path: "Tests/EventLoopSupport",
+            path: "Tests/Support/EventLoopSupport",
             swiftSettings: settings
         ),
-        tests("StoreModelTests", on: ["StoreModel", "TestSupport"]),
-        tests("CryptographyTests", on: ["Cryptography"]),
-        tests("PlacementTests", on: ["Placement", "StoreModel", "TestSupport"]),
-        tests("RegisterTests", on: ["Register", "StoreModel", "TestSupport"]),
-        tests("ContentTests", on: ["Content", "Register", "StoreModel", "TestSupport"]),
-        tests("WireTests", on: ["StoreModel", "TestSupport", "Wire"], using: [nioCore]),
-        tests(
-            "PeerProtocolTests",
-            on: ["PeerProtocol", "Register", "Runtime", "StoreModel", "TestSupport", "Wire"],
-            using: [nioCore]
-        ),
-        tests("S3ProtocolTests", on: ["Cryptography", "S3Protocol", "StoreModel", "TestSupport"]),
-        tests(
-            "PeeringTests",
-            on: ["EventLoopSupport", "Peering", "Runtime", "StoreModel", "TestSupport", "Wire"],
-            using: [nioCore, nioPosix, nioEmbedded, logging, metrics]
-        ),
-        tests("RuntimeTests", on: ["Runtime"], using: [logging]),
-        tests(
-            "PlatformTests",
-            on: ["EventLoopSupport", "Platform", "Runtime", "TestSupport"],
-            using: [nioCore, nioPosix]
-        ),
-        tests(
-            "SimulatedRuntimeTests",
-            on: ["Runtime", "SimulatedRuntime", "StoreModel"],
-            using: [nioCore]
-        ),
-        tests(
-            "ChunkStoreTests",
-            on: [
-                "ChunkStore", "MetadataStore", "Platform", "Runtime", "SimulatedRuntime",
-                "StoreModel", "TestSupport", "Wire",
+        .executableTarget(
+            name: "triolet-chaos",
+            dependencies: [
+                "S3Client", "S3Protocol", "Simulation", "SimulatedRuntime", arguments, nioCore,
+                nioPosix, nioHTTP1,
             ],
-            using: [nioCore]
+            path: "Tests/Chaos/triolet-chaos",
+            exclude: ["clock", "scenarios"],
+            swiftSettings: settings
         ),
-        tests(
-            "MetadataStoreTests",
-            on: [
-                "MetadataStore", "Platform", "Register", "Runtime", "SimulatedRuntime",
-                "StoreModel", "TestSupport", "Wire",
-            ],
-            using: [nioCore]
-        ),
-        tests(
-            "StorageNodeTests",
-            on: [
-                "ChunkStore", "Cryptography", "MetadataStore", "PeerProtocol", "Placement",
-                "Register", "Runtime", "SimulatedRuntime", "StorageNode", "StoreModel", "Wire",
-            ],
-            using: [nioCore, logging]
-        ),
-        tests(
-            "CoordinatorTests",
-            on: [
-                "ChunkClient", "ChunkStore", "Content", "Coordinator", "Cryptography",
-                "Maintenance", "Manifests", "Membership", "MetadataClient", "MetadataStore",
-                "ObjectStore", "PeerProtocol", "Placement", "Register", "Runtime",
-                "Salvage", "SimulatedRuntime", "StorageNode", "StoreModel", "TestSupport", "Wire",
-            ],
-            using: [nioCore, logging]
-        ),
-        tests(
-            "S3GatewayTests",
-            on: [
-                "CChecksum", "CZlib", "Content", "Cryptography", "HTTPServer", "ObjectStore",
-                "Runtime", "S3Gateway", "S3Protocol", "StoreModel",
-            ],
-            using: [nioCore, nioPosix, nioHTTP1, nioSSL, nioEmbedded, logging, lifecycle]
-        ),
-        tests(
-            "AdminAPITests",
-            on: ["AdminAPI", "S3Client"],
-            using: [nioCore, nioPosix, nioHTTP1, logging, coreMetrics]
-        ),
-        tests(
-            "LoadGeneratorTests",
-            on: ["LoadGenerator", "S3Protocol", "Wire"],
-            using: [nioCore, nioPosix, nioHTTP1]
-        ),
-        tests("S3ClientTests", on: ["S3Client"], using: [nioCore, nioPosix, nioHTTP1]),
-        tests(
-            "TrioletTests",
-            on: [
-                "AdminAPI", "Coordinator", "LoadGenerator", "Maintenance", "Placement", "Runtime",
-                "S3Gateway", "StoreModel", "TestSupport", "triolet",
-            ],
-            using: [nioCore, logging, arguments]
-        ),
-        tests("SimulationTests", on: ["Placement", "SimulatedRuntime", "Simulation"]),
-        tests("ChaosTests", on: ["triolet-chaos"], using: [nioCore, nioPosix]),
-        tests("HouseTests", on: []),
-    ] + fuzzing
+] + layer("Chaos", [tests("ChaosTests", on: ["triolet-chaos"], using: [nioCore, nioPosix])])
++ layer("House", [tests("HouseTests")])
+
+/// The modules whose parsers of bytes from outside are fuzzed.
+let fuzzed: [Target.Dependency] = [
+    "StoreModel", "Register", "Content", "Wire", "S3Protocol", "Runtime", "PeerProtocol",
+    "Peering", "ChunkStore", "MetadataStore", "ObjectStore", "MetadataClient", "ChunkClient",
+    "Manifests", "Maintenance", "Membership", "Coordinator", "HTTPServer", "S3Gateway",
+]
+
+/// The same sources twice: a program that makes inputs up, and tests that replay those kept.
+let fuzzing: [Target] =
+    if let fuzzer {
+        [
+            .target(name: "CFuzzer", path: "Tests/Fuzz/CFuzzer"),
+            .executableTarget(
+                name: "triolet-fuzz",
+                dependencies: fuzzed + ["CFuzzer", nioCore, nioHTTP1],
+                path: "Tests/Fuzz/FuzzTests",
+                exclude: ["Corpus", "CorpusTests.swift"],
+                swiftSettings: settings,
+                linkerSettings: [
+                    .unsafeFlags(["-sanitize=address", "-Xlinker", fuzzer]),
+                    .linkedLibrary("stdc++"),
+                ]
+            ),
+        ]
+    } else {
+        [
+            .testTarget(
+                name: "FuzzTests",
+                dependencies: fuzzed + [nioCore, nioHTTP1],
+ path: "Tests/Fuzz/FuzzTests",
+ exclude: ["Corpus", "Runner.swift"],
+                swiftSettings: settings
+            )
+        ]
+    }
+
+let package = Package(
+    name: "triolet",
+    products: [
+        .executable(name: "triolet", targets: ["triolet"])
+    ],
+    dependencies: [
+        .package(url: "https://github.com/apple/swift-nio", exact: "2.101.2"),
+        .package(url: "https://github.com/apple/swift-nio-ssl", exact: "2.37.6"),
+        .package(url: "https://github.com/apple/swift-log", exact: "1.16.2"),
+        .package(url: "https://github.com/apple/swift-metrics", exact: "2.13.0"),
+        .package(url: "https://github.com/apple/swift-argument-parser", exact: "1.8.2"),
+        .package(url: "https://github.com/swift-server/swift-service-lifecycle", exact: "2.13.0"),
+        .package(url: "https://github.com/HdrHistogram/hdrhistogram-swift", exact: "0.2.0"),
+        // What these need (`pinned`).
+        .package(url: "https://github.com/apple/swift-async-algorithms", exact: "1.1.4"),
+        .package(url: "https://github.com/apple/swift-atomics", exact: "1.3.0"),
+        .package(url: "https://github.com/apple/swift-collections", exact: "1.6.0"),
+        .package(url: "https://github.com/apple/swift-numerics", exact: "1.1.1"),
+    ],
+    targets: [c, core, base, peer, storage, cluster, api, program, simulation, support, fuzzing].flatMap { $0 }
 )
 
-// Micro-benchmarks, which nothing needs to be built or tested: docs/reports/performance.md.
-if Context.environment["TRIOLET_BENCHMARKS"] != nil {
-    package.targets.append(
-        .executableTarget(
-            name: "triolet-benchmarks",
-            dependencies: [
-                "StoreModel", "Register", "Wire", "S3Protocol", "Runtime", "Platform",
-                "ChunkStore", "MetadataStore", "ObjectStore", "MetadataClient", "Coordinator",
-                "S3Gateway", nioCore, nioPosix,
-                nioHTTP1, nioEmbedded, "Cryptography", lifecycle, unixSignals, logging,
-            ],
-            path: "Tests/Benchmarks",
-            swiftSettings: settings
-        )
-    )
-}
+// MARK: Partial builds
 
 /// Tests that run several times as fast with optimized modules.
 let optimizedTests: Set = [
@@ -489,30 +246,18 @@ let optimizedTests: Set = [
     "CoordinatorTests", "SimulationTests",
 ]
 
-// What these and the simulation need: `cluster/test simulation`, in release builds.
-if isSimulated {
-    let others: Set = [
-        "HTTPServer", "S3Protocol", "S3Gateway", "AdminAPI", "S3Client", "LoadGenerator",
-        "Peering", "EventLoopSupport", "triolet", "triolet-chaos",
-    ]
-    package.products = []
-    package.targets.removeAll { target in
-        others.contains(target.name)
-            || target.type == .test && !optimizedTests.contains(target.name)
-    }
-}
-
-// All the rest, so that `cluster/test` compiles no test twice.
-if Context.environment["TRIOLET_UNSIMULATED"] != nil {
-    package.targets.removeAll { optimizedTests.contains($0.name) || $0.name == "triolet-sim" }
-}
-
-// The pure core and its tests, without any other package: `cluster/core`.
-if Context.environment["TRIOLET_CORE"] != nil {
-    let core: Set = ["StoreModel", "Placement", "Register", "Content"]
+switch build {
+case "core":
+    let names = Set(core.map(\.name) + ["TestSupport"])
     package.products = []
     package.dependencies = []
-    package.targets.removeAll { target in
-        target.name != "TestSupport" && !core.contains { [$0, $0 + "Tests"].contains(target.name) }
-    }
+    package.targets.removeAll { !names.contains($0.name) }
+case "simulation":
+    let others = Set((api + program).map(\.name) + ["Peering", "EventLoopSupport", "triolet-chaos"]).subtracting(["Node"])
+    package.products = []
+    package.targets.removeAll { others.contains($0.name) || $0.type == .test && !optimizedTests.contains($0.name) }
+case "unsimulated":
+    package.targets.removeAll { optimizedTests.contains($0.name) || $0.name == "triolet-sim" }
+default:
+    precondition(build.isEmpty || fuzzer != nil, "TRIOLET_BUILD has an unknown value: \(build)")
 }

@@ -12,17 +12,14 @@ import argparse
 import os
 import shutil
 import statistics
-import sys
 import tempfile
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).parent.parent / "clients"))
-
-from cluster import QUIET, Cluster  # noqa: E402
-from fast import FastClient  # noqa: E402
+from lib.cluster import QUIET, Cluster
+from lib.fast import FastClient
 
 MIB, GIB = 1 << 20, 1 << 30
 BUCKET = "bench"

@@ -14,9 +14,7 @@ import time
 from pathlib import Path
 
 REPOSITORY = Path(__file__).resolve().parents[2]
-sys.path.append(str(REPOSITORY / "cluster" / "clients"))
-
-from fast import FastClient  # noqa: E402
+from lib.fast import FastClient
 
 BINARY = os.environ.get("TEST_BINARY", str(REPOSITORY / ".build/release/triolet"))
 SEAWEEDFS_VERSION = "4.48"

@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from cluster import code, started
+from lib.cluster import code, started
 
 MIB = 1 << 20
 

@@ -3,8 +3,8 @@
 import itertools
 
 import pytest
-from cluster import content
-from drivers import DRIVERS
+from lib.cluster import content
+from lib.drivers import DRIVERS
 
 # Below the multipart thresholds of the clients.
 OBJECTS = {

@@ -5,7 +5,7 @@ import time
 
 import pytest
 
-from cluster import QUIET, content, digest, started
+from lib.cluster import QUIET, content, digest, started
 
 MEBIBYTE = 1 << 20
 

@@ -6,8 +6,8 @@ import tempfile
 import pytest
 from boto3.s3.transfer import TransferConfig
 
-from cluster import QUIET, content, digest, started
-from drivers import AwsCli
+from lib.cluster import QUIET, content, digest, started
+from lib.drivers import AwsCli
 from test_copy import MEBIBYTE, Spent, moved
 
 

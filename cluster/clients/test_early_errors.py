@@ -9,8 +9,8 @@ import io
 import pytest
 import urllib3
 from botocore.exceptions import ClientError
-from cluster import content, digest, started, wait_until
-from faults import paused
+from lib.cluster import content, digest, started, wait_until
+from lib.faults import paused
 from minio import Minio
 from minio.commonconfig import CopySource
 from minio.error import S3Error, ServerError

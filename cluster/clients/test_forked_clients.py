@@ -6,8 +6,8 @@ import uuid
 
 import pytest
 
-from cluster import code, started
-from fast import FastClient
+from lib.cluster import code, started
+from lib.fast import FastClient
 
 # Each task runs in a new child of a process that has used the SDK, and so repeats the ids of the others.
 MOVER = """

@@ -5,7 +5,7 @@ import uuid
 
 import pytest
 
-from cluster import code
+from lib.cluster import code
 
 PUBLIC, GOOD, EVIL = {"ACL": "public-read"}, {"Tagging": "class=good"}, {"Tagging": "class=evil"}
 REQUIRES_TAG = ("Deny", "s3:PutObject", "target", {"StringNotEquals": {"s3:RequestObjectTag/class": "good"}})

@@ -13,9 +13,9 @@ from botocore.auth import SigV4Auth
 from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
 from botocore.exceptions import BotoCoreError, ClientError
-from cluster import content, digest, started
-from drivers import DRIVERS
-from faults import StandStill, repeat
+from lib.cluster import content, digest, started
+from lib.drivers import DRIVERS
+from lib.faults import StandStill, repeat
 
 MEBIBYTE = 1 << 20
 BUCKET = "late"

@@ -5,7 +5,7 @@ import time
 
 import pytest
 from botocore.exceptions import ClientError
-from cluster import content, started, wait_until
+from lib.cluster import content, started, wait_until
 
 DAY_SECONDS = 4
 MIB = 1 << 20

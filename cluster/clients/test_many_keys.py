@@ -11,8 +11,8 @@ import time
 from concurrent.futures import ProcessPoolExecutor
 
 import pytest
-from cluster import Cluster
-from fast import FastClient, Refused
+from lib.cluster import Cluster
+from lib.fast import FastClient, Refused
 
 KEYS = int(os.environ.get("MANY_KEYS", "3000"))
 # Directory for large runs: a million keys need about 1.5 GB.

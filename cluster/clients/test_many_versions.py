@@ -14,9 +14,9 @@ from concurrent.futures import ThreadPoolExecutor
 from statistics import median
 
 import pytest
-from cluster import content, started, wait_until
-from fast import FastClient
-from rows import change_rows
+from lib.cluster import content, started, wait_until
+from lib.fast import FastClient
+from lib.rows import change_rows
 
 COUNT = int(os.environ.get("MANY_VERSIONS", "1200"))
 BUCKET = "many"

@@ -9,8 +9,8 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from botocore.exceptions import ClientError
 from boto3.s3.transfer import TransferConfig
-from cluster import content, digest
-from drivers import DRIVERS
+from lib.cluster import content, digest
+from lib.drivers import DRIVERS
 from test_copy import Spent, moved
 
 MEBIBYTE = 1 << 20

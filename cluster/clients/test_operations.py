@@ -10,7 +10,7 @@ from functools import cached_property
 import botocore
 import pytest
 from botocore.exceptions import ClientError
-from cluster import started
+from lib.cluster import started
 from service_model import PAGE, ServiceModel, differences, read_table
 
 MODEL = ServiceModel.installed()

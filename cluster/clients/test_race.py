@@ -8,7 +8,7 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 
 from botocore.exceptions import BotoCoreError, ClientError, EndpointConnectionError
-from cluster import content
+from lib.cluster import content
 
 ROUNDS = int(os.environ.get("RACE_ROUNDS", "30"))
 CLIENTS = 64

@@ -5,7 +5,7 @@ import threading
 
 import pytest
 from botocore.exceptions import ClientError
-from cluster import QUICK, content, started, wait_until
+from lib.cluster import QUICK, content, started, wait_until
 
 BUCKET = "renames"
 MIB = 1 << 20

@@ -8,8 +8,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from botocore.exceptions import ClientError
-from fast import FastClient, Refused
-from lossy import LossyProxy
+from lib.fast import FastClient, Refused
+from lib.lossy import LossyProxy
 
 WRITERS = 32
 ROUNDS = int(os.environ.get("TEST_ROUNDS", 100))

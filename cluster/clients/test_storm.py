@@ -13,7 +13,7 @@ import time
 
 import pytest
 from botocore.exceptions import BotoCoreError, ClientError
-from cluster import Cluster, content, digest, wait_until
+from lib.cluster import Cluster, content, digest, wait_until
 
 SECONDS = int(os.environ.get("STORM_SECONDS", "24"))
 KILL_EVERY, DOWN_FOR = 10, 3

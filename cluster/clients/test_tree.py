@@ -3,8 +3,8 @@
 import random
 import subprocess
 
-from cluster import content
-from drivers import AwsCli
+from lib.cluster import content
+from lib.drivers import AwsCli
 
 FILES = 250
 

@@ -3,7 +3,7 @@ deleting the current version restores the previous one; nothing leaks."""
 
 import pytest
 from botocore.exceptions import ClientError
-from cluster import QUICK, content, started, wait_until
+from lib.cluster import QUICK, content, started, wait_until
 
 BUCKET = "versions"
 MIB = 1 << 20

@@ -9,7 +9,7 @@ from conftest import REPOSITORY, output
 
 @pytest.mark.parametrize("processor", ["max", "cortex-a53"])
 def test_checksums_of_arm64(tmp_path, processor):
-    sources = REPOSITORY / "Sources/CChecksum"
+    sources = REPOSITORY / "Sources/C/CChecksum"
     clang = Path(shutil.which("swift")).resolve().with_name("clang")
     objects = []
     for file in [*sources.glob("*.c"), Path(__file__).with_name("checksums.c")]:

@@ -6,7 +6,7 @@ import re
 from concurrent.futures import ThreadPoolExecutor
 from email.utils import parsedate_to_datetime
 
-from cluster import content
+from lib.cluster import content
 from world import CONTENT, MD5
 from raw import NAMESPACE
 

@@ -4,8 +4,8 @@ import random
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from cluster import content, digest
-from drivers import AwsCli, Rclone, S3cmd
+from lib.cluster import content, digest
+from lib.drivers import AwsCli, Rclone, S3cmd
 from minio import Minio
 from minio.commonconfig import ComposeSource, CopySource
 from mounts import S3fs

@@ -12,9 +12,9 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from botocore.exceptions import ConnectionClosedError
-from cluster import content, digest, wait_until
-from drivers import AwsCli
-from faults import StandStill, repeat
+from lib.cluster import content, digest, wait_until
+from lib.drivers import AwsCli
+from lib.faults import StandStill, repeat
 from mounts import S3fs
 
 MIB = 1 << 20

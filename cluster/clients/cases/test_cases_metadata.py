@@ -4,7 +4,7 @@ import base64
 import hashlib
 import zlib
 
-from cluster import content
+from lib.cluster import content
 from world import CONTENT
 
 REDUCED = "REDUCED_REDUNDANCY"

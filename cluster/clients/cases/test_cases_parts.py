@@ -5,7 +5,7 @@ import hashlib
 from concurrent.futures import ThreadPoolExecutor
 
 import boto3.s3.transfer
-from cluster import content
+from lib.cluster import content
 from world import CONTENT, MD5
 
 MIB = 1 << 20

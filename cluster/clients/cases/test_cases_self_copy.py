@@ -3,7 +3,7 @@
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-from cluster import content, wait_until
+from lib.cluster import content, wait_until
 from world import CONTENT, MD5
 
 ILLEGAL = (

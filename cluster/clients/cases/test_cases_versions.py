@@ -3,7 +3,7 @@
 import hashlib
 
 import pytest
-from cluster import content
+from lib.cluster import content
 from world import CONTENT, MD5
 
 MARKER = "The source of a copy request may not specifically refer to a delete marker by version id."

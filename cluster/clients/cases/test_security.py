@@ -5,7 +5,7 @@ import socket
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from cluster import digest
+from lib.cluster import digest
 from world import CONTENT
 
 

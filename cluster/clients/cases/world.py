@@ -3,7 +3,7 @@
 import itertools
 import time
 
-from cluster import QUICK, started, wait_until
+from lib.cluster import QUICK, started, wait_until
 from raw import Raw
 
 CONTENT = b"hello world"

@@ -9,10 +9,8 @@ from pathlib import Path
 
 import pytest
 
-sys.path.insert(0, str(Path(__file__).parent))
-
-from cluster import BINARY, started  # noqa: E402
-from store import Store  # noqa: E402
+from lib.cluster import BINARY, started
+from store import Store
 
 
 @pytest.fixture(scope="session")

@@ -5,7 +5,7 @@ import os
 import subprocess
 from pathlib import Path
 
-from cluster import content
+from lib.cluster import content
 
 MEBIBYTE = 1 << 20
 # Above the multipart threshold of clients, which is set to 5 MiB.

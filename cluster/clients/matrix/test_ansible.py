@@ -6,7 +6,7 @@ import sys
 from importlib.metadata import version
 
 import pytest
-from cluster import content, started
+from lib.cluster import content, started
 from store import LARGE, Program
 
 pytest.importorskip("ansible")

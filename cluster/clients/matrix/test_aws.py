@@ -7,7 +7,7 @@ import boto3
 import pytest
 from boto3.s3.transfer import TransferConfig
 from botocore.exceptions import ClientError
-from cluster import content
+from lib.cluster import content
 from store import LARGE, MEBIBYTE, Program, make_tree, read_tree
 
 both = pytest.mark.parametrize("store", ["http", "https"], indirect=True)

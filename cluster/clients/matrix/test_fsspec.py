@@ -3,7 +3,7 @@
 from importlib.metadata import version
 
 import pytest
-from cluster import content
+from lib.cluster import content
 from store import LARGE, make_tree, read_tree
 
 s3fs = pytest.importorskip("s3fs")

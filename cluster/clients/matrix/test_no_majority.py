@@ -8,8 +8,8 @@ import subprocess
 
 import pytest
 from botocore.exceptions import ClientError
-from cluster import content, digest, started, wait_until
-from faults import paused
+from lib.cluster import content, digest, started, wait_until
+from lib.faults import paused
 
 BUCKET = "renames"
 SOURCE = content(5, 300_000)

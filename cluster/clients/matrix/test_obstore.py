@@ -3,13 +3,13 @@
 from importlib.metadata import version
 
 import pytest
-from cluster import content
+from lib.cluster import content
 from store import LARGE, make_tree
 
 obstore = pytest.importorskip("obstore")
 
-from obstore.exceptions import AlreadyExistsError, BaseError  # noqa: E402
-from obstore.store import S3Store  # noqa: E402
+from obstore.exceptions import AlreadyExistsError, BaseError
+from obstore.store import S3Store
 
 
 @pytest.mark.parametrize("store", ["http", "https"], indirect=True)

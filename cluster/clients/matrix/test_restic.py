@@ -4,7 +4,7 @@ import json
 import shutil
 
 import pytest
-from cluster import content
+from lib.cluster import content
 from store import Program, make_tree, read_tree
 
 

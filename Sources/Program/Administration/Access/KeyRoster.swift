@@ -1,0 +1,189 @@
+import Configuration
+import AdminAPI
+import StoreModel
+
+/// All valid access keys of a node: those of its settings and those of the cluster.
+///
+/// Resolves names and validates new keys.
+struct KeyRoster {
+    struct Settings: Sendable {
+        let rootKey: String
+        let users: [UsersFile.User]
+    }
+
+    /// Shortest valid prefix of an id.
+    private static let prefixMin = 4
+
+    private let settings: Settings
+    /// The root key, then those of the users file, then those of the cluster, each sorted by id.
+    let keys: [KeyReport]
+
+    init(_ settings: Settings, _ clusterKeys: [AccessKey]) {
+        self.settings = settings
+        let root = KeyReport(
+            id: settings.rootKey,
+            name: "",
+            user: Self.root(settings),
+            source: .root
+        )
+        var filed: [KeyReport] = []
+        for user in settings.users {
+            for key in user.keys where key.accessKey != root.id {
+                filed.append(
+                    KeyReport(id: key.accessKey, name: "", user: .init(user), source: .file)
+                )
+            }
+        }
+        filed.sort { $0.id < $1.id }
+        let known = Set(filed.map(\.id) + [root.id])
+        // Keys of the settings take precedence, as in the gateway.
+        let others = clusterKeys.filter { !known.contains($0.id) }.map(KeyReport.init)
+        self.keys = [root] + filed + others
+    }
+
+    private static func root(_ settings: Settings) -> KeyReport.User {
+        KeyReport.User(id: settings.rootKey, name: "root", account: "000000000000")
+    }
+
+    /// The user with an id as records store it; empty means root.
+    func user(_ recordID: String) -> KeyReport.User {
+        if recordID.isEmpty { return Self.root(self.settings) }
+        let known = self.users.first { $0.id == recordID }
+        return known ?? KeyReport.User(id: recordID, name: "", account: "")
+    }
+
+    /// The id under which records store the user with this name or canonical id.
+    ///
+    /// An id of the default form need not be known: the last key of its user may be deleted.
+    func recordID(ofUser name: String) throws(AdminError) -> String {
+        if name == "root" || name == self.settings.rootKey { return "" }
+        if let user = self.users.first(where: { $0.name == name || $0.id == name }) {
+            return user.id
+        }
+        guard Hexadecimal.bytes(name)?.count == 32 else {
+            throw AdminError(.unknown, "no such user: \(name) (list all with: triolet key list)")
+        }
+        return name
+    }
+
+    private var users: [KeyReport.User] {
+        self.settings.users.map(KeyReport.User.init) + self.keys.map(\.user)
+    }
+
+    /// The key with this id, or with this unique prefix of its id.
+    func key(_ name: String) throws(AdminError) -> KeyReport {
+        if let key = self.keys.first(where: { $0.id == name }) { return key }
+        let found = self.keys.filter {
+            name.utf8.count >= Self.prefixMin && $0.id.hasPrefix(name)
+        }
+        guard let key = found.first else {
+            throw AdminError(.unknown, "no such key: \(name) (list all with: triolet key list)")
+        }
+        guard found.count == 1 else {
+            let ids = found.map(\.id).joined(separator: ", ")
+            throw AdminError(.conflict, "ambiguous key \(name) (matches \(ids))")
+        }
+        return key
+    }
+
+    /// Validates a new key; `generated` is the default of its id and secret.
+    func newKey(
+        _ request: KeyRequest,
+        generated: (accessKey: String, secretKey: Secret)
+    ) throws(AdminError) -> AccessKey {
+        guard (request.accessKey == nil) == (request.secretKey == nil) else {
+            throw AdminError(.invalid, "access_key and secret_key need each other")
+        }
+        let id = request.accessKey ?? generated.accessKey
+        let secret = request.secretKey ?? generated.secretKey.text
+        guard AccessKey.isID(id), AccessKey.isSecret(secret) else {
+            throw AdminError(
+                .invalid,
+                "invalid key (access key: 3 to 128 letters, digits, dots, hyphens and underscores;"
+                    + " secret key: 8 to 128 printable characters)"
+            )
+        }
+        guard AccessKey.isLabel(request.name ?? "") else {
+            throw AdminError(.invalid, "invalid name (expected 1 to 64 bytes)")
+        }
+        if let key = self.keys.first(where: { $0.id == id }) { throw Self.taken(key) }
+        return AccessKey(
+            id: id,
+            secret: SecretText(secret),
+            user: try self.newUser(request, of: id),
+            label: request.name ?? ""
+        )
+    }
+
+    static func taken(_ key: KeyReport) -> AdminError {
+        let reason =
+            switch key.source {
+            case .root: "it is the root key"
+            case .file: "it is in the users file"
+            case .cluster: "delete it first or choose another"
+            }
+        return AdminError(.conflict, "the access key \(key.id) already exists: \(reason)")
+    }
+
+    private func newUser(
+        _ request: KeyRequest,
+        of id: String
+    ) throws(AdminError) -> KeyUser {
+        let name = request.user ?? request.name ?? id
+        guard name != "root" else {
+            throw AdminError(.invalid, "the key of the root user is the setting root.access_key")
+        }
+        if let user = self.users.first(where: { $0.name == name }) {
+            guard request.user != nil else {
+                throw AdminError(
+                    .conflict,
+                    "the user \(name) already exists (pass user for a further key of this user)"
+                )
+            }
+            return KeyUser(id: user.id, name: user.name, account: user.account)
+        }
+        guard Self.isNewName(name) else {
+            throw AdminError(
+                .invalid,
+                "invalid user name (expected 1 to 64 letters, digits and +=,.@_-)"
+            )
+        }
+        let made = UsersFile.identity(of: name)
+        if let other = self.users.first(where: { $0.id == made.id || $0.account == made.account }) {
+            throw AdminError(
+                .conflict,
+                "the user \(other.name) has the same id or account: choose another name"
+            )
+        }
+        return KeyUser(id: made.id, name: name, account: made.account)
+    }
+
+    /// Source: AWS Identity and Access Management, CreateUser.
+    private static func isNewName(_ name: String) -> Bool {
+        KeyUser.isName(name) && name != "anonymous"
+            && name.utf8.allSatisfy { byte in
+                switch byte {
+                case 0x30...0x39, 0x41...0x5A, 0x61...0x7A: true
+                default: "+=,.@_-".utf8.contains(byte)
+                }
+            }
+    }
+}
+
+extension KeyReport {
+    init(_ key: AccessKey) {
+        self.init(
+            id: key.id,
+            name: key.label,
+            user: User(id: key.user.id, name: key.user.name, account: key.user.account),
+            source: .cluster,
+            created: Double(key.created.microseconds) / 1e6
+        )
+    }
+}
+
+extension KeyReport.User {
+    init(_ user: UsersFile.User) {
+        self.init(id: user.id, name: user.name, account: user.account)
+    }
+}

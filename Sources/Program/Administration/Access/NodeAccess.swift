@@ -1,0 +1,114 @@
+import Configuration
+import AdminAPI
+import Content
+import Coordinator
+import ObjectStore
+import StoreModel
+
+/// Access keys, grants and buckets of the cluster, for the admin port.
+struct NodeAccess: Sendable {
+    let store: Coordinator
+    let settings: KeyRoster.Settings
+
+    func keys() async throws(AdminError) -> KeyList {
+        KeyList(keys: try await self.roster().keys)
+    }
+
+    func key(_ name: String) async throws(AdminError) -> KeyReport {
+        let roster = try await self.roster()
+        var key = try roster.key(name)
+        guard key.source != .root else { return key }
+        let buckets = try await self.mapErrors { () throws(ClusterError) in
+            try await self.store.bucketsWithDocuments()
+        }
+        key.grants = buckets.flatMap { bucket in
+            Self.grants(of: bucket, roster).filter { $0.user.id == key.user.id }
+        }
+        return key
+    }
+
+    func createKey(_ request: KeyRequest) async throws(AdminError) -> NewKey {
+        let key = try await self.roster().newKey(
+            request,
+            generated: (RootKeyFile.newAccessKey(), SecretFile.random(40))
+        )
+        let outcome = try await self.mapErrors { () throws(ClusterError) in
+            try await self.store.change(AccessKeysChange.create(key))
+        }
+        switch outcome {
+        case .created: break
+        case .idTaken: throw KeyRoster.taken(KeyReport(key))
+        case .userDiffers(let user):
+            throw AdminError(
+                .conflict,
+                "the user \(user.name) was created concurrently with another id or account: check"
+                    + " that the users file is the same on every node"
+            )
+        case .full, .absent, .deleted:
+            throw AdminError(
+                .conflict,
+                "too many keys (at most \(Limit.accessKeys)): delete some"
+            )
+        }
+        let made = try await self.roster().keys.first { $0.id == key.id } ?? KeyReport(key)
+        return NewKey(key: made, secretKey: key.secret.revealed)
+    }
+
+    func deleteKey(_ name: String) async throws(AdminError) -> KeyReport {
+        let key = try await self.roster().key(name)
+        switch key.source {
+        case .cluster: break
+        case .file:
+            throw AdminError(
+                .conflict,
+                "\(key.id) is in the users file: remove it there on every node and restart the"
+                    + " nodes"
+            )
+        case .root:
+            throw AdminError(.conflict, "\(key.id) is the root key: change root.access_key")
+        }
+        _ = try await self.mapErrors { () throws(ClusterError) in
+            try await self.store.change(AccessKeysChange.delete(id: key.id))
+        }
+        return key
+    }
+
+    func roster() async throws(AdminError) -> KeyRoster {
+        let keys = try await self.mapErrors { () throws(ClusterError) in
+            try await self.store.accessKeys()
+        }
+        return KeyRoster(self.settings, keys)
+    }
+
+    func mapErrors<Value: Sendable>(
+        _ work: () async throws(ClusterError) -> Value
+    ) async throws(AdminError) -> Value {
+        do throws(ClusterError) { return try await work() } catch { throw AdminError(error) }
+    }
+}
+
+extension AdminError {
+    init(_ error: ClusterError) {
+        switch error.code {
+        case .bucketNotFound:
+            self.init(.unknown, "no such bucket (list all with: triolet bucket list)")
+        case .bucketAlreadyOwned: self.init(.conflict, "the bucket already exists")
+        case .bucketNotEmpty:
+            self.init(
+                .conflict,
+                "the bucket is not empty: delete its objects, versions and multipart uploads first"
+            )
+        case .outcomeUnknown:
+            self.init(
+                .unavailable,
+                "the outcome is unknown: check it before a retry (triolet key list, triolet bucket"
+                    + " info)"
+            )
+        case .notReady where !error.detail.isEmpty:
+            self.init(.unavailable, "\(error.detail) (check with: triolet status)")
+        case .quorumUnavailable, .notReady:
+            self.init(.unavailable, "no quorum, nothing was changed (check with: triolet health)")
+        default: self.init(.unavailable, "nothing was changed, retry: \(error)")
+        }
+    }
+}

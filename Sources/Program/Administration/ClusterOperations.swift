@@ -1,0 +1,141 @@
+import Configuration
+import AdminAPI
+import Coordinator
+import FoundationEssentials
+import Placement
+import StorageNode
+import StoreModel
+
+/// Operations of the admin port that involve other nodes.
+struct ClusterOperations: Sendable {
+    /// Pause after a node has closed its connections, so that no two are without them at once.
+    private static let reconnectPause = Duration.milliseconds(300)
+
+    let relay: NodeRelay
+    let access: NodeAccess
+
+    private var admin: NodeAdmin { self.relay.monitor.admin }
+
+    /// This node alone until it has a layout.
+    private var members: [LayoutNode] {
+        guard let layout = self.admin.node.layouts.layout else {
+            return [self.admin.node.description]
+        }
+        let members = Set(layout.members)
+        return layout.record.nodes.filter { members.contains($0.id) }.sorted { $0.name < $1.name }
+    }
+
+    func status() async -> StatusReport {
+        let replies = await self.statuses()
+        guard let layout = self.admin.node.layouts.layout else {
+            return StatusReport(forming: self.admin.node.description, replies.values.first ?? nil)
+        }
+        let hasQuorum = FaultTolerance(of: layout, up: Set(replies.keys)).nodes >= 0
+        let sizes = hasQuorum ? try? await self.access.sizes() : nil
+        return StatusReport(layout, replies, sizes, now: Date().timeIntervalSince1970)
+    }
+
+    /// The status of each member that responds; nil if this release cannot read its report.
+    private func statuses() async -> [NodeID: NodeStatus?] {
+        await withTaskGroup(of: (NodeID, NodeStatus?)?.self) { group in
+            for node in self.members {
+                group.addTask {
+                    do throws(AdminError) {
+                        return (node.id, try await self.relay.send(.status, to: node) as NodeStatus)
+                    } catch {
+                        return error.kind == .unavailable ? nil : (node.id, nil)
+                    }
+                }
+            }
+            var replies: [NodeID: NodeStatus?] = [:]
+            for await case (let node, let status)? in group {
+                replies.updateValue(status, forKey: node)
+            }
+            return replies
+        }
+    }
+
+    func plan(_ request: LayoutChangeRequest) async throws(AdminError) -> PlanReport {
+        let (layout, change) = try await self.admin.resolve(request)
+        do throws(LayoutPlanError) {
+            return PlanReport(
+                Layout(try change.joint(after: layout.record)),
+                after: layout,
+                await self.statuses()
+            )
+        } catch {
+            throw AdminError(.invalid, "no valid layout with these nodes: \(error)")
+        }
+    }
+
+    func repairs(of node: String, starting work: RepairWork?) async throws(AdminError)
+        -> RepairReport
+    {
+        try await self.relay.send(.repairs(start: work), to: try self.member(node))
+    }
+
+    func copies(of node: String) async throws(AdminError) -> CopiesReport {
+        try await self.relay.send(.copies, to: try self.member(node))
+    }
+
+    private func member(_ name: String) throws(AdminError) -> LayoutNode {
+        try LayoutCandidates.find(name, in: self.members, "member")
+    }
+
+    // MARK: Secrets
+
+    func rotate(_ request: RotationRequest) async throws(AdminError) -> RotationReport {
+        let (members, challenge) = (self.members, SecretFile.random(32).text)
+        func execute(_ step: RotatingSecret.Step, _ fingerprint: String?, on node: LayoutNode)
+            async throws(AdminError) -> RotatingSecret.State
+        {
+            try await self.relay.send(
+                .secret(
+                    kind: request.secret,
+                    step: step,
+                    challenge: challenge,
+                    fingerprint: fingerprint
+                ),
+                to: node
+            )
+        }
+        var states: [RotatingSecret.State] = []
+        for node in members { states.append(try await execute(.check, nil, on: node)) }
+        try Self.check(states, of: members, request)
+        for node in members { _ = try await execute(.accept, states[0].fingerprint, on: node) }
+        for node in members {
+            _ = try await execute(.revoke, states[0].fingerprint, on: node)
+            if request.secret == .cluster { try? await Task.sleep(for: Self.reconnectPause) }
+        }
+        return RotationReport(
+            nodes: members.count,
+            changed: states.contains(where: \.isChanged),
+            previous: states[0].hasPrevious
+        )
+    }
+
+    private static func check(
+        _ states: [RotatingSecret.State],
+        of members: [LayoutNode],
+        _ request: RotationRequest
+    ) throws(AdminError) {
+        let groups = Dictionary(grouping: zip(members, states), by: \.1.fingerprint).values.map {
+            $0.map(\.0.name).joined(separator: ",")
+        }
+        guard groups.count == 1 else {
+            throw AdminError(
+                .conflict,
+                "nothing was changed: the files differ between "
+                    + groups.sorted().joined(separator: " and ")
+            )
+        }
+        guard request.secret == .root, request.force != true, states.contains(where: \.revokesUsed)
+        else { return }
+        throw AdminError(
+            .conflict,
+            "nothing was changed: clients may still use the secret that this revokes"
+                + " (repeat this once it has been unused for 5 minutes, or add --force)"
+        )
+    }
+
+}

@@ -1,0 +1,132 @@
+import Configuration
+import AdminAPI
+import ChunkStore
+import Coordinator
+import FoundationEssentials
+import Maintenance
+import Membership
+import Placement
+import Platform
+import StorageNode
+import StoreModel
+import Synchronization
+
+/// Samples the state of this node for `triolet status` and for metrics.
+final class NodeMonitor: Sendable {
+    private struct Trends {
+        var disk = DiskForecast()
+        var progress = ProgressMeter()
+    }
+
+    let admin: NodeAdmin
+    let secrets: [RotatingSecret]
+    private let certificateExpiry: @Sendable () -> Date?
+private let started = ContinuousClock.now
+    private let trends = Mutex(Trends())
+
+    private var configuration: NodeConfiguration { self.admin.startup.configuration }
+
+    init(_ admin: NodeAdmin, secrets: [RotatingSecret], certificateExpiry: @escaping @Sendable () -> Date?) {
+        self.admin = admin
+        self.secrets = secrets
+        self.certificateExpiry = certificateExpiry
+    }
+
+    func status() async -> NodeStatus {
+        var status = NodeStatus()
+        status.version = ProductVersion.text
+        if case .notReady(let reason) = await self.admin.readiness() { status.notReady = reason }
+        let now = (ContinuousClock.now - self.started) / .seconds(1)
+        if let space = await self.admin.node.heartbeats.diskSpace() {
+            status.reserveBytes = self.configuration.diskReserveBytes
+            status.reserveLeftBytes = min(space.freeBytes, self.configuration.diskReserveBytes)
+            let free = space.freeBytes - min(space.freeBytes, self.configuration.diskReserveBytes)
+            (status.diskBytes, status.freeBytes) = (space.sizeBytes, free)
+            status.fullAt = self.trends.withLock { $0.disk.secondsLeft(freeBytes: free, at: now) }
+                .map { $0 + Date().timeIntervalSince1970 }
+        }
+        let coordinator = self.admin.coordinator
+        let repair = coordinator.maintenance.repair.status
+        status.chunkBytes = self.admin.node.chunkStatistics.recordBytes
+        status.missingReplicas = max(
+            repair.last.underReplicated,
+            repair.oldestSeconds > 5 ? repair.waiting : 0
+        )
+        status.lostChunks = repair.givenUp + repair.lost
+        if let skew = coordinator.membership.clocks.skew, skew.level >= .skewed {
+            status.clockSkew = skew.seconds
+        }
+        status.certificateExpires = self.certificateExpiry()?.timeIntervalSince1970
+        status.differences = self.configuration.differences(
+            from: coordinator.layout,
+            as: self.admin.node.id
+        )
+        status.rotating = self.secrets.filter { $0.validCount > 1 }.map(\.kind)
+        let tasks = [self.migration(), self.repair(repair), self.scrub()].compactMap(\.self)
+        status.tasks = self.trends.withLock { $0.progress.measure(tasks, at: now) }
+        return status
+    }
+
+    // MARK: Tasks
+
+    private var name: String { self.configuration.node.name }
+
+    private func migration() -> TaskReport? {
+        guard let layout = self.admin.node.layouts.layout, layout.isJoint,
+            let progress = self.admin.coordinator.membership.progress
+        else { return nil }
+        let changed = layout.changedPartitions.count
+        let hasRows = progress.rowPartitions >= changed
+        var task = TaskReport(hasRows ? .migrateChunks : .migrateRows, on: self.name)
+        task.partitionsDone = hasRows ? progress.contentPartitions : progress.rowPartitions
+        task.partitions = hasRows ? Limit.partitions : changed
+        task.bytesDone = progress.bytes
+        task.waitsFor = progress.obstacle.map { obstacle in
+            if !obstacle.down.isEmpty {
+                return "nodes that are down: \(layout.names(of: obstacle.down))"
+            }
+            return obstacle.missingChunks > 0
+                ? "space or a source for \(obstacle.missingChunks) chunks"
+                : "a majority of each replica set"
+        }
+        return task
+    }
+
+    private func repair(_ status: RepairStatus) -> TaskReport? {
+        guard status.isRunning else { return nil }
+        var task = TaskReport(.repair, on: self.name)
+        (task.partitionsDone, task.partitions) = (status.partitions, Limit.partitions)
+        task.bytesDone = status.bytes
+        // Manifests are spread evenly.
+        if status.partitions > 0 {
+            task.bytes = status.bytes / UInt64(status.partitions) * UInt64(Limit.partitions)
+        }
+        return task
+    }
+
+    /// A scrub that was requested; the periodic one never ends.
+    private func scrub() -> TaskReport? {
+        let status = self.admin.coordinator.maintenance.repair.scrubStatus
+        guard status.isForced else { return nil }
+        var task = TaskReport(.scrub, on: self.name)
+        (task.bytesDone, task.bytes) = (status.passBytes, status.totalBytes)
+        return task
+    }
+}
+
+extension NodeConfiguration {
+    /// Options of `triolet layout set` for the settings that differ from the member in the layout.
+    func differences(from layout: LayoutRecord?, as node: NodeID) -> [String] {
+        guard let member = layout?.nodes.first(where: { $0.id == node && $0.capacityBytes > 0 })
+        else { return [] }
+        var options: [String] = []
+        if member.zone != self.node.zone { options.append("--zone \(self.node.zone)") }
+        if let bytes = self.node.capacityBytes, bytes != member.capacityBytes {
+            options.append("--capacity \(ByteSize.setting(bytes: bytes))")
+        }
+        if member.address != self.peer.advertise.description {
+            options.append("--address \(self.peer.advertise)")
+        }
+        return options
+    }
+}

@@ -1,0 +1,238 @@
+import Configuration
+import S3Protocol
+import AdminAPI
+import FoundationEssentials
+import Membership
+import Placement
+import StoreModel
+
+/// Derives the state of the cluster from the replies of its members.
+extension StatusReport {
+    /// A disk or a certificate that ends within this time is a warning, in seconds.
+    private static let notice = 14.0 * 86_400
+    /// A quota with this used share is a warning.
+    private static let quotaRatio = 0.9
+
+    /// `replies` has the members that respond; `now` is in seconds since 1970.
+    init(_ layout: Layout, _ replies: [NodeID: NodeStatus?], _ sizes: ClusterSizes?, now: Double) {
+        self.init()
+        self.epoch = layout.epoch
+        self.tolerance = ToleranceReport(FaultTolerance(of: layout, up: Set(replies.keys)))
+        self.nodes = zip(layout.record.nodes, layout.reports(up: Set(replies.keys))).filter {
+            $1.state != .left
+        }
+        .map { Node($1, replies[$0.id] ?? nil) }.sorted { $0.layout.name < $1.layout.name }
+        let tasks = self.nodes.flatMap { $0.status?.tasks ?? [] }
+        self.tasks =
+            (Self.migration(of: layout, tasks, replies).map { [$0] } ?? [])
+            + tasks.filter { !$0.isMigration }
+        self.usage = sizes.map { UsageReport($0.total) }
+        self.savedBytes = sizes?.savedBytes
+        self.warnings =
+            self.quorumWarnings() + self.nodes.flatMap { self.warnings(of: $0, now: now) }
+            + self.clusterWarnings()
+            + Self.warnings(of: sizes)
+        self.health =
+            self.tolerance.nodes < 0 ? .unavailable : self.warnings.isEmpty ? .ok : .degraded
+    }
+
+    /// The state of a node without a layout.
+    init(forming node: LayoutNode, _ status: NodeStatus?) {
+        self.init()
+        self.health = .unavailable
+        self.tolerance.nodes = -1
+        self.nodes = [Node(.init(node, state: .waiting, partitions: 0, up: true), status)]
+        self.warnings = [
+            Warning(
+                status?.notReady ?? "no layout yet",
+                cure: "start all nodes of peer.seeds, with one secret"
+            )
+        ]
+    }
+
+    /// The most advanced of the nodes that execute the layout change.
+    private static func migration(
+        of layout: Layout,
+        _ tasks: [TaskReport],
+        _ replies: [NodeID: NodeStatus?]
+    ) -> TaskReport? {
+        guard layout.isJoint else { return nil }
+        func rank(_ task: TaskReport) -> Double {
+            task.fraction + (task.kind == .migrateChunks ? 2 : 0)
+        }
+        var unattended = TaskReport(.migrateRows, on: "-")
+        unattended.partitions = layout.changedPartitions.count
+        unattended.waitsFor = "a member to begin or resume it"
+        var task = tasks.filter(\.isMigration).max { rank($0) < rank($1) } ?? unattended
+        task.bytes = max(task.bytesDone, layout.movedBytes(replies))
+        return task
+    }
+
+    private func warnings(of node: Node, now: Double) -> [Warning] {
+        let name = node.layout.name
+        guard node.layout.up else {
+            var cure = "systemctl start triolet, on \(name)"
+            // A layout change needs a quorum.
+            if self.tolerance.nodes >= 0 {
+                cure += "; if it is lost: triolet layout replace \(name)"
+            }
+            return node.layout.state == .leaving ? [] : [Warning("\(name) is down", cure: cure)]
+        }
+        guard let status = node.status else { return [] }
+        var warnings: [Warning] = []
+        func add(_ text: String, _ cure: String) {
+            warnings.append(Warning("\(name) \(text)", cure: cure))
+        }
+        if let reason = status.notReady {
+            add("is not ready: \(reason)", "journalctl -u triolet, on \(name)")
+        }
+        let space = "delete objects and wait a minute, or add a node: triolet layout add"
+        if status.freeBytes < UInt64(Limit.chunkBytes) * 2 {
+            let left = ByteSize.text(bytes: status.reserveLeftBytes)
+            let reserve = ByteSize.text(bytes: status.reserveBytes)
+            add("is full: \(left) of its reserve of \(reserve) are left for deletions", space)
+        } else if let time = status.fullAt, time - now < Self.notice {
+            add("is full on \(StatusReport.day(time))", space)
+        }
+        if let skew = status.clockSkew {
+            add(
+                "has a clock that is \(Int(abs(skew))) s off",
+                "timedatectl set-ntp true, on \(name)"
+            )
+        }
+        if let time = status.certificateExpires, time - now < Self.notice {
+            add(
+                "has a certificate that expires on \(StatusReport.day(time))",
+                "replace the files tls.cert and tls.key"
+            )
+        }
+        if !status.differences.isEmpty {
+            add(
+                "has settings that differ from the layout",
+                "correct its file and restart it; or, if the file is right: triolet layout set"
+                    + " \(name) \(status.differences.joined(separator: " "))"
+            )
+        }
+        if status.lostChunks > 0 {
+            add(
+                "has found no intact copy of \(status.lostChunks) chunks",
+                "start all nodes, then: triolet repair start"
+            )
+        }
+        return warnings
+    }
+
+    private func quorumWarnings() -> [Warning] {
+        guard self.tolerance.nodes < 0 else { return [] }
+        return [
+            Warning(
+                "\(self.tolerance.unavailablePartitions) partitions have no quorum",
+                cure: "start the nodes that are down; if they are lost: triolet recover"
+            )
+        ]
+    }
+
+    private func clusterWarnings() -> [Warning] {
+        var warnings: [Warning] = []
+        if self.missingReplicas > 0 {
+            warnings.append(
+                Warning(
+                    "\(self.missingReplicas) replicas of chunks are missing",
+                    cure: "with all nodes up and not full: triolet repair start"
+                )
+            )
+        }
+        let statuses = self.nodes.compactMap(\.status)
+        for kind in SecretKind.allCases
+        where statuses.contains(where: { $0.rotating.contains(kind) }) {
+            warnings.append(
+                Warning(
+                    "the previous \(kind) secret is still valid",
+                    cure: "once it is unused, delete the file .previous beside the secret's file"
+                        + " on all nodes, then: triolet secret rotate \(kind)"
+                )
+            )
+        }
+        let versions = Set(self.nodes.filter(\.layout.up).map { $0.status?.version ?? "unknown" })
+        if versions.count > 1 {
+            warnings.append(
+                Warning(
+                    "nodes run different releases",
+                    cure: "upgrade the others, one at a time"
+                )
+            )
+        }
+        return warnings
+    }
+
+    private static func warnings(of sizes: ClusterSizes?) -> [Warning] {
+        (sizes?.accounts ?? []).compactMap { account in
+            guard let ratio = account.usedRatio, ratio >= Self.quotaRatio else { return nil }
+            let quota = account.report.quota
+            let subject = quota.bucket.map { "bucket \($0)" } ?? "user \(quota.user ?? "")"
+            return Warning(
+                "\(subject) uses \(Int(min(ratio, 1e6) * 100)) % of its quota",
+                cure: "triolet quota set --\(subject) --bytes SIZE --objects COUNT"
+            )
+        }
+    }
+
+    package var missingReplicas: Int { self.nodes.reduce(0) { $0 + ($1.status?.missingReplicas ?? 0) } }
+}
+
+extension ToleranceReport {
+    init(_ tolerance: FaultTolerance) {
+        self.init()
+        self.nodes = tolerance.nodes
+        for zone in tolerance.zones { self.zones[zone.name] = zone.isTolerated }
+        self.degradedPartitions = tolerance.degradedPartitions
+        self.unavailablePartitions = tolerance.unavailablePartitions
+    }
+}
+
+extension PlanReport {
+    /// What a joint layout changes.
+    init(_ joint: Layout, after old: Layout, _ replies: [NodeID: NodeStatus?]) {
+        self.init()
+        let new = LayoutPlan.stable(after: joint.record)
+        self.nodes = new.nodes.indices.filter { joint.members.contains(new.nodes[$0].id) }.map {
+            index in
+            Node(
+                name: new.nodes[index].name,
+                zone: new.nodes[index].zone,
+                before: old.record.replicaSets.count { $0.contains(UInt16(index)) },
+                after: new.replicaSets.count { $0.contains(UInt16(index)) }
+            )
+        }.sorted { $0.name < $1.name }
+        self.replicas = LayoutDifference(from: old.record, to: new).replicasMoved
+        self.bytes = joint.movedBytes(replies)
+        self.before = ToleranceReport(FaultTolerance(of: old))
+        self.after = ToleranceReport(FaultTolerance(of: Layout(new)))
+    }
+}
+
+extension Layout {
+    /// An estimate of the chunks that a joint layout moves, in bytes.
+    fileprivate func movedBytes(_ replies: [NodeID: NodeStatus?]) -> UInt64 {
+        guard let old = self.record.old?.ring else { return 0 }
+        let joining = zip(old, self.record.replicaSets).flatMap { old, new in
+            new.filter { !old.contains($0) }
+        }
+        let perPartition = self.record.nodes.indices.compactMap { index -> UInt64? in
+            let partitions = old.count { $0.contains(UInt16(index)) }
+            guard partitions > 0, case let status?? = replies[self.record.nodes[index].id] else {
+                return nil
+            }
+            return status.chunkBytes / UInt64(partitions)
+        }
+        // Receivers have more than their old partitions.
+        return (perPartition.min() ?? 0) * UInt64(joining.count)
+    }
+}
+
+extension StatusReport {
+    /// The day in UTC of a time in seconds since 1970: "2026-12-24".
+    package static func day(_ seconds: Double) -> String {
+        seconds > 32e9 ? "never" : String(CalendarTime(seconds: Int64(seconds)).iso8601.prefix(10))
+    }
+}

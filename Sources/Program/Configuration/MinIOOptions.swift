@@ -1,0 +1,178 @@
+import Platform
+import FoundationEssentials
+import Glibc
+import StoreModel
+
+/// Arguments and environment variables of `minio server`, as settings of a node.
+///
+/// Options that would change what happens to data are errors, others without an equivalent are
+/// ignored with a warning. Source: `minio server --help` and the MinIO documentation, "Environment
+/// variables", 2025.
+package struct MinIOOptions: Hashable, Sendable {
+    /// An option with another name here.
+    package struct Alias: Hashable, Sendable {
+        package let name: String
+        /// The setting: "s3.listen".
+        package let setting: String
+    }
+
+    /// Settings of the arguments.
+    package private(set) var flags: [String] = []
+    /// The given environment, with settings for variables of MinIO; own variables take precedence.
+    package private(set) var environment: [String: String]
+    package private(set) var aliases: [Alias] = []
+    package private(set) var ignored: [String] = []
+    package private(set) var errors: [String] = []
+    /// The address of the console.
+    package private(set) var console: SocketName?
+    private var directories: [String] = []
+
+    package init(arguments: [String], environment: [String: String]) {
+        self.environment = environment.filter { !$0.key.hasPrefix("MINIO_") }
+        let names = environment.keys.filter { $0.hasPrefix("MINIO_") }.sorted()
+        // The first name of a setting counts: the present one, not MINIO_ACCESS_KEY.
+        let present = names.filter { $0.hasPrefix("MINIO_ROOT_") }
+        for name in present + names.filter({ !$0.hasPrefix("MINIO_ROOT_") }) {
+            self.add(variable: name, environment[name] ?? "")
+        }
+        var options = ["address": ":9000"]
+        if let address = environment["MINIO_ADDRESS"] { options["address"] = address }
+        options["console-address"] = environment["MINIO_CONSOLE_ADDRESS"]
+        self.read(arguments, into: &options)
+        self.add(options)
+        if self.directories.isEmpty, let volumes = environment["MINIO_VOLUMES"] {
+            self.directories = volumes.split(separator: " ").map(String.init)
+        }
+        self.addDirectory()
+    }
+
+    // MARK: Arguments
+
+    private static let flagsWithoutValue: Set = ["anonymous", "json", "no-compat", "quiet"]
+
+    private mutating func read(_ arguments: [String], into options: inout [String: String]) {
+        var rest = arguments[...]
+        while let word = rest.popFirst() {
+            guard word.hasPrefix("-"), word != "-" else {
+                self.directories.append(word)
+                continue
+            }
+            let parts = word.drop { $0 == "-" }
+                .split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+            let name = parts.first.map(String.init) ?? ""
+            if Self.flagsWithoutValue.contains(name) {
+                self.ignored.append(word)
+            } else if let value = parts.count == 2 ? String(parts[1]) : rest.popFirst() {
+                options[name == "S" ? "certs-dir" : name] = value
+            } else {
+                self.errors.append("missing value of \(word)")
+            }
+        }
+    }
+
+    private mutating func add(_ options: [String: String]) {
+        for (name, value) in options.sorted(by: { $0.key < $1.key }) {
+            switch name {
+            case "address":
+                self.set("s3.listen", "--address", self.address(value, "--address")?.description)
+            case "console-address":
+                self.console = self.address(value, "--console-address")
+                self.aliases.append(Alias(name: "--console-address", setting: "a status page"))
+            case "certs-dir":
+                self.set("tls.cert", "--certs-dir", value + "/public.crt")
+                self.set("tls.key", "--certs-dir", value + "/private.key")
+            default: self.ignored.append("--" + name)
+            }
+        }
+    }
+
+    private mutating func set(_ setting: String, _ name: String, _ value: String?) {
+        guard let value else { return }
+        self.flags += [Setting.flag(of: setting), value]
+        self.aliases.append(Alias(name: name, setting: setting))
+    }
+
+    /// ":9000" stands for all interfaces.
+    private mutating func address(_ text: String, _ name: String) -> SocketName? {
+        let address = SocketName(text.hasPrefix(":") ? "0.0.0.0" + text : text)
+        if address == nil {
+            self.errors.append("invalid \(name) \"\(text)\" (expected for example :9000)")
+        }
+        return address
+    }
+
+    /// Several directories or hosts would be MinIO's erasure code.
+    private mutating func addDirectory() {
+        guard self.directories.count == 1, let path = self.directories.first,
+            !path.contains("{"), !path.contains("://")
+        else {
+            self.errors.append(
+                self.directories.isEmpty
+                    ? "missing data directory (expected: server /data)"
+                    : "invalid data directories \(self.directories.joined(separator: " "))"
+                        + " (expected one: a node has one directory, and several nodes replicate)"
+            )
+            return
+        }
+        if FileManager.default.fileExists(atPath: path + "/.minio.sys") {
+            self.errors.append(
+                "\(path) has data of MinIO, which Triolet cannot read: use a new directory, and"
+                    + " copy the objects while both servers run (mc mirror, rclone sync)"
+            )
+        }
+        self.set("node.data", "server \(path)", path)
+        let buckets = Self.folders(in: path)
+        if !buckets.isEmpty {
+            let given = self.environment["TRIOLET_BUCKETS"] ?? self.environment["S3_BUCKET"]
+            let all = (given.map { [$0] } ?? []) + buckets
+            self.set("buckets", path + "/*", all.joined(separator: ","))
+        }
+    }
+
+    /// Empty folders: compose files create buckets with `mkdir`, before the server starts.
+    private static func folders(in path: String) -> [String] {
+        let files = FileManager.default
+        let names = (try? files.contentsOfDirectory(atPath: path)) ?? []
+        return names.sorted().filter { name in
+            BucketName(name) != nil && name != "rows" && name != "chunks"
+                && (try? files.contentsOfDirectory(atPath: path + "/" + name))?.isEmpty == true
+        }
+    }
+
+    // MARK: Variables
+
+    private static let variables = [
+        "MINIO_ROOT_USER": "root.access_key", "MINIO_ACCESS_KEY": "root.access_key",
+        "MINIO_ROOT_PASSWORD": "root.secret_key", "MINIO_SECRET_KEY": "root.secret_key",
+        "MINIO_REGION": "s3.region", "MINIO_REGION_NAME": "s3.region",
+        "MINIO_SITE_REGION": "s3.region", "MINIO_DOMAIN": "s3.domains",
+    ]
+
+    /// Prefixes of variables that change how data is stored.
+    private static let dataVariables = [
+        "MINIO_KMS_", "MINIO_STORAGE_CLASS_", "MINIO_ERASURE_", "MINIO_SITE_REPLICATION",
+        "MINIO_REPLICATION_",
+    ]
+
+    private mutating func add(variable name: String, _ value: String) {
+        let own = name.hasSuffix("_FILE") ? String(name.dropLast(5)) : name
+        if let setting = Self.variables[own] {
+            var text = value
+            if name != own {
+                // Secrets of containers are in a folder of their own, readable by all users.
+                let path = value.hasPrefix("/") ? value : "/run/secrets/" + value
+                do { text = try PlainFile(path, O_RDONLY).text().trimmed() } catch {
+                    return self.errors.append("\(name): cannot read \(path): \(error)")
+                }
+            }
+            self.environment.merge([Setting.variable(of: setting): text]) { own, _ in own }
+            self.aliases.append(Alias(name: name, setting: setting))
+        } else if Self.dataVariables.contains(where: name.hasPrefix) {
+            self.errors.append(
+                "\(name) is not supported: remove it if data may be stored without it"
+            )
+        } else if !["MINIO_ADDRESS", "MINIO_CONSOLE_ADDRESS", "MINIO_VOLUMES"].contains(name) {
+            self.ignored.append(name)
+        }
+    }
+}

@@ -1,0 +1,45 @@
+import FoundationEssentials
+
+/// The admin token in the settings of the node on this machine.
+///
+/// Commands on that machine use it, so that operators need not pass it.
+package struct NodeToken {
+    /// Default path of a node's settings (docs/operate/configure.md).
+    static let standardFile = "/etc/triolet/triolet.yaml"
+
+    /// Nil if there is none, or it cannot be read.
+    package private(set) var text: String?
+    /// Why it cannot be read.
+    package private(set) var error: String?
+
+    /// Reads the environment, then the YAML file of `TRIOLET_CONFIG` or else `file`.
+    ///
+    /// Finds nothing for the address of another machine, which must not get the token.
+    package init(
+        for address: SocketName,
+        environment: [String: String],
+        file: String = Self.standardFile
+    ) {
+        var reader = SettingReader.ofThisMachine(environment, file: file)
+        guard address.isLoopback || address == reader.address("admin.listen") else { return }
+        self.text = reader.secret("admin.token", file: "admin.token_file")?.text
+        if self.text == nil { self.error = reader.errors.last }
+    }
+}
+
+extension SettingReader {
+    /// A reader of the environment, and of the YAML file of `TRIOLET_CONFIG` or else `file`.
+    package static func ofThisMachine(
+        _ environment: [String: String],
+        file: String = NodeToken.standardFile
+    ) -> SettingReader {
+        let exists = FileManager.default.fileExists(atPath: file)
+        return SettingReader(
+            SettingSources(
+                flags: [],
+                environment: environment,
+                file: environment["TRIOLET_CONFIG"] ?? (exists ? file : nil)
+            )
+        )
+    }
+}

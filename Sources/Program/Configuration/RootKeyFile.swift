@@ -1,0 +1,54 @@
+import Platform
+import FoundationEssentials
+import Glibc
+import Logging
+
+/// The generated root key of a cluster of one node, in its data directory.
+package enum RootKeyFile {
+    package static let name = "root_key"
+
+    /// Reads the key; generates it at the first start.
+    ///
+    /// The file has two lines, access key and secret key, and only its owner can read it.
+    /// With `print`, a new key is printed to standard output, for containers.
+    package static func readOrCreate(
+        in directory: String,
+        print: Bool = false
+    ) throws -> NodeConfiguration.RootKey {
+        let path = directory + "/" + self.name
+        if FileManager.default.fileExists(atPath: path) { return try self.read(path) }
+        try SecretFile.create(path, self.newAccessKey() + "\n" + SecretFile.random(40).text)
+        Logger(label: "triolet.node").info("root key generated", metadata: ["file": "\(path)"])
+        let key = try self.read(path)
+        if print {
+            Terminal.print(
+                """
+                New root key, printed once (again with: triolet env):
+                  export AWS_ACCESS_KEY_ID=\(key.accessKey)
+                  export AWS_SECRET_ACCESS_KEY=\(key.secretKey.text)
+                """
+            )
+        }
+        return key
+    }
+
+    package static func read(_ path: String) throws -> NodeConfiguration.RootKey {
+        let text: String
+        do { text = try PlainFile(path, O_RDONLY).text() } catch {
+            throw Failure("cannot read the root key \(path): \(error)")
+        }
+        let lines = text.split(separator: "\n").map { $0.trimmed() }
+        guard lines.count == 2 else {
+            throw Failure("invalid \(path) (expected two lines: access key and secret key)")
+        }
+        return .init(accessKey: lines[0], secretKey: Secret(lines[1]))
+    }
+
+    /// "TRIO" and 16 random capital letters and digits.
+    package static func newAccessKey() -> String {
+        let alphabet = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZ234567")
+        var generator = SystemRandomNumberGenerator()
+        let rest = (0..<16).map { _ in alphabet[Int.random(in: 0..<32, using: &generator)] }
+        return "TRIO" + String(rest)
+    }
+}

@@ -1,0 +1,128 @@
+/// Parses given settings into typed values and collects all errors.
+package struct SettingReader {
+    private let values: [String: GivenValue]
+    package private(set) var errors: [String]
+
+    init(_ sources: SettingSources) {
+        self.values = sources.values
+        self.errors = sources.errors
+    }
+
+    mutating func addError(_ error: String) { self.errors.append(error) }
+
+    func isGiven(_ key: String) -> Bool { self.values[key] != nil }
+
+    /// The given text; nil if the setting is not given.
+    func given(_ key: String) -> String? { self.values[key]?.text }
+
+    /// The given text or the default.
+    package func text(_ key: String) -> String { self.given(key) ?? Self.setting(key).standard }
+
+    package func list(_ key: String) -> [String] {
+        let text = self.text(key)
+        if text.hasPrefix("[") { return [] }
+        return text.split(separator: ",").map { $0.trimmed() }
+            .filter { !$0.isEmpty }
+    }
+
+    package mutating func count(_ key: String) -> Int? {
+        guard case .count(let range) = Self.setting(key).kind else { Self.wrongKind(key) }
+        return self.value(key) {
+            Int($0)
+        } isValid: {
+            range.contains($0)
+        }
+    }
+
+    package mutating func size(_ key: String) -> UInt64? {
+        guard case .size(let range) = Self.setting(key).kind else { Self.wrongKind(key) }
+        return self.value(key) {
+            ByteSize.bytes($0)
+        } isValid: {
+            range.contains($0)
+        }
+    }
+
+    /// - Returns: the largest integer for "none".
+    mutating func limit(_ key: String) -> UInt64? {
+        guard case .limit(let range) = Self.setting(key).kind else { Self.wrongKind(key) }
+        return self.value(key) {
+            $0 == "none" ? .max : ByteSize.bytes($0)
+        } isValid: {
+            $0 == .max || range.contains($0)
+        }
+    }
+
+    package mutating func duration(_ key: String) -> Duration? {
+        guard case .duration(let range) = Self.setting(key).kind else { Self.wrongKind(key) }
+        return self.value(key) {
+            DurationText.duration($0)
+        } isValid: {
+            range.contains($0)
+        }
+    }
+
+    mutating func choice(_ key: String) -> String? {
+        guard case .choice(let choices) = Self.setting(key).kind else { Self.wrongKind(key) }
+        return self.value(key) {
+            $0
+        } isValid: {
+            choices.contains($0)
+        }
+    }
+
+    package mutating func address(_ key: String) -> SocketName? {
+        self.value(key) {
+            SocketName($0)
+        } isValid: { _ in
+            true
+        }
+    }
+
+    /// A secret from its own setting, or from the file that another one names.
+    package mutating func secret(_ key: String, file fileKey: String) -> Secret? {
+        if let text = self.given(key), !text.isEmpty { return Secret(text) }
+        guard let file = self.values[fileKey] else { return nil }
+        do throws(SecretFile.Refused) {
+            return try SecretFile.read(file.text)
+        } catch {
+            self.addError("\(file.origin): \(error)")
+            return nil
+        }
+    }
+
+    /// The file that ``secret(_:file:)`` reads; nil if it reads none.
+    package func secretFile(_ key: String, file fileKey: String) -> String? {
+        self.given(key)?.isEmpty == false ? nil : self.given(fileKey)
+    }
+
+    /// - Returns: nil without a given value and a default, or after an error.
+    private mutating func value<Value>(
+        _ key: String,
+        parse: (String) -> Value?,
+        isValid: (Value) -> Bool
+    ) -> Value? {
+        let setting = Self.setting(key)
+        guard let given = self.values[key] else {
+            guard !setting.standard.hasPrefix("[") else { return nil }
+            guard let value = parse(setting.standard), isValid(value) else {
+                preconditionFailure("invalid default of \(key): \(setting.standard)")
+            }
+            return value
+        }
+        if let value = parse(given.text), isValid(value) { return value }
+        self.addError("invalid \(given.origin): \"\(given.text)\" (expected \(setting.values))")
+        return nil
+    }
+
+    private static func setting(_ key: String) -> Setting {
+        guard let setting = Setting.all.first(where: { $0.key == key }) else {
+            preconditionFailure("unknown setting \(key)")
+        }
+        return setting
+    }
+
+    private static func wrongKind(_ key: String) -> Never {
+        preconditionFailure("\(key) has the kind \(self.setting(key).kind)")
+    }
+}

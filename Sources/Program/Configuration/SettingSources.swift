@@ -1,0 +1,173 @@
+import Platform
+import Glibc
+
+/// The text of a setting and its origin.
+struct GivenValue: Hashable, Sendable {
+    let text: String
+    /// "--peer-seeds", "TRIOLET_PEER_SEEDS" or "peer.seeds in triolet.yaml".
+    let origin: String
+}
+
+
+/// All errors of a configuration.
+package struct ConfigurationError: Error, Hashable, Sendable, CustomStringConvertible {
+    package let errors: [String]
+
+    package var description: String {
+        let count = self.errors.count
+        return
+            (["invalid configuration (\(count) error\(count == 1 ? "" : "s")):"]
+            + self.errors.map { "  - " + $0 }).joined(separator: "\n")
+    }
+}
+
+/// The given settings as text, by precedence: flags, environment, file.
+///
+/// Unknown names are errors; ``SettingReader`` parses the values.
+struct SettingSources: Sendable {
+    private(set) var values: [String: GivenValue] = [:]
+    private(set) var errors: [String] = []
+
+    /// Reads all sources.
+    ///
+    /// - Parameters:
+    ///   - flags: `--section-key value` or `--section-key=value`; the last of equal flags counts.
+    ///   - environment: only `S3_BUCKET` and names with the prefix `TRIOLET_` are read.
+    ///   - file: a YAML file; by default that of `TRIOLET_CONFIG`, if it is set.
+    init(flags: [String], environment: [String: String], file: String?) {
+        self.add(flags: flags)
+        self.add(
+            environment.filter { $0.key.hasPrefix("TRIOLET_") && $0.key != "TRIOLET_CONFIG" },
+            from: .environment
+        ) { text, _ in text }
+        if let bucket = environment["S3_BUCKET"], self.values["buckets"] == nil {
+            self.values["buckets"] = GivenValue(text: bucket, origin: "S3_BUCKET")
+        }
+        if let path = file ?? environment["TRIOLET_CONFIG"] { self.add(file: path) }
+    }
+
+    /// Where names come from, which decides their form.
+    private enum Source {
+        case flags
+        case environment
+        case file(String)
+
+        func name(of key: String) -> String {
+            switch self {
+            case .flags: Setting.flag(of: key)
+            case .environment: Setting.variable(of: key)
+            case .file: key
+            }
+        }
+
+        func origin(_ name: String) -> String {
+            if case .file(let path) = self { "\(name) in \(path)" } else { name }
+        }
+
+        var kind: String {
+            switch self {
+            case .flags: "flag"
+            case .environment: "environment variable"
+            case .file: "setting"
+            }
+        }
+    }
+
+    // MARK: Sources
+
+    private mutating func add(flags: [String]) {
+        var rest = flags[...]
+        while let word = rest.popFirst() {
+            let parts = word.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+            let flag = String(parts[0])
+            let setting = Setting.all.first { $0.flag == flag }
+            guard let setting else {
+                self.addUnknown(flag, from: .flags)
+                // The next word is its value, unless it is a flag.
+                if parts.count == 1, rest.first?.hasPrefix("--") == false { rest.removeFirst() }
+                continue
+            }
+            guard let text = parts.count == 2 ? String(parts[1]) : rest.popFirst() else {
+                self.errors.append("missing value of \(flag) (expected \(setting.values))")
+                continue
+            }
+            self.values[setting.key] = GivenValue(text: text, origin: flag)
+        }
+    }
+
+    private mutating func add(file path: String) {
+        do {
+            guard let root = try YAMLNode.parse(PlainFile(path, O_RDONLY).text()) else { return }
+            guard let entries = root.entries else {
+                self.errors.append("\(path) has no settings (expected as in: node: { name: n1 })")
+                return
+            }
+            self.add(Self.leaves(of: entries), from: .file(path)) { node, setting in
+                setting.kind == .list ? Self.list(node) : node.text
+            }
+        } catch let error as YAMLError {
+            self.errors.append("\(path): \(error)")
+        } catch {
+            self.errors.append("cannot read \(path): \(error)")
+        }
+    }
+
+    /// The values of nested mappings by their joined keys, as in `peer.seeds`.
+    private static func leaves(
+        of entries: [String: YAMLNode],
+        under prefix: String = ""
+    ) -> [String: YAMLNode] {
+        var leaves: [String: YAMLNode] = [:]
+        for (name, value) in entries {
+            let key = prefix + name
+            if let inner = value.entries {
+                leaves.merge(self.leaves(of: inner, under: key + ".")) { first, _ in first }
+            } else {
+                leaves[key] = value
+            }
+        }
+        return leaves
+    }
+
+    /// Comma-separated items of a sequence of scalars; nil for any other node.
+    private static func list(_ value: YAMLNode) -> String? {
+        guard let sequence = value.items else { return nil }
+        let items = sequence.compactMap(\.text)
+        return items.count == sequence.count ? items.joined(separator: ",") : nil
+    }
+
+    // MARK: Names
+
+    /// Adds the values of one source that no earlier source has.
+    private mutating func add<Value>(
+        _ given: [String: Value],
+        from source: Source,
+        text convert: (Value, Setting) -> String?
+    ) {
+        var unknown = Set(given.keys)
+        for setting in Setting.all {
+            let name = source.name(of: setting.key)
+            guard let value = given[name] else { continue }
+            unknown.remove(name)
+            let origin = source.origin(name)
+            guard let text = convert(value, setting) else {
+                let expected = setting.kind == .list ? "a list: [a, b]" : "a single value"
+                self.errors.append("invalid value of \(origin) (expected \(expected))")
+                continue
+            }
+            if self.values[setting.key] == nil {
+                self.values[setting.key] = GivenValue(text: text, origin: origin)
+            }
+        }
+        for name in unknown.sorted() { self.addUnknown(name, from: source) }
+    }
+
+
+    private mutating func addUnknown(_ name: String, from source: Source) {
+        let nearest = NearestName.of(name, among: Setting.all.map { source.name(of: $0.key) })
+        self.errors.append(
+            "unknown \(source.kind) \(source.origin(name))"
+                + (nearest.map { " (did you mean \($0)?)" } ?? "")
+        )
+    }
+}

@@ -1,0 +1,84 @@
+import Configuration
+import Platform
+import FoundationEssentials
+import Glibc
+
+/// The data directory of a node, locked while the node runs.
+///
+/// The lock prevents a second process from acting as the same node. The kernel releases it when the
+/// process exits.
+struct DataDirectory: Sendable {
+    let path: String
+    let ballast: Ballast
+    private let lock: PlainFile
+
+    /// The metadata store.
+    var rows: String { self.path + "/rows" }
+    /// Volumes of chunks.
+    var chunks: String { self.path + "/chunks" }
+
+    /// Creates the directory if it is missing, checks that it is writable, and locks it.
+    ///
+    /// - Throws: ``Failure`` with the command that solves the problem, since most first starts in
+    ///   containers fail here.
+    static func open(_ path: String, reserveBytes: UInt64) throws -> DataDirectory {
+        let path = URL(fileURLWithPath: path).standardizedFileURL.path
+        do {
+            try PlainFile.createDirectory(path, mode: 0o700)
+        } catch {
+            throw Failure(
+                "cannot create the data directory \(path) (\(error)); run:\n"
+                    + "  install -d -o \(getuid()) -g \(getgid()) -m 700 \(path)"
+            )
+        }
+        try DirectoryFormat.check(path)
+ let lockPath = path + "/lock"
+        let lock: PlainFile
+        do { lock = try PlainFile(lockPath, O_RDWR | O_CREAT) } catch {
+            throw Self.failure(path, error)
+        }
+        guard flock(lock.descriptor, LOCK_EX | LOCK_NB) == 0 else {
+            let holder = (try? String(contentsOfFile: lockPath, encoding: .utf8)) ?? ""
+            let process = holder.split(separator: "\n").first.map { " (process \($0))" } ?? ""
+            throw Failure(
+                "\(path) is in use by another node\(process); each node needs its own directory"
+            )
+        }
+        let ballast = Ballast(in: path, reserveBytes: reserveBytes)
+        ballast.makeRoom()
+        ftruncate(lock.descriptor, 0)
+        do throws(SystemError) {
+ try lock.write("\(getpid())\n")
+ try DirectoryFormat.create(in: path)
+ } catch { throw Self.failure(path, error) }
+        let directory = DataDirectory(path: path, ballast: ballast, lock: lock)
+        for part in [directory.rows, directory.chunks] {
+            try PlainFile.createDirectory(part, mode: 0o700)
+        }
+        return directory
+    }
+
+    private static func failure(_ path: String, _ error: SystemError) -> Failure {
+        switch error.number {
+        case EACCES, EPERM:
+            let owner = (try? PlainFile.status(of: path)).map { "\($0.owner)" } ?? "unknown"
+            return Failure(
+                "cannot write to \(path): it belongs to user \(owner), this process runs as user"
+                    + " \(getuid()); run:\n  chown -R \(getuid()):\(getgid()) \(path)"
+            )
+        case EROFS: return Failure("\(path) is on a file system that is mounted read-only")
+        case ENOSPC: return .noRoom(path)
+        default: return Failure("cannot write to \(path): \(error)")
+        }
+    }
+
+    /// Size and free space of the file system.
+    func space() throws -> (sizeBytes: UInt64, freeBytes: UInt64) { try Self.space(of: self.path) }
+
+    static func space(of path: String) throws -> (sizeBytes: UInt64, freeBytes: UInt64) {
+        var found = statvfs()
+        guard unsafe statvfs(path, &found) == 0 else { throw SystemError() }
+        let unit = UInt64(found.f_frsize)
+        return (sizeBytes: UInt64(found.f_blocks) * unit, freeBytes: UInt64(found.f_bavail) * unit)
+    }
+}

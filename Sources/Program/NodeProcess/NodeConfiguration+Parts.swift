@@ -1,0 +1,147 @@
+import Configuration
+import AdminAPI
+import ChunkStore
+import Coordinator
+import FoundationEssentials
+import HTTPServer
+import Logging
+import NIOCore
+import ObjectStore
+import Peering
+import Runtime
+import S3Gateway
+import S3Protocol
+import StorageNode
+import StoreModel
+
+/// Settings of the parts of a node.
+extension NodeConfiguration {
+    func storageNode(in directory: DataDirectory) throws -> StorageNodeSettings {
+        var settings = StorageNodeSettings(
+            name: self.node.name,
+            zone: self.node.zone,
+            capacityBytes: try self.node.capacityBytes ?? directory.space().sizeBytes,
+            address: self.peer.advertise.description
+        )
+        settings.chunks.reserveBytes = self.diskReserveBytes
+        return settings
+    }
+
+    func peering(of node: StorageNode) throws -> PeeringSettings {
+        // Without a cluster secret no peer can authenticate.
+        let secret = self.peer.secret ?? SecretFile.random(43)
+        guard let secret = ClusterSecret(secret.text) else {
+            throw Failure("the cluster secret needs at least 16 characters", .usage)
+        }
+        let listen = PeerAddress(host: self.peer.listen.host, port: self.peer.listen.port)
+        var settings = PeeringSettings(secret: secret, own: node.id, listen: listen)
+        settings.detector = node
+        return settings
+    }
+
+    var adminServer: AdminServer.Settings {
+        let own = [
+            ProcessInfo.processInfo.hostName, self.admin.listen.host, self.peer.advertise.host,
+        ]
+        return AdminServer.Settings(
+            host: self.admin.listen.host,
+            port: self.admin.listen.port,
+            token: self.admin.token?.text,
+            hosts: self.admin.hosts.isEmpty ? own : self.admin.hosts
+        )
+    }
+
+    /// Metadata of the log line "node started".
+    func summary(of node: NodeID) -> Logger.Metadata {
+        [
+            "version": "\(ProductVersion.text)",
+            "node.id": "\(node)",
+            "s3.listen": "\(self.s3.listen)",
+            "admin.listen": "\(self.admin.listen)",
+            "peer.listen": "\(self.peer.listen)",
+            "peer.seeds": "\(self.peer.seeds.joined(separator: ","))",
+            "node.data": "\(self.node.data)",
+        ]
+    }
+}
+
+extension NodeConfiguration {
+    /// All access keys: those of the settings, and those of the cluster.
+    func keys(root: RootKey, store: any AccessKeyStore, environment: Environment) -> KeyDirectory {
+        KeyDirectory(
+            fixed: self.credentials(root),
+            environment: environment,
+            readKeys: { () async throws(ClusterError) in try await store.accessKeys() }
+        )
+    }
+
+    /// The S3 port.
+    func gateway(
+        store: any ObjectStore,
+        keys: KeyDirectory,
+        environment: Environment,
+        group: any EventLoopGroup,
+        tls: TLSHandlerFactory?,
+        isReady: @escaping @Sendable () async -> Bool
+    ) -> S3Server {
+        var settings = S3Settings()
+        settings.region = self.s3.region
+        settings.domains = self.s3.domains
+        settings.copyBytesMax = self.s3.copyBytesMax
+        settings.hasEncryptedDisks = self.s3.hasEncryptedDisks
+        settings.recognizesRetries = self.s3.recognizesRetries
+        settings.limits.connectionsMax = self.s3.connectionsMax
+        settings.limits.connectionsPerClient = self.s3.connectionsPerClient
+        settings.proxies = self.s3.proxies
+        settings.requestsMax = self.s3.requestsMax
+        let logger = Logger(label: "triolet.s3")
+        return S3Server(
+            settings: .init(host: self.s3.listen.host, port: self.s3.listen.port, tls: tls),
+            service: S3Service(
+                store: store,
+                credentials: keys,
+                settings: settings,
+                environment: environment,
+                logger: logger,
+                requestLog: self.log.requestLog(node: self.node.name)
+            ),
+            health: HealthChecks(
+                MinIOOptions.healthChecks,
+                environment: environment,
+                logger: logger,
+                isReady: isReady
+            ),
+            group: group,
+            logger: logger
+        )
+    }
+
+    /// Credentials from the settings; the root key takes precedence over a user's equal one.
+    private func credentials(_ root: RootKey) -> FixedCredentials {
+        var credentials: [String: Credential] = [:]
+        var emails: [String: String] = [:]
+        for user in self.users.users {
+            for key in user.keys {
+                credentials[key.accessKey] = Credential(
+                    secret: SecretKey(key.secretKey.text),
+                    owner: user.owner
+                )
+            }
+            emails[user.id] = user.email
+        }
+        let owner = S3User(id: root.accessKey, displayName: "root", isRoot: true)
+        credentials[root.accessKey] = Credential(
+            secret: SecretKey(root.secretKey.text),
+            owner: owner
+        )
+        return FixedCredentials(root: owner, credentials, emails: emails)
+    }
+}
+
+extension MinIOOptions {
+    /// Paths of MinIO's health checks on the S3 port.
+    static let healthChecks: [String: HealthChecks.Kind] = [
+        "/minio/health/live": .live, "/minio/health/ready": .ready,
+        "/minio/health/cluster": .ready, "/minio/health/cluster/read": .ready,
+    ]
+}

@@ -1,0 +1,121 @@
+import Configuration
+import ArgumentParser
+import FoundationEssentials
+import NIOCore
+import NIOHTTP1
+import S3Client
+
+/// HTTP client of a node's admin port.
+struct AdminClient {
+    /// The status and the body of a response.
+    typealias Response = (status: Int, text: String)
+
+    static let tokenFileHelp: ArgumentHelp =
+        "File whose first line is the admin token. Default: the token in this node's settings."
+
+    let address: SocketName
+    let token: String?
+    /// Why the token in this node's settings cannot be read.
+    private var tokenError: String?
+    /// Longest time without a byte of the response.
+    ///
+    /// For most requests the node waits for other nodes first.
+    var idleTimeout = TimeAmount.seconds(30)
+
+    /// - Parameters:
+    ///   - admin: the admin address, host:port.
+    ///   - tokenFile: a file whose first line is the token; nil for that of the node on this
+    ///     machine, if the address is its own.
+    /// - Throws: ``Failure`` for an invalid address or an unreadable file.
+    init(_ admin: String, tokenFile: String?) throws(Failure) {
+        self.address = try SocketName(argument: admin)
+        if let tokenFile {
+            guard let text = try? String(contentsOfFile: tokenFile, encoding: .utf8) else {
+                throw Failure("cannot read the token file \(tokenFile)", .usage)
+            }
+            self.token = String(text.prefix { $0 != "\n" })
+        } else {
+            let environment = ProcessInfo.processInfo.environment
+            let node = NodeToken(for: self.address, environment: environment)
+            self.token = node.text
+            self.tokenError = node.error
+        }
+    }
+
+    /// Sends a request with a JSON body.
+    ///
+    /// - Throws: ``Failure`` unless the status is one of `valid`; its exit code follows from the
+    ///   status.
+    func send(
+        _ method: HTTPMethod,
+        _ target: String,
+        body: String = "",
+        valid: Set<Int>
+    ) async throws(Failure) -> Response {
+        var headers = HTTPHeaders()
+        if let token { headers.add(name: "Authorization", value: "Bearer " + token) }
+        if method == .POST || method == .PUT {
+            headers.add(name: "Content-Length", value: "\(body.utf8.count)")
+        }
+        // Required for every change, also without a body (docs/reference/admin-api.md).
+        if method != .GET { headers.add(name: "Content-Type", value: "application/json") }
+        let head = HTTPRequestHead(version: .http1_1, method: method, uri: target, headers: headers)
+        var parts = body.isEmpty ? [] : [ByteBuffer(string: body)]
+        let response: Response
+        do {
+            response = try await HTTPClient.admin(self.address, idleTimeout: self.idleTimeout)
+                .send(head) {
+                    parts.popLast()
+                } receive: { head, body in
+                    (status: Int(head.status.code), text: try await body.text())
+                }
+        } catch {
+            throw Failure("no response from \(self.address): \(PlainError.text(error))", .degraded)
+        }
+        guard valid.contains(response.status) else { throw self.failure(response) }
+        return response
+    }
+
+    private func failure(_ response: Response) -> Failure {
+        struct Body: Decodable {
+            struct Reason: Decodable { let message: String }
+            let error: Reason
+        }
+        let body = try? JSONDecoder().decode(Body.self, from: Data(response.text.utf8))
+        let kind: Failure.Kind =
+            switch response.status {
+            case 400, 401, 403, 415, 421, 422: .usage
+            case 404: .notFound
+            case 503: .degraded
+            default: .failed
+            }
+        var text = "\(self.address): \(body?.error.message ?? response.text) (\(response.status))"
+        if response.status == 401 {
+            text += "; pass the token with --token-file FILE"
+            if let tokenError { text += "; \(tokenError)" }
+        }
+        return Failure(text, kind)
+    }
+}
+
+extension HTTPClient {
+    /// A client of an admin port.
+    static func admin(
+        _ address: SocketName,
+        idleTimeout: TimeAmount = .seconds(10)
+    ) -> HTTPClient {
+        var client = HTTPClient(HTTPOrigin(host: address.host, port: address.port))
+        client.idleTimeout = idleTimeout
+        return client
+    }
+}
+
+extension SocketName {
+    /// Parses an argument of the command line.
+    init(argument text: String) throws(Failure) {
+        guard let name = SocketName(text) else {
+            throw Failure("invalid address \"\(text)\" (expected host:port)", .usage)
+        }
+        self = name
+    }
+}

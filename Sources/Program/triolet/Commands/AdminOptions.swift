@@ -1,0 +1,117 @@
+import Configuration
+import Administration
+import AdminAPI
+import ArgumentParser
+import FoundationEssentials
+import NIOHTTP1
+import S3Protocol
+
+/// Options of all commands that use the admin port of a node: its address and the output format.
+protocol AdminOptions {
+    var admin: String { get }
+    var tokenFile: String? { get }
+    var json: Bool { get }
+}
+
+/// The admin port as an option, for commands that have other arguments.
+struct AdminOption: ParsableArguments, AdminOptions {
+    @OptionGroup var node: AdminAddress
+
+    var admin: String { self.node.text }
+
+    @Option(help: AdminClient.tokenFileHelp)
+    var tokenFile: String?
+
+    @Flag(help: "Print JSON: one object, or one per line for lists.")
+    var json = false
+}
+
+/// Options of commands that act on every member, unless one is named.
+struct NodeSelection: ParsableArguments, AdminOptions {
+    @Option(help: "Only this member: its name or a prefix of its id.")
+    var node: String?
+
+    @OptionGroup var port: AdminOption
+
+    var admin: String { self.port.admin }
+    var tokenFile: String? { self.port.tokenFile }
+    var json: Bool { self.port.json }
+
+    /// Calls an endpoint for each selected node, whose name is the `*` of the path.
+    ///
+    /// A node that does not respond is reported on standard error, unless it is the only one.
+    ///
+    /// - Returns: the reports by name, and whether all nodes have responded.
+    func callEach<Report>(_ endpoint: Endpoint<NoBody, Report>) async throws -> (reports: [(node: String, report: Report)], isComplete: Bool) {
+        if let node { return ([(node, try await self.call(endpoint, of: node))], true) }
+        let members = try await self.call(Endpoints.nodes).nodes.filter { $0.capacityBytes > 0 }
+        var reports: [(node: String, report: Report)] = []
+        for member in members.sorted(by: { $0.name < $1.name }) {
+            do {
+                reports.append(
+                    (member.name, try await self.call(endpoint, of: member.id))
+                )
+            } catch let failure as Failure where failure.kind != .usage {
+                Terminal.printError("triolet: \(failure)")
+            }
+        }
+        return (reports, reports.count == members.count)
+    }
+
+    /// Prints the report of a node; with its name if the command acts on all.
+    func print(_ report: some Encodable, of node: String, _ lines: [String]) throws {
+        guard self.node == nil else { return try self.print(report, lines) }
+        try self.print([node: report], lines.map { "\(node)  \($0)" })
+    }
+}
+
+extension AdminOptions {
+    /// Calls an endpoint that takes no body; `names` replace the `*` of its path.
+    func call<Response>(_ endpoint: Endpoint<NoBody, Response>, of names: String..., query: String = "") async throws -> Response {
+        try await self.send(NoBody(), to: endpoint, at: endpoint.target(of: names) + query).response
+    }
+
+    /// Calls an endpoint with a body; `names` replace the `*` of its path.
+    ///
+    /// - Returns: the response, and whether the work is complete; otherwise it goes on in the node.
+    @discardableResult
+    func send<Body, Response>(_ body: Body, to endpoint: Endpoint<Body, Response>, of names: String...) async throws -> (response: Response, isComplete: Bool) {
+        try await self.send(body, to: endpoint, at: endpoint.target(of: names))
+    }
+
+    private func send<Body, Response>(_ body: Body, to endpoint: Endpoint<Body, Response>, at target: String) async throws -> (response: Response, isComplete: Bool) {
+        let (status, text) = try await AdminClient(self.admin, tokenFile: self.tokenFile).send(
+            endpoint.method, target, body: body is NoBody ? "" : try Self.encode(body), valid: [200, 201, 202, 204])
+        if let none = NoBody() as? Response, status == 204 { return (none, true) }
+        guard let response = try? JSONDecoder().decode(Response.self, from: Data(text.utf8)) else {
+            throw Failure("unexpected response from \(self.admin): is it an admin port?")
+        }
+        return (response, status != 202)
+    }
+
+    /// Prints a report as JSON or as these lines.
+    func print(_ report: some Encodable, _ lines: [String]) throws {
+        if self.json {
+            Terminal.print(try Self.encode(report))
+        } else {
+            for line in lines { Terminal.print(line) }
+        }
+    }
+
+    /// Prints a list as JSON, one object per line, or as a table.
+    func print(_ list: [some Encodable], _ table: [[String]], empty: String) throws {
+        if self.json {
+            for item in list { Terminal.print(try Self.encode(item)) }
+        } else {
+            let lines = list.isEmpty ? [empty] : TextTable.lines(table)
+            for line in lines { Terminal.print(line) }
+        }
+    }
+
+    private static func encode(_ value: some Encodable) throws -> String {
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+        return String(decoding: try encoder.encode(value), as: UTF8.self)
+    }
+}
+

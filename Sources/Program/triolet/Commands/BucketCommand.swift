@@ -1,0 +1,121 @@
+import Configuration
+import Administration
+import AdminAPI
+import ArgumentParser
+import NIOHTTP1
+
+/// Administration of the buckets of all users.
+struct BucketCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "bucket",
+        abstract: "List, create and delete buckets of any user; show their grants.",
+        subcommands: [List.self, Create.self, Info.self, Delete.self]
+    )
+
+    struct List: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "List all buckets with their sizes."
+        )
+
+        @OptionGroup var port: AdminOption
+
+        func run() async throws {
+            let list = try await self.port.call(Endpoints.buckets).buckets
+            try self.port.print(list, BucketText.table(list), empty: "no buckets")
+        }
+    }
+
+    struct Create: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Create a bucket, owned by the root user or another."
+        )
+
+        @Argument(help: "Name of the bucket.")
+        var bucket: String
+        @Option(help: "An access key of the owner. Default: the root user.")
+        var owner: String?
+        @OptionGroup var port: AdminOption
+
+        func run() async throws {
+            let request = BucketRequest(name: self.bucket, owner: self.owner)
+            let report = try await self.port.send(request, to: Endpoints.createBucket).response
+            try self.port.print(report, ["created \(report.name), owned by \(report.owner.name)"])
+        }
+    }
+
+    struct Info: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Show the owner, the settings and the grants of a bucket."
+        )
+
+        @Argument(help: "The bucket.")
+        var bucket: String
+        @OptionGroup var port: AdminOption
+
+        func run() async throws {
+            let report = try await self.port.call(Endpoints.bucket, of: self.bucket)
+            try self.port.print(report, BucketText.lines(report))
+        }
+    }
+
+    struct Delete: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Delete an empty bucket and its settings."
+        )
+
+        @Argument(help: "The bucket.")
+        var bucket: String
+        @Flag(help: "Confirm the deletion.")
+        var yes = false
+        @OptionGroup var port: AdminOption
+
+        func run() async throws {
+            guard self.yes else {
+                throw Failure(
+                    "this deletes \(self.bucket) and its settings (add --yes to confirm)",
+                    .usage
+                )
+            }
+            _ = try await self.port.call(Endpoints.deleteBucket, of: self.bucket)
+            try self.port.print(["deleted": self.bucket], ["deleted \(self.bucket)"])
+        }
+    }
+}
+
+/// Text output of buckets.
+enum BucketText {
+    static func table(_ buckets: [BucketReport]) -> [[String]] {
+        [["bucket", "owner", "created", "versioning", "settings"] + self.sizeColumns]
+            + buckets.map { bucket in
+                [
+                    bucket.name, bucket.owner.shown, KeyText.time(bucket.created),
+                    bucket.versioning,
+                    bucket.settings.isEmpty ? "-" : bucket.settings.joined(separator: ", "),
+                ] + self.cells(bucket.usage)
+            }
+    }
+
+    static let sizeColumns = [
+        "objects", "size", "old versions", "old size", "uploads", "upload size",
+    ]
+
+    static func cells(_ usage: UsageReport?) -> [String] {
+        guard let usage else { return self.sizeColumns.map { _ in "?" } }
+        return [
+            (usage.objects, usage.bytes), (usage.oldVersions, usage.oldBytes),
+            (usage.uploads, usage.uploadBytes),
+        ].flatMap { ["\($0)", StatusText.size($1)] }
+    }
+
+    static func lines(_ bucket: BucketReport) -> [String] {
+        [
+            "bucket:      \(bucket.name)",
+            "owner:       \(bucket.owner.shown)",
+            "created:     \(KeyText.time(bucket.created))",
+            "versioning:  \(bucket.versioning)",
+            "settings:    "
+                + (bucket.settings.isEmpty ? "none" : bucket.settings.joined(separator: ", ")),
+        ] + (bucket.usage.map { ["size:        \(StatusText.sizes($0))"] } ?? [])
+            + (bucket.grants ?? []).map { "grant:       \(KeyText.line($0))" }
+    }
+}

@@ -1,0 +1,33 @@
+import Configuration
+import ArgumentParser
+import Glibc
+import UnixSignals
+
+extension ClusterCommand {
+    /// Runs a cluster in the foreground, as a container needs it.
+    struct Run: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Start all nodes, and stop them at SIGTERM or Ctrl+C."
+        )
+
+        @OptionGroup var location: Location
+        @OptionGroup var shape: Shape
+
+        @Option(help: "Address on which the S3 ports of a new cluster listen.")
+        var host = "127.0.0.1"
+
+        func run() async throws {
+            // Nodes that end must not remain as zombies of the first process of a container.
+            signal(SIGCHLD, SIG_IGN)
+            let signals = await UnixSignalsSequence(trapping: .sigterm, .sigint)
+            let directory = ClusterDirectory(self.location.directory)
+            let cluster = try self.shape.openOrCreate(directory, host: self.host)
+            try await cluster.up()
+            for line in cluster.addressLines() { Terminal.print(line) }
+            Terminal.print("export AWS_ACCESS_KEY_ID=\(cluster.root.accessKey)")
+            Terminal.print("export AWS_SECRET_ACCESS_KEY=\(cluster.root.secretKey.text)")
+            for await _ in signals { break }
+            await cluster.down()
+        }
+    }
+}

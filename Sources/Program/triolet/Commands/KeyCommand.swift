@@ -1,0 +1,234 @@
+import Administration
+import Configuration
+import AdminAPI
+import ArgumentParser
+import FoundationEssentials
+import NIOHTTP1
+
+/// Administration of access keys and of their grants.
+struct KeyCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "key",
+        abstract: "Create, list and delete access keys; grant access to buckets.",
+        subcommands: [
+            Create.self, List.self, Info.self, Delete.self, Grant.self, Revoke.self,
+        ]
+    )
+
+    struct Create: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Create a key, and its user if needed. Only this output shows the secret."
+        )
+
+        @Option(help: "Name of the user. Default: a new user for this key.")
+        var user: String?
+        @Option(help: "Label of the key.")
+        var name: String?
+        @Option(help: "Import an existing access key; needs --secret-file.")
+        var accessKey: String?
+        @Option(help: "File whose first line is the secret of --access-key.")
+        var secretFile: String?
+        @OptionGroup var port: AdminOption
+
+        func validate() throws {
+            guard (self.accessKey == nil) == (self.secretFile == nil) else {
+                throw ValidationError("--access-key and --secret-file need each other")
+            }
+        }
+
+        func run() async throws {
+            var request = KeyRequest(user: self.user, name: self.name, accessKey: self.accessKey)
+            do throws(SecretFile.Refused) {
+                if let file = self.secretFile {
+                    request.secretKey = try SecretFile.read(file).text
+                }
+            } catch { throw Failure("\(error)", .usage) }
+            let new = try await self.port.send(request, to: Endpoints.createKey).response
+            try self.port.print(new, KeyText.lines(new))
+        }
+    }
+
+    struct List: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "List all keys, including those of the node's settings."
+        )
+
+        @OptionGroup var port: AdminOption
+
+        func run() async throws {
+            let keys = try await self.port.call(Endpoints.keys).keys
+            try self.port.print(keys, KeyText.table(keys), empty: "no keys")
+        }
+    }
+
+    struct Info: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Show the user and the grants of a key."
+        )
+
+        @Argument(help: "The key: its id or a prefix of at least four characters.")
+        var key: String
+        @OptionGroup var port: AdminOption
+
+        func run() async throws {
+            let key = try await self.port.call(Endpoints.key, of: self.key)
+            try self.port.print(key, KeyText.lines(key))
+        }
+    }
+
+    struct Delete: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Delete a key. Every node refuses it within 5 seconds."
+        )
+
+        @Argument(help: "The key: its id or a prefix of at least four characters.")
+        var key: String
+        @Flag(help: "Confirm the deletion.")
+        var yes = false
+        @OptionGroup var port: AdminOption
+
+        func run() async throws {
+            guard self.yes else {
+                throw Failure(
+                    "this denies access to all clients with \(self.key) (add --yes to confirm)",
+                    .usage
+                )
+            }
+            let key = try await self.port.call(Endpoints.deleteKey, of: self.key)
+            try self.port.print(
+                key,
+                ["deleted \(key.id) of \(key.user.name); all nodes refuse it within 5 s"]
+            )
+        }
+    }
+
+    struct Grant: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Grant the user of a key further permissions on a bucket."
+        )
+
+        @OptionGroup var subject: GrantSubject
+        @OptionGroup var port: AdminOption
+
+        func run() async throws {
+            let report = try await self.port.send(self.subject.permissions, to: Endpoints.grant, of: self.subject.key, self.subject.bucket).response
+            try self.port.print(report, [KeyText.line(report)])
+        }
+    }
+
+    struct Revoke: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Revoke granted permissions. An owner keeps all permissions."
+        )
+
+        @OptionGroup var subject: GrantSubject
+        @OptionGroup var port: AdminOption
+
+        func run() async throws {
+            let names = self.subject.permissions.names.joined(separator: ",")
+            let report = try await self.port.call(Endpoints.revoke, of: self.subject.key, self.subject.bucket, query: "?permissions=\(names)")
+            try self.port.print(report, [KeyText.line(report)])
+        }
+    }
+}
+
+/// A key, a bucket, and permissions to grant or revoke.
+struct GrantSubject: ParsableArguments {
+    @Argument(help: "The key: its id or a prefix of at least four characters.")
+    var key: String
+    @Argument(help: "The bucket.")
+    var bucket: String
+    @Flag(help: "List the bucket and read its objects.")
+    var read = false
+    @Flag(help: "Write and delete objects.")
+    var write = false
+    @Flag(help: "All permissions of the owner: settings, policy and deletion of the bucket.")
+    var owner = false
+
+    func validate() throws {
+        guard self.read || self.write || self.owner else {
+            throw ValidationError("no permission given (valid: --read, --write, --owner)")
+        }
+    }
+
+
+    var permissions: GrantPermissions {
+        GrantPermissions(
+            read: self.read ? true : nil,
+            write: self.write ? true : nil,
+            owner: self.owner ? true : nil
+        )
+    }
+}
+
+extension GrantPermissions {
+    /// Names of the permissions that are set.
+    var names: [String] {
+        [("read", self.read), ("write", self.write), ("owner", self.owner)]
+            .filter { $0.1 == true }.map(\.0)
+    }
+}
+
+extension KeyReport.User {
+    /// The name, or the id of a user that does not exist any more.
+    var shown: String { self.name.isEmpty ? self.id : self.name }
+}
+
+/// Text output of access keys.
+enum KeyText {
+    static func table(_ keys: [KeyReport]) -> [[String]] {
+        [["key", "name", "user", "from", "created"]]
+            + keys.map { key in
+                [
+                    key.id, key.name.isEmpty ? "-" : key.name, key.user.name, self.source(key),
+                    self.time(key.created),
+                ]
+            }
+    }
+
+    static func lines(_ key: KeyReport) -> [String] {
+        var lines = [
+            "key:      \(key.id)" + (key.name.isEmpty ? "" : " (\(key.name))"),
+            "user:     \(key.user.name), account \(key.user.account)",
+            "id:       \(key.user.id)",
+            "from:     \(self.source(key)), created \(self.time(key.created))",
+        ]
+        if key.source == .root {
+            lines.append("may:      everything")
+        } else {
+            lines += (key.grants ?? []).map { "may:      \(self.line($0))" }
+        }
+        return lines
+    }
+
+    static func lines(_ new: NewKey) -> [String] {
+        [
+            "access key:  \(new.key.id)",
+            "secret key:  \(new.secretKey)",
+            "user:        \(new.key.user.name)",
+            "The secret is not shown again.",
+            "The user may create buckets. For access to others:"
+                + " triolet key grant \(new.key.id) BUCKET --read",
+        ]
+    }
+
+    /// User, bucket and permissions.
+    static func line(_ grant: GrantReport) -> String {
+        let names = GrantPermissions(read: grant.read, write: grant.write, owner: grant.owner)
+            .names
+        return "\(grant.user.shown) on \(grant.bucket): "
+            + (names.isEmpty ? "nothing granted" : names.joined(separator: ", "))
+    }
+
+    private static func source(_ key: KeyReport) -> String {
+        switch key.source {
+        case .cluster: "cluster"
+        case .file: "users file"
+        case .root: "root key"
+        }
+    }
+
+    static func time(_ seconds: Double?) -> String {
+        seconds.map { Date(timeIntervalSince1970: $0.rounded(.down)).ISO8601Format() } ?? "-"
+    }
+}

@@ -1,0 +1,238 @@
+import Configuration
+import Administration
+import AdminAPI
+import ArgumentParser
+import FoundationEssentials
+import NIOHTTP1
+
+/// Shows and changes the layout: which nodes are replicas of which partitions.
+struct LayoutCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "layout",
+        abstract: "Show the nodes of the cluster; add, change, replace and remove nodes.",
+        subcommands: [Show.self, Replace.self, Add.self, Set.self, Remove.self, Forget.self]
+    )
+
+    struct Show: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "List all nodes. Exit code 3 while a layout change is in progress."
+        )
+
+        @OptionGroup var port: AdminOption
+
+        func run() async throws {
+            let report = try await self.port.layout()
+            try self.port.print(report, LayoutText.lines(report))
+            guard report.state == .stable else {
+                throw ExitCode(Failure.Kind.degraded.rawValue)
+            }
+        }
+    }
+
+    struct Replace: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Replace a member by a waiting node."
+        )
+
+        @Argument(help: "The member: its name or a prefix of its id.")
+        var old: String
+        @Argument(
+            help: "The waiting node: name, prefix of its id or peer address. Default: same name."
+        )
+        var new: String?
+        @OptionGroup var change: LayoutChangeOptions
+
+        func run() async throws {
+            try await self.change.run(.init(replace: .init(old: self.old, new: self.new)))
+        }
+    }
+
+    struct Add: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "Add a waiting node.")
+
+        @Argument(
+            help: "The waiting node: name, prefix of its id or peer address. None lists them."
+        )
+        var node: String?
+
+        @OptionGroup var change: LayoutChangeOptions
+
+        func run() async throws {
+            if let node { return try await self.change.run(.init(add: node)) }
+            let waiting = try await self.change.port.layout().nodes.filter { $0.state == .waiting }
+            try self.change.port.print(
+                waiting,
+                LayoutText.table(waiting),
+                empty:
+                    "no node is waiting (one that is in no peer.seeds is added by its peer address)"
+            )
+        }
+    }
+
+    struct Set: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Change a member in place; only the partitions that must move do so."
+        )
+
+        @Argument(help: "The member: its name or a prefix of its id.")
+        var node: String
+
+        @Option(help: "Its failure domain.")
+        var zone: String?
+
+        @Option(help: "Its weight, for example 8TB.")
+        var capacity: String?
+
+        @Option(help: "Its peer address, host:port; the node has to listen there already.")
+        var address: String?
+
+        @OptionGroup var change: LayoutChangeOptions
+
+        func validate() throws {
+            guard self.zone != nil || self.capacity != nil || self.address != nil else {
+                throw ValidationError("nothing to set (valid: --zone, --capacity, --address)")
+            }
+        }
+
+        func run() async throws {
+            try await self.change.run(
+                .init(
+                    set: .init(
+                        node: self.node,
+                        zone: self.zone,
+                        capacity: try self.capacity.map(ByteSize.argument),
+                        address: self.address
+                    )
+                )
+            )
+            guard !self.change.plan else { return }
+            Terminal.printError("Put the same values into the file of \(self.node).")
+        }
+    }
+
+    struct Forget: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Remove the row of a node that has left."
+        )
+
+        @Argument(help: "The former member: its name or a prefix of its id.")
+        var node: String
+
+        @OptionGroup var change: LayoutChangeOptions
+
+        func run() async throws { try await self.change.run(.init(forget: self.node)) }
+    }
+
+    struct Remove: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Remove a member; other nodes take over its partitions."
+        )
+
+        @Argument(help: "The member: its name or a prefix of its id.")
+        var node: String
+        @Flag(help: "Confirm the removal.")
+        var yes = false
+        @OptionGroup var change: LayoutChangeOptions
+
+        func run() async throws {
+            guard self.yes || self.change.plan else {
+                throw Failure(
+                    "this removes \(self.node) from the cluster (add --yes to confirm)",
+                    .usage
+                )
+            }
+            try await self.change.run(.init(remove: self.node))
+        }
+    }
+}
+
+
+extension AdminOptions {
+    fileprivate func layout() async throws -> LayoutReport {
+        try await self.call(Endpoints.layout)
+    }
+}
+
+/// Options of all commands that change the layout.
+struct LayoutChangeOptions: ParsableArguments {
+    @Flag(help: "Change nothing; show what would move, and what the cluster would withstand.")
+    var plan = false
+
+    @Option(
+        help: "Show the progress for at most this time; the change continues without the command."
+    )
+    var wait = WaitTime(.seconds(120))
+
+    @OptionGroup var port: AdminOption
+
+    /// Changes the layout, waits until it is stable again, and prints it.
+    func run(_ change: LayoutChangeRequest) async throws {
+        let plan: PlanReport = try await self.port.send(change, to: Endpoints.planLayout).response
+        guard !self.plan else { return try self.port.print(plan, LayoutText.lines(plan)) }
+        if let note = LayoutText.note(plan) { Terminal.printError(note) }
+        let before = try await self.port.layout()
+        var (report, isDone) = try await self.port.send(change, to: Endpoints.changeLayout)
+if !isDone {
+            // A change takes two epochs: joint, stable.
+            isDone = try await self.port.wait(for: \.isMigration, atMost: self.wait.duration) {
+                $0.epoch >= before.epoch + 2
+            }
+            report = try await self.port.layout()
+        }
+        try self.port.print(report, LayoutText.lines(report))
+        guard isDone else {
+            throw Failure(
+                "the layout change is still in progress (monitor it with: triolet status --watch)",
+                .degraded
+            )
+        }
+    }
+}
+
+/// Text output of the layout.
+enum LayoutText {
+    static func lines(_ report: LayoutReport) -> [String] {
+        // Nodes without a name are forgotten.
+        ["epoch \(report.epoch), \(report.state.rawValue)"]
+            + TextTable.lines(self.table(report.nodes.filter { !$0.name.isEmpty }))
+    }
+
+    static func lines(_ plan: PlanReport) -> [String] {
+        let rows = plan.nodes.map { [$0.name, $0.zone, "\($0.before)", "\($0.after)"] }
+        return TextTable.lines([["name", "zone", "partitions now", "afterwards"]] + rows) + [
+            "moves:       \(plan.replicas) replicas of partitions, about "
+                + "\(ByteSize.text(bytes: plan.bytes)) of chunks",
+            "before:      \(StatusText.sentence(plan.before))",
+            "afterwards:  \(StatusText.sentence(plan.after))",
+            "             (both with all nodes up)",
+        ] + (self.note(plan).map { [$0] } ?? [])
+    }
+
+    /// What an operator may not expect of a change.
+    static func note(_ plan: PlanReport) -> String? {
+        let (before, after) = (plan.before, plan.after)
+        if after.nodes < before.nodes
+            || after.zones.contains(where: { !$1 && before.zones[$0] == true })
+        {
+            return "This makes the cluster less safe: it then \(StatusText.sentence(after))."
+        }
+        let grows = plan.nodes.count { $0.after > 0 } > plan.nodes.count { $0.before > 0 }
+        guard grows, after.nodes == before.nodes,
+            !after.zones.contains(where: { $1 && before.zones[$0] == false })
+        else { return nil }
+        return "Nothing is gained in safety: the cluster still \(StatusText.sentence(after))."
+    }
+
+    static func table(_ nodes: [LayoutReport.Node]) -> [[String]] {
+        [["name", "id", "state", "up", "partitions", "capacity", "zone", "address"]]
+            + nodes.map { node in
+                [
+                    node.name, String(node.id.prefix(8)), node.state.rawValue,
+                    node.up ? "yes" : "no", "\(node.partitions)",
+                    node.capacityBytes > 0 ? ByteSize.text(bytes: node.capacityBytes) : "-",
+                    node.zone, node.address,
+                ]
+            }
+
+    }
+}

@@ -1,0 +1,96 @@
+import Configuration
+import AdminAPI
+import ArgumentParser
+import FoundationEssentials
+import Platform
+import Runtime
+import S3Client
+import S3Protocol
+import Salvage
+import StoreModel
+
+struct SalvageCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "salvage",
+        abstract: "Read all objects out of data directories. Exit code 3 if some are missing.",
+        discussion: """
+            The directories are those of stopped nodes, or copies of them: any number, of any \
+            times, damaged or not. None is changed. For s3:// the key is that of AWS_ACCESS_KEY_ID \
+            and AWS_SECRET_ACCESS_KEY.
+            """
+    )
+
+    @Argument(help: "Data directories of one cluster.")
+    var directories: [String]
+
+    @Option(help: "A new folder, or s3://BUCKET[/PREFIX] of an existing bucket.")
+    var to: String
+
+    @Option(help: "The server of s3://, http://host:port. Default: AWS_ENDPOINT_URL.")
+    var endpoint: String?
+
+    @Option(
+        help: ArgumentHelp("Objects above this size are uploaded in parts.", visibility: .hidden)
+    )
+    var partSize = "1GiB"
+
+    func run() async throws {
+        let bucket = self.to.hasPrefix("s3://") ? try self.bucket() : nil
+        let salvage = try await Salvage(directories: self.directories)
+        let target: any SalvageTarget = if let bucket { bucket } else { try FolderTarget(self.to) }
+        for line in salvage.statement { Terminal.print(line) }
+        let output = SalvageOutput()
+        let summary = try await salvage.run(
+            into: target,
+            background: TaskBackground(),
+            report: output.report
+        )
+        if let folder = target as? FolderTarget {
+            let settings = SettingsDocument(
+                salvage.accessKeys,
+                salvage.buckets.map { ($0.name, $0.record.settings) },
+                salvage.quotas
+            )
+            try settings.write(to: self.to + "/settings.json")
+            folder.finish()
+        }
+        try output.finish(summary)
+    }
+
+    private func bucket() throws(Failure) -> BucketTarget {
+        let environment = ProcessInfo.processInfo.environment
+        guard let endpoint = self.endpoint ?? environment["AWS_ENDPOINT_URL"],
+            endpoint.hasPrefix("http://"),
+            let address = SocketName(String(endpoint.dropFirst(7).prefix { $0 != "/" }))
+        else {
+            throw Failure(
+                "expected --endpoint http://host:port"
+                    + " (for HTTPS salvage to a folder, and upload that)",
+                .usage
+            )
+        }
+        guard let accessKey = environment["AWS_ACCESS_KEY_ID"],
+            let secret = environment["AWS_SECRET_ACCESS_KEY"]
+        else {
+            throw Failure("missing AWS_ACCESS_KEY_ID or AWS_SECRET_ACCESS_KEY", .usage)
+        }
+        let path = self.to.dropFirst(5).split(separator: "/")
+        guard let bucket = path.first else {
+            throw Failure("invalid --to (expected s3://BUCKET)", .usage)
+        }
+        let region = environment["AWS_DEFAULT_REGION"] ?? ClientSettings.defaultRegion
+        return BucketTarget(
+            client: S3Client(
+                address,
+                .init(accessKey: accessKey, secretKey: Secret(secret)),
+                region: region
+            ),
+            bucket: String(bucket),
+            prefix: path.dropFirst().map { $0 + "/" }.joined(),
+            partBytes: min(
+                Limit.partBytesMax,
+                max(Limit.partBytesMin, try ByteSize.argument(self.partSize))
+            )
+        )
+    }
+}

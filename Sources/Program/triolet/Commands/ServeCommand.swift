@@ -1,0 +1,51 @@
+import Configuration
+import NodeProcess
+import ArgumentParser
+import FoundationEssentials
+import NIOCore
+import NIOPosix
+import Platform
+
+struct ServeCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "serve",
+        abstract: "Run one node until SIGTERM or SIGINT.",
+        discussion: SettingsTable.help()
+    )
+
+    @Flag(help: "Print a newly generated root key to standard output.")
+    var printNewKey = false
+
+    @OptionGroup var options: NodeOptions
+
+    func run() async throws {
+        try await Self.run {
+            var configuration = try self.options.load()
+            configuration.printsNewRootKey = self.printNewKey
+            return configuration
+        }
+    }
+
+    /// Prepares the process for a node; call it before the first suspension.
+    static func prepareProcess() {
+        CrashReports.disable(unlessSetIn: ProcessInfo.processInfo.environment)
+        ProcessLimits.raiseOpenFiles()
+        // Tasks and sockets share threads, so that replies need no thread switch
+        // (docs/decisions/0003-one-executor.md).
+        NIOSingletons.unsafeTryInstallSingletonPosixEventLoopGroupAsConcurrencyGlobalExecutor()
+    }
+
+    /// Runs the node of a configuration.
+    static func run(_ load: () throws -> NodeConfiguration) async throws {
+        self.prepareProcess()
+        let configuration = try load()
+        configuration.log.bootstrap(node: configuration.node.name)
+        for entry in configuration.startupLog { entry.write(to: Logger(label: "triolet.node")) }
+        #if INJECTED_BUGS
+        let environment = ProcessInfo.processInfo.environment
+        try await NodeProcess.run(InjectedBugs.inject(into: configuration, by: environment))
+        #else
+        try await NodeProcess.run(configuration)
+        #endif
+    }
+}

@@ -1,0 +1,97 @@
+import Administration
+import Configuration
+import AdminAPI
+import ArgumentParser
+import FoundationEssentials
+import NIOHTTP1
+
+struct SettingsCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "settings",
+        abstract:
+            "Export and import users, keys, buckets with their policies and rules, and quotas.",
+        subcommands: [Export.self, Import.self]
+    )
+
+    struct Export: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Write them to a file that only its owner can read: it has secret keys."
+        )
+
+        @Argument(help: "The file; an earlier export is replaced, but no other file.")
+        var file: String
+
+        @OptionGroup var port: AdminOption
+
+        func run() async throws {
+            guard self.file != "-" else { throw ValidationError("expected the name of a file") }
+            if FileManager.default.fileExists(atPath: self.file),
+                (try? SettingsDocument(path: self.file)) == nil
+            {
+                throw Failure("\(self.file) exists and is no export: choose another name", .usage)
+            }
+
+            let document: SettingsDocument = try await self.port.call(Endpoints.exportSettings)
+            try document.write(to: self.file)
+            try self.port.print(["exported": "\(document)"], ["exported \(document)"])
+        }
+    }
+
+    struct Import: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Create missing keys and buckets, and replace settings that differ."
+        )
+
+        /// Buckets in one request, whose body has at most 2 MiB.
+        private static let bucketsMax = 3
+
+        @Argument(help: "A file of settings export.")
+        var file: String
+
+        @OptionGroup var port: AdminOption
+
+        func run() async throws {
+            let document = try SettingsDocument(path: self.file)
+            do { try await self.send(document) } catch {
+                Terminal.printError("The import may be incomplete; it can be repeated.")
+                throw error
+            }
+            try self.port.print(["imported": "\(document)"], ["imported \(document)"])
+        }
+
+        private func send(_ document: SettingsDocument) async throws {
+            let progress = ProgressLine()
+            defer { progress.clear() }
+            var part = document
+            part.buckets = []
+            try await self.port.send(part, to: Endpoints.importSettings)
+            (part.keys, part.quotas) = ([], [])
+            for start in stride(from: 0, to: document.buckets.count, by: Self.bucketsMax) {
+                progress.show(ProgressLine.bar(Double(start) / Double(document.buckets.count)))
+                part.buckets = Array(document.buckets[start...].prefix(Self.bucketsMax))
+                try await self.port.send(part, to: Endpoints.importSettings)
+            }
+
+        }
+    }
+}
+
+extension SettingsDocument {
+    fileprivate init(path: String) throws(Failure) {
+        guard let data = FileManager.default.contents(atPath: path) else {
+            throw Failure("cannot read \(path)", .usage)
+        }
+        guard let document = try? JSONDecoder().decode(Self.self, from: data) else {
+            throw Failure("\(path) is no file of: triolet settings export", .usage)
+        }
+        self = document
+    }
+
+    func write(to path: String) throws {
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
+        do {
+            try SecretFile.create(path, String(decoding: try encoder.encode(self), as: UTF8.self))
+        } catch { throw Failure("\(error)") }
+    }
+}

@@ -1,0 +1,221 @@
+import Configuration
+import Cryptography
+import FoundationEssentials
+import Glibc
+import NIOCore
+import S3Client
+import S3Protocol
+import StoreModel
+
+/// Stores an object, copies it by reference and independently, reads all back, and measures it;
+/// then does so again with a killed node.
+///
+/// The steps use different nodes. Times are measured here; bytes are differences of the nodes'
+/// metrics.
+struct Demo: Sendable {
+    static let bucket = "demo"
+
+    let cluster: LocalCluster
+    let content: DemoContent
+    /// The cluster's directory, for the headline.
+    let title: String
+
+    /// - Throws: if a step fails, wrong bytes are read, or a copy moves bytes that it should not.
+    func run() async throws {
+        let nodes = self.cluster.plan.numbers.map { "n\($0) \(self.cluster.plan.s3($0)) up" }
+        let count = self.cluster.plan.nodes
+        Terminal.print(
+            "triolet demo: \(count) nodes, replicas \(min(3, count)), write quorum"
+                + " \(min(3, count) / 2 + 1), data in \(self.title)"
+        )
+        Terminal.print("  " + nodes.joined(separator: "   "))
+        try await self.client(1).createBucket(Self.bucket)
+        let hash = try self.content.hash()
+        if case .file(let path, _) = self.content { Terminal.print("  the file is \(path)") }
+        let stored = try await self.put(hash)
+        try await self.copyByReference(to: "copy", isClusterIdle: true)
+        try await self.copyIndependently(to: "own", stored: stored)
+        var copies = ["copy", "own"]
+        for key in copies { try await self.get(key, hash) }
+        if count >= 3, let process = self.cluster.process(count) {
+            process.send(SIGKILL)
+            _ = await process.ended(within: .seconds(5))
+            Terminal.print("kill -9 n\(count)")
+            try await self.copyByReference(to: "copy2", isClusterIdle: false)
+            try await self.copyIndependently(to: "own2", stored: stored)
+            copies += ["copy2", "own2"]
+            for key in copies.suffix(2) { try await self.get(key, hash) }
+        }
+        Terminal.print("All \(copies.count) copies equal the original.")
+    }
+
+    // MARK: Steps
+
+    /// - Returns: the bytes of one replica, after compression.
+    private func put(_ hash: [UInt8]) async throws -> UInt64 {
+        let source = Mutable(try self.content.reader())
+        let (moved, time) = try await self.measured {
+            try await self.client(1).put(
+                "original",
+                in: Self.bucket,
+                count: self.content.bytes,
+                hash: hash,
+                body: { try source.value.next() }
+            )
+        }
+        let replicas = UInt64(min(3, self.cluster.plan.nodes))
+        // A small object has no chunks.
+        let stored = moved.written == 0 ? self.content.bytes : moved.written / replicas
+        self.say(
+            "PUT",
+            "original",
+            "compressed to \(ByteSize.text(bytes: stored)), x \(replicas) replicas",
+            time
+        )
+        return stored
+    }
+
+    /// `isClusterIdle` is false if the loss of a node may cause traffic that is not the copy's.
+    private func copyByReference(to key: String, isClusterIdle: Bool) async throws {
+        let (moved, time) = try await self.measured {
+            try await self.client(2).copy("original", in: Self.bucket, to: key, in: Self.bucket)
+        }
+        guard moved.through + moved.pulled == 0, moved.onTheWire == 0 || !isClusterIdle else {
+            throw Failure("a copy by reference moved content: \(moved)")
+        }
+        self.say("COPY", key, "by reference: 0 bytes moved", time)
+    }
+
+    private func copyIndependently(to key: String, stored: UInt64) async throws {
+        let (moved, time) = try await self.measured {
+            try await self.client(1).copy(
+                "original",
+                in: Self.bucket,
+                to: key,
+                in: Self.bucket,
+                headers: [HeaderField("x-triolet-copy-mode", "independent")]
+            )
+        }
+        guard moved.through == 0 else {
+            throw Failure("an independent copy went through its coordinator: \(moved)")
+        }
+        self.say(
+            "COPY",
+            key,
+            "independent: compressed \(ByteSize.text(bytes: stored)), "
+                + "\(ByteSize.text(bytes: moved.onTheWire)) from node to node",
+            time
+        )
+    }
+
+    private func get(_ key: String, _ hash: [UInt8]) async throws {
+        let started = ContinuousClock.now
+        let received = try await self.client(2).get(key, in: Self.bucket) { _, body in
+            var received = Digest(.sha256)
+            while let part = try await body.next() {
+                received.update(part)
+            }
+            return received.finalize()
+        }
+        guard received == hash else { throw Failure("wrong content: SHA-256 of \(key) differs") }
+        self.say("GET", key, "sha256 equal", ContinuousClock.now - started)
+    }
+
+    // MARK: Measuring
+
+    /// Content that moved between nodes during a step, in bytes as stored.
+    private struct Moved: CustomStringConvertible {
+        /// From the coordinator to replicas, and from replicas to it.
+        let through: UInt64
+        /// From replica to replica.
+        let pulled: UInt64
+        /// Between processes, in all directions.
+        let onTheWire: UInt64
+        /// By all replicas together.
+        let written: UInt64
+
+        var description: String {
+            "\(self.through) bytes through a coordinator, \(self.pulled) between replicas,"
+                + " \(self.onTheWire) on the wire"
+        }
+    }
+
+    private func measured(
+        _ step: () async throws -> S3Response
+    ) async throws -> (moved: Moved, time: Duration) {
+        let before = try await self.quiescentSample()
+        let started = ContinuousClock.now
+        _ = try await step()
+        let time = ContinuousClock.now - started
+        let after = try await self.quiescentSample()
+        func more(_ name: String, _ labels: [String: String] = [:]) -> UInt64 {
+            after.more(than: before, "triolet_" + name, labels)
+        }
+        return (
+            moved: Moved(
+                through: more("coordinator_chunk_bytes_total"),
+                pulled: more("copy_chunk_bytes_pulled_total"),
+                onTheWire: more("peer_body_bytes_total", ["direction": "sent"]),
+                written: more("node_chunk_bytes_written_total")
+            ),
+            time: time
+        )
+    }
+
+    /// A sample taken while nothing is transferred: the third replica of a chunk may be written
+    /// after the response.
+    private func quiescentSample() async throws -> MetricSample {
+        let name = "triolet_peer_body_bytes_total"
+        var sample = try await MetricSample.take(from: self.cluster)
+        for _ in 0..<100 {
+            try await Task.sleep(for: .milliseconds(50))
+            let next = try await MetricSample.take(from: self.cluster)
+            if next.sum(name) == sample.sum(name) { return next }
+            sample = next
+        }
+        throw Failure("timed out waiting for background replication to finish")
+    }
+
+    private func client(_ number: Int) -> S3Client {
+        self.cluster.client(min(number, self.cluster.plan.nodes))
+    }
+
+    private func say(_ verb: String, _ key: String, _ what: String, _ time: Duration) {
+        func column(_ text: String, _ width: Int) -> String {
+            text + String(repeating: " ", count: max(1, width - text.count))
+        }
+        let size = ByteSize.text(bytes: self.content.bytes)
+        Terminal.print(
+            column(verb, 6) + column("\(Self.bucket)/\(key)", 16) + column(size, 11)
+                + column(what, 62) + DurationText.text(time)
+        )
+    }
+}
+
+/// Reference to a value that one task changes in a closure.
+private final class Mutable<Value> {
+    var value: Value
+
+    init(_ value: Value) { self.value = value }
+}
+
+extension LocalCluster {
+    /// An S3 client of one node with the root key.
+    func client(_ number: Int) -> S3Client {
+        S3Client(self.plan.s3(number), self.root, region: ClientSettings.defaultRegion)
+    }
+}
+
+extension S3Client {
+    init(_ address: SocketName, _ key: NodeConfiguration.RootKey, region: String) {
+        self.init(
+            HTTPOrigin(host: address.host, port: address.port),
+            signer: RequestSigner(
+                accessKey: key.accessKey,
+                secret: SecretKey(key.secretKey.text),
+                region: region
+            ),
+            now: { CalendarTime(seconds: Int64(Date().timeIntervalSince1970)) }
+        )
+    }
+}

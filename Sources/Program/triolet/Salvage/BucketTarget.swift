@@ -1,0 +1,101 @@
+import Configuration
+import NIOCore
+import ObjectStore
+import S3Client
+import S3Protocol
+import Salvage
+import StoreModel
+
+/// Writes salvaged objects to an S3 bucket, each as `PREFIX/BUCKET/KEY` with its headers and tags.
+///
+/// Versions are written oldest first, so a bucket with versioning keeps them all.
+struct BucketTarget: SalvageTarget {
+    let client: S3Client
+    let bucket: String
+    /// Empty, or ends with a slash.
+    let prefix: String
+    /// Larger objects are uploaded in parts of at least this size.
+    var partBytes: UInt64 = 1 << 30
+
+    func store(_ key: SalvagedKey, from salvage: Salvage) async throws -> [SalvageLoss] {
+        let name = self.prefix + "\(key.name)"
+        var losses: [SalvageLoss] = []
+        for found in key.versions {
+            do {
+                if found.version.isMarker {
+                    try await self.client.delete(name, in: self.bucket)
+                } else {
+                    try await self.put(name, found.version, salvage.body(of: found))
+                }
+            } catch is MissingContent {
+                losses.append(SalvageLoss(key.name, .content(found.version.name)))
+            } catch let failure as S3Failure where failure.code == "KeyTooLongError" {
+                return [SalvageLoss(key.name, .nameTooLong)]
+            } catch {
+                throw Failure(
+                    "cannot write \(name) to \(self.client.origin): \(PlainError.text(error))"
+                )
+            }
+        }
+        return losses
+    }
+
+    private func put(_ name: String, _ version: Version, _ body: any BodySource) async throws {
+        var headers: [HeaderField] = []
+        MetadataHeaders.write(version.metadata) { headers.append(HeaderField($0.lowercased(), $1)) }
+        let tags = version.tags.map {
+            PercentEncoding.encode($0.key.utf8) + "=" + PercentEncoding.encode($0.value.utf8)
+        }
+        if !tags.isEmpty {
+            headers.append(HeaderField("x-amz-tagging", tags.joined(separator: "&")))
+        }
+        guard version.size > self.partBytes else {
+            try await self.client.put(name, in: self.bucket, count: version.size, headers: headers)
+            { try await body.next() }
+            return
+        }
+        var request = S3Request("POST", self.bucket, name)
+        (request.query, request.headers) = ([("uploads", "")], headers)
+        let upload = XMLText.first("UploadId", in: try await self.client.send(request).text) ?? ""
+        (request.query, request.headers) = ([("uploadId", upload)], [])
+        do {
+            request.body = ByteBuffer(
+                string: try await self.putParts(of: upload, name, version.size, body)
+            )
+            _ = try await self.client.send(request)
+        } catch {
+            (request.method, request.body) = ("DELETE", nil)
+            _ = try? await self.client.send(request)
+            throw error
+        }
+    }
+
+    /// - Returns: the document that completes the upload.
+    private func putParts(of upload: String, _ name: String, _ size: UInt64, _ body: any BodySource)
+        async throws -> String
+    {
+        let partBytes = max(self.partBytes, (size + UInt64(Limit.parts) - 1) / UInt64(Limit.parts))
+        var (list, rest) = ("", ByteBuffer())
+        for (index, start) in stride(from: 0, to: size, by: Int(partBytes)).enumerated() {
+            var left = min(partBytes, size - start)
+            let query = [("partNumber", "\(index + 1)"), ("uploadId", upload)]
+            let response = try await self.client.put(
+                name,
+                in: self.bucket,
+                query: query,
+                count: left
+            ) {
+                guard left > 0 else { return nil }
+                if rest.readableBytes == 0 { rest = try await body.next() ?? rest }
+                let count = Int(min(left, UInt64(rest.readableBytes)))
+                guard count > 0 else { throw MissingContent() }
+                left -= UInt64(count)
+                return rest.readSlice(length: count)
+            }
+            list +=
+                "<Part><PartNumber>\(index + 1)</PartNumber>"
+                + "<ETag>\(response.etag ?? "")</ETag></Part>"
+        }
+        return "<CompleteMultipartUpload>\(list)</CompleteMultipartUpload>"
+    }
+}

@@ -1,0 +1,184 @@
+import Configuration
+import ChunkStore
+import FoundationEssentials
+import Glibc
+import MetadataStore
+import ObjectStore
+import Platform
+import Runtime
+import Salvage
+import StoreModel
+
+extension Salvage {
+    /// Opens data directories for reading.
+    ///
+    /// - Throws: ``Failure`` if one is no data directory, is in use or of another cluster, or if
+    ///   none has metadata.
+    init(directories paths: [String]) async throws {
+        let progress = ProgressLine()
+        defer { progress.clear() }
+        var sources: [SalvageSource] = []
+        for (index, path) in paths.enumerated() {
+            progress.show(
+                "\(ProgressLine.bar(Double(index) / Double(paths.count)))  reading \(path)"
+            )
+            try Self.check(path)
+            sources.append(
+                await SalvageSource(
+                    name: path,
+                    rows: await Self.rows(in: path),
+                    disk: ReadOnlyDirectory(path: path + "/chunks")
+                )
+            )
+        }
+        guard sources.contains(where: { $0.rows != nil }) else {
+            throw Failure(
+                "the metadata (rows/) of no directory can be opened: chunks alone have no names"
+            )
+        }
+        await self.init(sources)
+        guard self.strangers.isEmpty else {
+            throw Failure(
+                "directories of another cluster: \(self.strangers.joined(separator: ", "))",
+                .usage
+            )
+        }
+    }
+
+    /// Nil if the database cannot be opened.
+    static func rows(in directory: String) async -> OfflineRows? {
+        let engine = await WorkerThreads.shared.run {
+            try? ReadOnlyEngine(path: directory + "/rows", threads: WorkerThreads.shared)
+        }
+        guard let engine else { return nil }
+        return await OfflineRows(engine, isDamaged: engine.isDamaged)
+    }
+
+    /// Whether it has readable metadata or volumes.
+    static func isDataDirectory(_ path: String) -> Bool {
+        ["/rows", "/chunks"].contains { FileManager.default.isReadableFile(atPath: path + $0) }
+    }
+
+    private static func check(_ path: String) throws(Failure) {
+        guard Self.isDataDirectory(path) else {
+            throw Failure(
+                "\(path) is no data directory that this user can read"
+                    + " (expected rows/ and chunks/ in it)",
+                .usage
+            )
+        }
+        // A directory that has lost the file is read nevertheless: its rows have versions, too.
+        if FileManager.default.fileExists(atPath: path + "/format") { try DirectoryFormat.check(path) }
+        if let lock = try? PlainFile(path + "/lock", O_RDONLY),
+            flock(lock.descriptor, LOCK_SH | LOCK_NB) != 0, errno == EWOULDBLOCK
+        {
+            throw Failure("\(path) is in use: stop its node first", .usage)
+        }
+    }
+
+    /// What the directories have, and which writes may be missing.
+    var statement: [String] {
+        let rows = self.sources.map { source in
+            [
+                source.name,
+                self.layout?.nodes.first { $0.id == source.rows?.node }?.name ?? "?",
+                source.rows == nil ? "metadata unreadable" : Self.text(source.rows?.lastWrite),
+                "\(source.volumes.count)",
+            ]
+        }
+        let coverage = self.coverage
+        var lines = TextTable.lines([["directory", "node", "last write", "chunks"]] + rows)
+        lines.append(
+            "found: \(self.buckets.count) buckets, \(self.accessKeys.count) keys,"
+                + " \(self.quotas.count) quotas"
+        )
+        lines.append(
+            "- Writes after \(Self.text(coverage.cutoff)) may be missing,"
+                + " and objects deleted after it may reappear."
+        )
+        lines.append(
+            "- Objects that were renamed or moved after it may be missing under both names."
+        )
+
+        if coverage.partial > 0 {
+            lines.append(
+                "- Of \(coverage.partial) of \(Limit.partitions) partitions too few replicas are"
+                    + " left: earlier writes that these had missed"
+            )
+            lines.append(
+                "  (while they were down or cut off, or in their last second) are missing, too."
+            )
+        }
+        if coverage.lost > 0 {
+            lines.append(
+                "- Of \(coverage.lost) of \(Limit.partitions) partitions no replica is left:"
+                    + " their objects are lost, without a list."
+            )
+        }
+        if !coverage.hasSettings {
+            lines.append("- Buckets, keys and policies may lack changes: check them afterwards.")
+        }
+        for source in self.sources {
+            lines += source.volumes.unreadable.map {
+                "- Unreadable in \(source.name)/chunks: \($0)."
+            }
+        }
+        lines += self.undecodable.map { "- Missing, because the record is damaged: \($0)." }
+        return lines + ["- Open multipart uploads are not restored."]
+    }
+
+    private static func text(_ time: HybridTime?) -> String {
+        KeyText.time(time.map { Double($0.seconds) })
+    }
+}
+
+/// Prints the progress, the losses and the result of a salvage.
+struct SalvageOutput {
+    private let progress = ProgressLine()
+
+    func report(_ summary: SalvageSummary, _ losses: [SalvageLoss]) {
+        if !losses.isEmpty { self.progress.clear() }
+        for loss in losses {
+            Terminal.print(
+                "missing: \(LogRecord.printable("\(loss.name)")): \(Self.text(loss.reason))"
+            )
+        }
+        self.progress.show(Self.text(summary))
+    }
+
+    /// - Throws: ``Failure`` if something is missing.
+    func finish(_ summary: SalvageSummary) throws(Failure) {
+        self.progress.clear()
+        for name in summary.damaged {
+            Terminal.print(
+                "damaged: \(name): some rows were skipped;"
+                    + " keys and settings may be missing, or in an older state"
+            )
+        }
+        Terminal.print("found \(Self.text(summary))")
+        guard summary.losses == 0 else {
+            throw Failure("\(summary.losses) items are missing, as listed", .degraded)
+        }
+        guard !summary.lacksSettings else {
+            throw Failure("settings are missing, as listed", .degraded)
+        }
+        guard summary.damaged.isEmpty else { throw Failure("keys may be missing", .degraded) }
+    }
+
+    private static func text(_ summary: SalvageSummary) -> String {
+        "\(summary.keys) keys, \(summary.versions) versions, \(ByteSize.text(bytes: summary.bytes))"
+    }
+
+    private static func text(_ reason: SalvageLoss.Reason) -> String {
+        switch reason {
+        case .content(let version): "the content of version \(version)"
+        case .replacedByOlder(let time):
+            "the newest content; that of \(KeyText.time(Double(time.seconds))) takes its place"
+        case .refused(let version, let reason): "not restored from version \(version) on: \(reason)"
+        case .record: "its record is damaged"
+        case .nameTooLong: "not written, the key is too long with its prefix"
+        case .archivedVersions(let count): "up to \(count) old versions"
+        case .overwritten: "not restored, the new cluster has another version of the key"
+        }
+    }
+}

@@ -1,0 +1,76 @@
+import Configuration
+import Administration
+import NodeProcess
+import ArgumentParser
+import Glibc
+import Platform
+
+@main
+enum Program {
+    /// Sets the allocator's bounds while the main thread is the only one: later it ignores them.
+    @MainActor
+    static func main() async {
+        ProcessMemory.boundAllocator()
+        let code = await Triolet.execute()
+        // Not `exit`: it runs RocksDB's static destructors, and another thread that still uses or
+        // closes a database would abort the process.
+        LogOutput.standardError.flush()
+        fflush(nil)
+        _exit(code)
+    }
+}
+
+/// The root command: one program for nodes, local clusters and administration.
+struct Triolet: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "triolet",
+        abstract: "An S3-compatible, replicated object store with server-side copies.",
+        version: "triolet \(ProductVersion.text)",
+        subcommands: [
+            ServeCommand.self,
+            ServerCommand.self,
+            ClusterCommand.self,
+            DemoCommand.self,
+            EnvCommand.self,
+            BenchCommand.self,
+            StatusCommand.self, HealthCommand.self,
+            KeyCommand.self,
+            BucketCommand.self, QuotaCommand.self, SecretCommand.self, SettingsCommand.self,
+            RecoverCommand.self, SalvageCommand.self,
+            CopyCommand.self,
+            RepairCommand.self,
+            ScrubCommand.self,
+            LayoutCommand.self,
+            
+            ConfigCommand.self,
+            DevCertCommand.self,
+            VersionCommand.self,
+ ] + Endpoints.reports.map { $0.commandType }
+    )
+
+    /// Runs the command of the process's arguments.
+    ///
+    /// - Returns: the exit code, one of ``Failure``.
+    static func execute() async -> Int32 {
+        do {
+            var command = try await self.asyncParseAsRoot()
+            if var command = command as? any AsyncParsableCommand {
+                try await command.run()
+            } else {
+                try command.run()
+            }
+            return 0
+        } catch let failure as Failure {
+            Terminal.printError("triolet: \(failure)")
+            return failure.kind.rawValue
+        } catch {
+            // Help and the version arrive as errors, too.
+            let (code, message) = (self.exitCode(for: error), self.fullMessage(for: error))
+            if !message.isEmpty {
+                code.isSuccess ? Terminal.print(message) : Terminal.printError(message)
+            }
+            return code == .validationFailure ? Failure.Kind.usage.rawValue : code.rawValue
+        }
+    }
+}
+

@@ -1,0 +1,55 @@
+import Testing
+
+/// Documents and code agree: commands, admin API, cited sections.
+struct ReferencePageTests {
+    @Test("Every command is listed in docs/reference/cli.md")
+    func commands() throws {
+        let page = try SourceFile("docs/reference/cli.md").text
+        var names: Set<String> = []
+        for file in try SourceFile.all(in: "Sources/Program/triolet/Commands") {
+            names.formUnion(file.text.matches(of: /commandName: "([a-z-]+)"/).map { String($0.1) })
+        }
+        #expect(names.count > 10)
+        for name in names { #expect(page.contains("`triolet \(name)`"), "\(name)") }
+    }
+
+    @Test("Every path of the admin port is listed in docs/reference/admin-api.md, and the reverse")
+    func adminPaths() throws {
+        // Names in capitals stand for a part of the path.
+        let listed = try SourceFile("docs/reference/admin-api.md").text
+            .matches(of: /`(GET|POST|PUT|DELETE) (\/[A-Za-z0-9\/]+)`/)
+            .map { "\($0.1) " + String($0.2).replacing(/[A-Z]{2,}/, with: "*") }
+        var routes: Set<String> = []
+        for file in try SourceFile.all(in: "Sources/API/AdminAPI") {
+            let route = /\.on\(\s*\.([A-Z]+),\s*"([a-z0-9*\/]+)"/
+            routes.formUnion(file.text.matches(of: route).map { "\($0.1) \($0.2)" })
+        }
+        // The path of background work ends with its name.
+        routes.formUnion(["POST /v1/repairs/repair", "POST /v1/repairs/scrub"])
+        routes.formUnion(["POST /v1/nodes/*/repairs/repair", "POST /v1/nodes/*/repairs/scrub"])
+        #expect(routes.count > 15)
+        #expect(routes.subtracting(listed).sorted() == [], "not listed")
+        #expect(Set(listed).subtracting(routes).sorted() == [], "not in the code")
+    }
+    @Test("Every section that a comment cites is in its page")
+    func sections() throws {
+        var titles: [String: Set<String>] = [:]
+        for page in try SourceFile.all(in: "docs", ["md"]) {
+            let headings = page.lines.filter { $0.hasPrefix("#") }
+            titles[page.path] = Set(headings.map { String($0.drop { $0 == "#" || $0 == " " }) })
+        }
+        let citation = /(docs\/[A-Za-z0-9_\/.-]+\.md),? "([^"]+)"/
+        for file in try SourceFile.all(in: "Sources") {
+            for (index, line) in file.lines.enumerated() where line.contains("docs/") {
+                // The title may stand on the next line of the comment.
+                let next = file.lines.dropFirst(index + 1).first ?? ""
+                let text = line + " " + next.drop { $0 == "/" || $0 == " " }
+                for match in text.matches(of: citation) {
+                    guard let known = titles[String(match.1)] else { continue }
+                    let title = String(match.2)
+                    #expect(known.contains(title), "\(file.path):\(index + 1): \(title)")
+                }
+            }
+        }
+    }
+}

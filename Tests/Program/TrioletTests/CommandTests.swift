@@ -1,0 +1,44 @@
+@testable import Configuration
+import ArgumentParser
+import Testing
+
+@testable import triolet
+
+struct CommandTests {
+    @Test("The old command `ring` is a hidden alias of `layout`")
+    func ring() throws {
+        for noun in ["layout", "ring"] {
+            let command = try Triolet.parseAsRoot([noun, "replace", "n2", "n5", "--json"])
+            let replace = try #require(command as? LayoutCommand.Replace)
+            #expect(replace.old == "n2" && replace.new == "n5" && replace.change.port.json)
+        }
+        let help = Triolet.helpMessage()
+        #expect(help.contains("\n  layout") && !help.contains("\n  ring"))
+    }
+
+    @Test("Invalid arguments are errors that name the valid ones")
+    func messages() async throws {
+        for (arguments, message) in [
+            (
+                ["demo", "--size", "5x"],
+                "invalid size \"5x\" (expected a whole number of kB to TB, or KiB to TiB)"
+            ),
+            (["bench", "steal:1KiB"], "invalid workload \"steal:1KiB\""),
+            (["health", "n1"], "invalid address \"n1\" (expected host:port)"),
+            (["layout", "remove", "n2"], "add --yes"),
+        ] {
+            let failure = try await Self.failure(of: arguments)
+            #expect(failure?.kind == .usage)
+            #expect(failure?.description.contains(message) == true)
+        }
+    }
+
+    /// Runs a command that fails.
+    private static func failure(of arguments: [String]) async throws -> Failure? {
+        guard var command = try Triolet.parseAsRoot(arguments) as? any AsyncParsableCommand else {
+            return nil
+        }
+        do { try await command.run() } catch let failure as Failure { return failure }
+        return nil
+    }
+}

@@ -1,0 +1,313 @@
+@testable import Configuration
+import AdminAPI
+import Coordinator
+import Foundation
+import Maintenance
+import StoreModel
+import TestSupport
+import Testing
+
+@testable import triolet
+
+struct ConfigurationTests {
+    private let directory: TemporaryDirectory
+
+    init() throws { self.directory = try TemporaryDirectory() }
+
+    private func errors(
+        flags: [String] = [],
+        environment: [String: String] = [:],
+        file: String? = nil
+    ) -> [String] {
+        do {
+            _ = try NodeConfiguration.load(
+                flags: flags,
+                environment: environment,
+                file: file
+            )
+            return []
+        } catch { return error.errors }
+    }
+
+    @Test("The default configuration is valid, for a cluster of one node")
+    func defaults() throws {
+        let configuration = try NodeConfiguration.load(environment: [:])
+        #expect(configuration.s3.listen.description == "0.0.0.0:7330")
+        #expect(configuration.admin.listen.description == "127.0.0.1:7331")
+        #expect(configuration.peer.advertise.description == "127.0.0.1:7332")
+        #expect(configuration.peer.seeds.isEmpty)
+        #expect(configuration.root == nil)
+        #expect(configuration.node.data == "/var/lib/triolet")
+    }
+
+    @Test("The size limit of copies is that of S3, another size, or none")
+    func copyLimit() throws {
+        func limit(_ flags: [String]) throws -> UInt64 {
+            try NodeConfiguration.load(flags: flags, environment: [:]).s3.copyBytesMax
+        }
+        #expect(try limit([]) == 5 << 30)
+        #expect(try limit(["--s3-copy-limit", "48TiB"]) == 48 << 40)
+        #expect(try limit(["--s3-copy-limit", "none"]) == .max)
+        let wrong = self.errors(flags: ["--s3-copy-limit", "much"])
+        #expect(wrong.count == 1 && wrong.first?.contains("or none") == true)
+    }
+
+    @Test("Operators declare that the disks are encrypted")
+    func encryptedDisks() throws {
+        let file = try self.directory.file("t.yaml", "s3: { encrypted_disks: true }\n")
+        for (file, isSet) in [(nil, false), (file, true)] as [(String?, Bool)] {
+            let configuration = try NodeConfiguration.load(environment: [:], file: file)
+            #expect(configuration.s3.hasEncryptedDisks == isSet)
+        }
+        let wrong = self.errors(flags: ["--s3-encrypted-disks", "maybe"])
+        #expect(wrong.count == 1 && wrong.first?.contains("false, true") == true)
+    }
+
+    @Test("Valid names of the admin port are the node's own, or those of admin.hosts")
+    func adminHosts() throws {
+        func hosts(_ flags: String...) throws -> [String] {
+            try NodeConfiguration.load(flags: flags, environment: [:]).adminServer.hosts
+        }
+        #expect(try hosts("--peer-advertise", "n1.example:7332").contains("n1.example"))
+        #expect(try hosts("--admin-hosts", "a.example,b") == ["a.example", "b"])
+        let wrong = self.errors(flags: ["--admin-hosts", "a.example:7331"])
+        #expect(
+            wrong == ["invalid admin.hosts: \"a.example:7331\" (expected names without a port)"]
+        )
+    }
+
+    @Test("Flags take precedence over the environment, the environment over the file")
+    func precedence() throws {
+        let file = try self.directory.file(
+            "t.yaml",
+            "node: { name: file, zone: file, data: /file }\nlog: { level: debug }\n"
+        )
+        let configuration = try NodeConfiguration.load(
+            flags: ["--node-name", "flag"],
+            environment: [
+                "TRIOLET_CONFIG": file, "TRIOLET_NODE_NAME": "env", "TRIOLET_NODE_ZONE": "env",
+                "PATH": "/bin",
+            ]
+        )
+        #expect(configuration.node.name == "flag")
+        #expect(configuration.node.zone == "env")
+        #expect(configuration.node.data == "/file")
+        #expect(configuration.log.level == "debug")
+    }
+
+    @Test("Lists are sequences in YAML and comma-separated elsewhere")
+    func lists() throws {
+        let file = try self.directory.file(
+            "t.yaml",
+            """
+            peer:
+              advertise: 10.0.0.1:7332
+              seeds: ["10.0.0.2:7332", 10.0.0.1:7332]
+              secret: 0123456789abcdef
+            root: { access_key: root, secret_key: 0123456789 }
+            """
+        )
+        let configuration = try NodeConfiguration.load(
+            flags: ["--buckets=raw, processed,raw"],
+            environment: ["S3_BUCKET": "unused"],
+            file: file
+        )
+        #expect(configuration.peer.seeds == ["10.0.0.2:7332"], "all others, not this node")
+        #expect(configuration.buckets.map(\.text) == ["raw", "processed"])
+        let aliased = try NodeConfiguration.load(environment: ["S3_BUCKET": "first"])
+        #expect(aliased.buckets.map(\.text) == ["first"])
+    }
+
+    @Test("All errors are reported together, unknown names with a suggestion")
+    func allErrors() throws {
+        let file = try self.directory.file(
+            "t.yaml",
+            "node: { nam: n1, capacity: 5XB }\ns3: { listen: nope, connections: [1] }\n"
+        )
+        let errors = self.errors(
+            flags: ["--peer-seds=5", "--log-level", "loud", "--log-format"],
+            environment: ["TRIOLET_PEER_SECRT": "x"],
+            file: file
+        )
+        let expected = [
+            "unknown flag --peer-seds (did you mean --peer-seeds?)",
+            "missing value of --log-format (expected auto, json, console)",
+            "unknown environment variable TRIOLET_PEER_SECRT (did you mean TRIOLET_PEER_SECRET?)",
+            "unknown setting node.nam in \(file) (did you mean node.name?)",
+            "invalid value of s3.connections in \(file) (expected a single value)",
+            "invalid s3.listen in \(file): \"nope\" (expected host:port)",
+            "invalid node.capacity in \(file): \"5XB\" (expected 64MiB to 1048576TiB)",
+            "invalid --log-level: \"loud\""
+                + " (expected trace, debug, info, warning, error, critical)",
+        ]
+        #expect(Set(errors) == Set(expected))
+    }
+
+    @Test("Old names of settings are valid in each source, and reported with the new ones")
+    func oldNames() throws {
+        let file = try self.directory.file(
+            "t.yaml",
+            "tuning: { audit_age: 20m, heal_interval: 2h, repair_interval: 3h }\n"
+        )
+        let configuration = try NodeConfiguration.load(
+            flags: ["--tuning-sweep-interval", "7s"],
+            environment: [
+                "TRIOLET_TUNING_AUDIT_INTERVAL": "2m", "TRIOLET_TUNING_ORPHAN_ROWS": "9",
+            ],
+            file: file
+        )
+        let settings = configuration.coordinator
+        #expect(settings.maintenance.collectionInterval == .seconds(7))
+        #expect(settings.maintenance.orphanSearchInterval == .seconds(120))
+        #expect(settings.maintenance.orphanSearchRows == 9)
+        #expect(settings.maintenance.orphanAge == .seconds(1_200))
+        #expect(
+            settings.maintenance.repairInterval == .seconds(3 * 3_600),
+            "The new name takes precedence."
+        )
+        #expect(
+            configuration.renamedSettings.map { "\($0.old) \($0.new)" } == [
+                "--tuning-sweep-interval --tuning-collection-interval",
+                "TRIOLET_TUNING_AUDIT_INTERVAL TRIOLET_TUNING_ORPHAN_INTERVAL",
+                "tuning.audit_age tuning.orphan_age", "tuning.heal_interval tuning.repair_interval",
+            ]
+        )
+    }
+
+    @Test("Old names of settings are neither documented nor suggested")
+    func hiddenOldNames() {
+        let old = Setting.all.compactMap(\.oldKey)
+        #expect(old.count == 5 && Set(old).isDisjoint(with: Setting.all.map(\.key)))
+        for text in [SettingsTable.markdown(), SettingsTable.help()] {
+            #expect(!text.contains("sweep") && !text.contains("audit") && !text.contains("heal_"))
+        }
+        let errors = self.errors(flags: ["--tuning-sweep-intervall=1s"])
+        #expect(errors.count == 1 && errors.first?.contains("sweep-interval?") == false)
+    }
+
+    @Test("A secret is read from its file, unless all users can read it")
+    func secretFiles() throws {
+        let good = try self.directory.file("good", "s3cr3t-enough\nsecond line\n")
+        let configuration = try NodeConfiguration.load(
+            environment: [
+                "TRIOLET_ROOT_ACCESS_KEY": "root", "TRIOLET_ROOT_SECRET_KEY_FILE": good,
+            ]
+        )
+        #expect(configuration.root?.secretKey.text == "s3cr3t-enough")
+        let open = try self.directory.file("open", "s3cr3t-enough\n", mode: 0o644)
+        let errors = self.errors(
+            environment: [
+                "TRIOLET_ROOT_ACCESS_KEY": "root", "TRIOLET_ROOT_SECRET_KEY_FILE": open,
+            ]
+        )
+        #expect(errors.count == 1)
+        #expect(errors.first?.contains("chmod 600 \(open)") == true)
+    }
+
+    @Test("Errors and descriptions contain no secret")
+    func secretsStaySecret() throws {
+        let secret = "very-secret-thing"
+        let errors = self.errors(
+            flags: ["--root-secret-key", secret, "--log-level=loud", "--peer-secret", "short"]
+        )
+        #expect(errors.count == 3)
+        #expect(!errors.joined().contains(secret))
+        #expect("\(Secret(secret))" == "(secret)")
+        #expect(String(reflecting: Secret(secret)) == "(secret)")
+    }
+
+    @Test("A cluster of several nodes needs a secret, a root key and an advertised address")
+    func severalNodes() {
+        let errors = self.errors(flags: ["--peer-seeds", "10.0.0.2:7332"])
+        #expect(errors.count == 3)
+        #expect(errors.contains { $0.contains("root.access_key") })
+        #expect(errors.contains { $0.hasPrefix("peer.advertise is missing") })
+        #expect(errors.contains { $0.contains("peer.secret") })
+    }
+
+    @Test("A missing file, a file without settings and invalid YAML are errors")
+    func brokenFiles() throws {
+        #expect(self.errors(file: "/nonexistent/t.yaml").count == 1)
+        for text in ["- a\n- b\n", "just words", "a: [1, \n b", "a: 1\na: 2\n"] {
+            let file = try self.directory.file("t.yaml", text)
+            #expect(self.errors(file: file).count >= 1, "\(text)")
+        }
+    }
+
+    @Test("Each setting has a unique flag and variable, and a valid default")
+    func table() throws {
+        #expect(Set(Setting.all.map(\.flag)).count == Setting.all.count)
+        #expect(Set(Setting.all.map(\.variable)).count == Setting.all.count)
+        for setting in Setting.all where !setting.standard.hasPrefix("[") {
+            #expect(self.errors(flags: [setting.flag, setting.standard]) == [], "\(setting.key)")
+        }
+    }
+
+    @Test("The settings that a local cluster generates for its nodes are valid")
+    func localCluster() throws {
+        let directory = ClusterDirectory(self.directory.path)
+        let plan = ClusterPlan(nodes: 3, basePort: 20_000)
+        let cluster = try LocalCluster.openOrCreate(directory, plan: plan, environment: [:])
+        for number in plan.numbers {
+            let text = plan.settings(
+                of: number,
+                in: directory,
+                accessKey: cluster.root.accessKey
+            )
+            let file = try self.directory.file("n\(number).yaml", text)
+            let configuration = try NodeConfiguration.load(environment: [:], file: file)
+            #expect(configuration.node.name == "n\(number)")
+            #expect(configuration.peer.seeds.count == 2)
+            #expect(configuration.root == cluster.root)
+        }
+        let again = try LocalCluster.openOrCreate(
+            directory,
+            plan: ClusterPlan(nodes: 5, basePort: 1),
+            environment: [:]
+        )
+        #expect(again.plan == plan, "An existing cluster keeps its size and ports.")
+        #expect(again.root == cluster.root)
+    }
+
+    @Test("Trusted proxies are addresses or ranges, and their header needs some")
+    func proxies() {
+        let header = ["TRIOLET_S3_PROXY_HEADER": "proxy-protocol"]
+        func errors(_ list: String) -> [String] {
+            self.errors(flags: ["--s3-trusted-proxies", list], environment: header)
+        }
+        #expect(errors("10.0.0.9, 2001:db8::/32").isEmpty)
+        #expect(errors("haproxy,10.0.0.9,10.0.0.0/33").count == 2)
+        #expect(errors("0.0.0.0/0,::/0,10.0.0.9/8,10.0.0.8/29,10.0.0.9/29").count == 4)
+        #expect(self.errors(environment: header) == ["s3.proxy_header needs s3.trusted_proxies"])
+    }
+
+    @Test("docs/reference/settings.md has the table of `triolet config settings`")
+    func documentation() throws {
+        let page = try Repository.text("docs/reference/settings.md")
+        #expect(
+            page.contains(SettingsTable.markdown()),
+            "Replace the table by the output of: triolet config settings"
+        )
+    }
+
+    @Test("deploy/triolet.yaml is valid, except for its secret files")
+    func deployedExample() throws {
+        let errors = self.errors(file: Repository.path("deploy/triolet.yaml"))
+        let wrong = errors.filter {
+            !$0.contains("cannot read /etc/triolet/") && !$0.contains("needs peer.secret")
+        }
+        #expect(wrong == [])
+    }
+}
+
+/// Files of the repository.
+enum Repository {
+    static func path(_ name: String) -> String {
+        URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
+            .deletingLastPathComponent().appendingPathComponent(name).path
+    }
+
+    static func text(_ name: String) throws -> String {
+        try String(contentsOfFile: self.path(name), encoding: .utf8)
+    }
+}

@@ -1,0 +1,1 @@
+from lib.fixtures import cluster, fresh_cluster  # noqa: F401

@@ -1,0 +1,112 @@
+"""Nodes on small file systems that fill (docs/internals/full-disk.md)."""
+
+import contextlib
+import itertools
+import json
+import os
+import shutil
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from lib.cluster import QUICK, Cluster, code, small_disks, wait_until
+
+MIB = 1 << 20
+SETTINGS = QUICK | {"TRIOLET_TUNING_DISK_RESERVE": "16MiB"}
+FULL = "SlowDown"
+
+
+def fill(s3, prefix, size):
+    """Writes objects until a whole round of them is refused; returns their contents by key."""
+    stored = {}
+    with ThreadPoolExecutor(8) as pool:
+        for first in itertools.count(0, 16):
+            bodies = {f"{prefix}{number}": os.urandom(size) for number in range(first, first + 16)}
+            codes = list(pool.map(lambda key: code(s3.put_object, Bucket="fill", Key=key, Body=bodies[key]), bodies))
+            assert set(codes) <= {None, FULL}
+            stored |= {key: body for (key, body), refusal in zip(bodies.items(), codes) if refusal is None}
+            if None not in codes:
+                return stored
+
+
+def fill_from_outside(directory):
+    with contextlib.suppress(OSError), open(directory / "filler", "ab", buffering=0) as file:
+        while True:
+            file.write(bytes(4_096))
+    assert shutil.disk_usage(directory).free == 0
+
+
+def delete(s3, keys):
+    for first in range(0, len(keys), 1_000):
+        assert "Errors" not in s3.delete_objects(Bucket="fill", Delete={"Objects": [{"Key": key} for key in keys[first : first + 1_000]]})
+
+
+def wait_for_room(s3):
+    wait_until(lambda: code(s3.put_object, Bucket="fill", Key="again", Body=os.urandom(MIB)) is None, "deletions make room")
+
+
+@pytest.mark.parametrize("nodes", [1, 3])
+def test_full_nodes_refuse_new_rows_and_go_on_reading_and_deleting(tmp_path, nodes):
+    with small_disks(Cluster(tmp_path, nodes, SETTINGS), "64m") as cluster:
+        s3 = cluster.s3(1, attempts=1)
+        s3.create_bucket(Bucket="fill")
+        stored = fill(s3, "large", MIB) | fill(s3, "small", 16_000)
+        name = {"Bucket": "fill", "Key": "large0"}
+        for call, parameters in [
+            (s3.copy_object, {"Bucket": "fill", "Key": "copy", "CopySource": name}),
+            (s3.put_object_tagging, name | {"Tagging": {"TagSet": [{"Key": "a", "Value": "b"}]}}),
+            (s3.create_multipart_upload, name),
+            (s3.create_bucket, {"Bucket": "other"}),
+        ]:
+            wait_until(lambda: code(call, **parameters) == FULL, f"{call.__name__} is refused", within=5)
+        wait_until(lambda: "of its reserve of 16.0 MiB" in json.dumps(cluster.status()), "the status reports the reserve")
+
+        for node in range(1, nodes + 1):
+            assert cluster.readiness(node) == "ready" and shutil.disk_usage(cluster.data(node)).free > 8 * MIB
+        for node in range(1, nodes + 1):
+            cluster.kill(node)
+        cluster.up()
+        assert all(s3.get_object(Bucket="fill", Key=key)["Body"].read() == body for key, body in stored.items())
+        delete(s3, list(stored))
+        wait_for_room(s3)
+
+
+def test_deleted_small_objects_give_their_space_back(tmp_path):
+    with small_disks(Cluster(tmp_path, 1, SETTINGS), "56m") as cluster:
+        s3 = cluster.s3(1, attempts=1)
+        s3.create_bucket(Bucket="fill")
+        delete(s3, list(fill(s3, "small", 16_000)))
+        wait_for_room(s3)
+
+
+@pytest.mark.parametrize("is_running", [True, False], ids=["while it runs", "while it is down"])
+def test_a_node_frees_space_on_a_disk_that_another_program_has_filled(tmp_path, is_running):
+    with small_disks(Cluster(tmp_path, 1, SETTINGS), "96m") as cluster:
+        s3 = cluster.s3(1, attempts=1)
+        s3.create_bucket(Bucket="fill")
+        keys = [str(number) for number in range(40)]
+        for key in keys:
+            s3.put_object(Bucket="fill", Key=key, Body=os.urandom(MIB))
+        s3.put_object(Bucket="fill", Key="kept", Body=b"kept")
+        if not is_running:
+            cluster.kill(1)
+        fill_from_outside(cluster.data(1))
+        cluster.up()
+        for key in keys:
+            wait_until(lambda: code(s3.delete_object, Bucket="fill", Key=key) is None, "a deletion succeeds")
+        wait_for_room(s3)
+        assert s3.get_object(Bucket="fill", Key="kept")["Body"].read() == b"kept"
+        wait_until((cluster.data(1) / "ballast").exists, "the ballast returns")
+
+
+def test_one_full_node_of_three_stops_no_write(tmp_path):
+    with small_disks(Cluster(tmp_path, 3, SETTINGS), "64m", nodes=[1]) as cluster:
+        clients = [cluster.s3(node, attempts=1) for node in (1, 2, 3)]
+        clients[0].create_bucket(Bucket="fill")
+        for number in range(180):
+            if number == 120:
+                fill_from_outside(cluster.data(1))
+            body = os.urandom((MIB, 16_000)[number % 2])
+            clients[number % 3].put_object(Bucket="fill", Key=str(number), Body=body)
+            assert clients[0].get_object(Bucket="fill", Key=str(number))["Body"].read() == body
+        assert cluster.readiness(1) == "ready"
