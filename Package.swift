@@ -117,13 +117,339 @@ let pinned: [Target.Dependency] = [
 ///
 /// The option `--static-swift-stdlib` would compile every package once more.
 let staticRuntime: [LinkerSetting] = [
-    .unsafeFlags(["-static-stdlib", "-l_FoundationCollections", "-l_FoundationCShims"], .when(configuration: .release))
+    .unsafeFlags(
+        ["-static-stdlib", "-l_FoundationCollections", "-l_FoundationCShims"],
+        .when(configuration: .release)
+    )
 ]
 
 // MARK: Layers
 
+/// Rules that take values and return values, without any other package.
+let core = layer(
+    "Core",
+    [
+        module("StoreModel"),
+        module("Placement", on: ["StoreModel"]),
+        module("Register", on: ["StoreModel"]),
+        module("Content", on: ["Register", "StoreModel"]),
+        tests("StoreModelTests", on: ["StoreModel", "TestSupport"]),
+        tests("PlacementTests", on: ["Placement", "StoreModel", "TestSupport"]),
+        tests("RegisterTests", on: ["Register", "StoreModel", "TestSupport"]),
+        tests("ContentTests", on: ["Content", "Register", "StoreModel", "TestSupport"]),
+    ]
+)
+
+/// The environment of simulated code, its production implementation, and encodings.
+let base = layer(
+    "Base",
+    [
+        module("Runtime", on: ["StoreModel"], using: [nioCore, logging, metrics]),
+        module("Platform", on: ["CPlatform", "Runtime"], using: [nioCore, nioPosix]),
+        module("Wire", on: ["CChecksum", "CZlib", "StoreModel"], using: [nioCore]),
+        module("Cryptography", on: ["CLibcrypto", "CXxhash"]),
+        tests("RuntimeTests", on: ["Runtime"], using: [logging]),
+        tests(
+            "PlatformTests",
+            on: ["EventLoopSupport", "Platform", "Runtime", "TestSupport"],
+            using: [nioCore, nioPosix]
+        ),
+        tests("WireTests", on: ["StoreModel", "TestSupport", "Wire"], using: [nioCore]),
+        tests("CryptographyTests", on: ["Cryptography"]),
+    ]
+)
+
+/// Messages between nodes, and their connections.
+let peer = layer(
+    "Peer",
+    [
+        module(
+            "PeerProtocol",
+            on: ["Placement", "Register", "Runtime", "StoreModel", "Wire"],
+            using: [nioCore]
+        ),
+        module(
+            "Peering",
+            on: ["Cryptography", "Runtime", "StoreModel", "Wire"],
+            using: [nioCore, nioPosix, logging, metrics]
+        ),
+        tests(
+            "PeerProtocolTests",
+            on: ["PeerProtocol", "Register", "Runtime", "StoreModel", "TestSupport", "Wire"],
+            using: [nioCore]
+        ),
+        tests(
+            "PeeringTests",
+            on: ["EventLoopSupport", "Peering", "Runtime", "StoreModel", "TestSupport", "Wire"],
+            using: [nioCore, nioPosix, nioEmbedded, logging]
+        ),
+    ]
+)
+
+/// The disks of one node.
+let storage = layer(
+    "Storage",
+    [
+        module("ChunkStore", on: ["Runtime", "StoreModel", "Wire"], using: [nioCore, logging]),
+        module(
+            "MetadataStore",
+            on: ["CRocksDB", "CRocksReads", "Register", "Runtime", "StoreModel", "Wire"],
+            using: [nioPosix, logging]
+        ),
+        module(
+            "StorageNode",
+            on: [
+                "ChunkStore", "Cryptography", "MetadataStore", "PeerProtocol", "Placement",
+                "Register", "Runtime", "StoreModel", "Wire",
+            ],
+            using: [nioCore, logging, metrics]
+        ),
+        tests(
+            "ChunkStoreTests",
+            on: [
+                "ChunkStore", "MetadataStore", "Platform", "Runtime", "SimulatedRuntime",
+                "StoreModel", "TestSupport", "Wire",
+            ],
+            using: [nioCore]
+        ),
+        tests(
+            "MetadataStoreTests",
+            on: [
+                "MetadataStore", "Register", "Runtime", "SimulatedRuntime", "StoreModel",
+                "TestSupport", "Wire",
+            ]
+        ),
+        tests(
+            "StorageNodeTests",
+            on: [
+                "ChunkStore", "Cryptography", "PeerProtocol", "Placement", "Register", "Runtime",
+                "SimulatedRuntime", "StorageNode", "StoreModel", "Wire",
+            ],
+            using: [nioCore, logging]
+        ),
+    ]
+)
+
+/// A coordinator: from the API that the gateway calls down to the nodes.
+let cluster = layer(
+    "Cluster",
+    [
+        module("ObjectStore", on: ["Content", "StoreModel"], using: [nioCore]),
+        module(
+            "MetadataClient",
+            on: [
+                "Content", "ObjectStore", "PeerProtocol", "Placement", "Register", "Runtime",
+                "StoreModel",
+            ],
+            using: [logging, metrics]
+        ),
+        module(
+            "ChunkClient",
+            on: [
+                "Cryptography", "ObjectStore", "PeerProtocol", "Placement", "Runtime", "StoreModel",
+                "Wire",
+            ],
+            using: [nioCore, logging, metrics]
+        ),
+        module(
+            "Manifests",
+            on: [
+                "ChunkClient", "Content", "MetadataClient", "ObjectStore", "PeerProtocol",
+                "Placement", "Register", "Runtime", "StoreModel",
+            ],
+            using: [logging, metrics]
+        ),
+        module(
+            "Maintenance",
+            on: [
+                "ChunkClient", "Content", "Manifests", "MetadataClient", "ObjectStore",
+                "PeerProtocol", "Placement", "Register", "Runtime", "StoreModel",
+            ],
+            using: [logging, metrics]
+        ),
+        module(
+            "Membership",
+            on: [
+                "ChunkClient", "Content", "Maintenance", "Manifests", "MetadataClient",
+                "ObjectStore", "PeerProtocol", "Placement", "Register", "Runtime", "StoreModel",
+            ],
+            using: [logging]
+        ),
+        module(
+            "Coordinator",
+            on: [
+                "ChunkClient", "Content", "Cryptography", "Maintenance", "Manifests", "Membership",
+                "MetadataClient", "ObjectStore", "PeerProtocol", "Placement", "Register", "Runtime",
+                "StoreModel",
+            ],
+            using: [nioCore, logging, metrics]
+        ),
+        module(
+            "Salvage",
+            on: [
+                "ChunkStore", "Content", "Coordinator", "MetadataClient", "MetadataStore",
+                "ObjectStore", "Placement", "Runtime", "StoreModel",
+            ],
+            using: [nioCore]
+        ),
+        tests(
+            "CoordinatorTests",
+            on: [
+                "ChunkClient", "ChunkStore", "Content", "Coordinator", "Cryptography",
+                "Maintenance", "Manifests", "Membership", "MetadataClient", "MetadataStore", "Node",
+                "ObjectStore", "PeerProtocol", "Placement", "Register", "Runtime", "Salvage",
+                "SimulatedRuntime", "StorageNode", "StoreModel", "TestSupport", "Wire",
+            ],
+            using: [nioCore, logging]
+        ),
+    ]
+)
+
+/// What users meet.
+let api = layer(
+    "API",
+    [
+        module(
+            "HTTPServer",
+            on: ["Runtime", "StoreModel"],
+            using: [nioCore, nioPosix, nioHTTP1, logging, lifecycle]
+        ),
+        module("S3Protocol", on: ["Cryptography", "StoreModel"]),
+        module(
+            "S3Gateway",
+            on: [
+                "CChecksum", "CZlib", "Cryptography", "HTTPServer", "ObjectStore", "Runtime",
+                "S3Protocol", "StoreModel",
+            ],
+            using: [nioCore, nioHTTP1, logging, metrics, lifecycle]
+        ),
+        module(
+            "AdminAPI",
+            on: ["HTTPServer", "Runtime", "S3Protocol"],
+            using: [nioCore, nioHTTP1, logging, coreMetrics, lifecycle]
+        ),
+        module("S3Client", on: ["S3Protocol"], using: [nioCore, nioPosix, nioHTTP1]),
+        tests("S3ProtocolTests", on: ["Cryptography", "S3Protocol", "StoreModel", "TestSupport"]),
+        tests(
+            "S3GatewayTests",
+            on: [
+                "CChecksum", "Cryptography", "HTTPServer", "ObjectStore", "Runtime", "S3Gateway",
+                "S3Protocol", "StoreModel",
+            ],
+            using: [nioCore, nioPosix, nioHTTP1, nioSSL, nioEmbedded, logging, lifecycle]
+        ),
+        tests(
+            "AdminAPITests",
+            on: ["AdminAPI", "HTTPServer", "S3Client"],
+            using: [nioCore, nioPosix, nioHTTP1, logging, coreMetrics]
+        ),
+        tests("S3ClientTests", on: ["S3Client"]),
+    ]
+)
+
+/// The composition of a node, and the executable.
+let program = layer(
+    "Program",
+    [
+        module(
+            "Configuration",
+            on: [
+                "CYAML", "ChunkClient", "ChunkStore", "Content", "Coordinator", "Cryptography",
+                "HTTPServer", "Maintenance", "MetadataClient", "MetadataStore", "Platform",
+                "S3Client", "S3Gateway", "StoreModel",
+            ],
+            using: [nioCore, nioPosix, logging]
+        ),
+        module(
+            "Node",
+            on: [
+                "Coordinator", "Maintenance", "Membership", "MetadataClient", "ObjectStore",
+                "PeerProtocol", "Placement", "Runtime", "StorageNode", "StoreModel",
+            ],
+            using: [logging]
+        ),
+        module(
+            "Administration",
+            on: [
+                "AdminAPI", "ChunkStore", "Configuration", "Content", "Coordinator", "Cryptography",
+                "HTTPServer", "Maintenance", "Membership", "MetadataClient", "Node", "ObjectStore",
+                "PeerProtocol", "Placement", "Platform", "Runtime", "S3Gateway", "S3Protocol",
+                "StorageNode", "StoreModel",
+            ],
+            using: [nioHTTP1, logging, metrics]
+        ),
+        module(
+            "NodeProcess",
+            on: [
+                "AdminAPI", "Administration", "ChunkStore", "Configuration", "Coordinator",
+                "HTTPServer", "Maintenance", "Membership", "MetadataClient", "MetadataStore",
+                "Node", "ObjectStore", "PeerProtocol", "Peering", "Placement", "Platform",
+                "Runtime", "S3Gateway", "S3Protocol", "StorageNode", "StoreModel",
+            ],
+            using: [nioCore, nioPosix, nioHTTP1, nioSSL, logging, metrics, lifecycle, unixSignals]
+        ),
+        module(
+            "LoadGenerator",
+            on: ["Cryptography", "Platform", "S3Protocol", "StoreModel", "Wire"],
+            using: [histogram]
+        ),
+        tool(
+            "triolet",
+            on: [
+                "AdminAPI", "Administration", "ChunkStore", "Configuration", "Coordinator",
+                "Cryptography", "LoadGenerator", "MetadataStore", "NodeProcess", "ObjectStore",
+                "Platform", "Runtime", "S3Client", "S3Gateway", "S3Protocol", "Salvage",
+                "StorageNode", "StoreModel",
+            ],
+            using: [nioCore, nioPosix, nioHTTP1, logging, unixSignals, arguments] + pinned,
+            linked: staticRuntime
+        ),
+        tests(
+            "LoadGeneratorTests",
+            on: ["LoadGenerator", "S3Protocol", "Wire"],
+            using: [nioCore, nioPosix, nioHTTP1]
+        ),
+        tests(
+            "TrioletTests",
+            on: [
+                "AdminAPI", "Administration", "Configuration", "Coordinator", "LoadGenerator",
+                "Maintenance", "NodeProcess", "Placement", "Runtime", "S3Protocol", "StoreModel",
+                "TestSupport", "triolet",
+            ],
+            using: [nioCore, nioHTTP1, logging, arguments]
+        ),
+    ]
+)
+
+/// The proof; never shipped.
+let simulation = layer(
+    "Simulation",
+    [
+        module("SimulatedRuntime", on: ["Runtime", "StoreModel"], using: [nioCore]),
+        module(
+            "Simulation",
+            on: [
+                "ChunkClient", "ChunkStore", "Content", "Coordinator", "Cryptography",
+                "Maintenance", "Manifests", "Membership", "MetadataClient", "MetadataStore", "Node",
+                "ObjectStore", "PeerProtocol", "Placement", "Register", "Runtime",
+                "SimulatedRuntime", "StorageNode", "StoreModel", "Wire",
+            ],
+            using: [nioCore, logging]
+        ),
+        tool("triolet-sim", on: ["Placement", "Simulation"], using: [arguments]),
+        tests(
+            "SimulatedRuntimeTests",
+            on: ["Runtime", "SimulatedRuntime", "StoreModel"],
+            using: [nioCore, logging]
+        ),
+        tests("SimulationTests", on: ["SimulatedRuntime", "Simulation"]),
+    ]
+)
+
 /// C code, and the libraries of the system.
-let c = layer("C", [
+let c = layer(
+    "C",
+    [
         .target(name: "CChecksum"),
         .target(name: "CPlatform"),
         .target(name: "CRocksReads", linkerSettings: [.linkedLibrary("rocksdb")]),
@@ -149,11 +475,13 @@ let c = layer("C", [
         ),
         .systemLibrary(name: "CRocksDB", providers: [.apt(["librocksdb-dev"])]),
 
-])
+    ]
+)
 
 // MARK: Tests across layers
 
-let support: [Target] = [
+let support: [Target] =
+    [
         .target(
             name: "TestSupport",
             dependencies: ["StoreModel"],
@@ -176,8 +504,8 @@ let support: [Target] = [
             exclude: ["clock", "scenarios"],
             swiftSettings: settings
         ),
-] + layer("Chaos", [tests("ChaosTests", on: ["triolet-chaos"], using: [nioCore, nioPosix])])
-+ layer("House", [tests("HouseTests")])
+    ] + layer("Chaos", [tests("ChaosTests", on: ["triolet-chaos"], using: [nioCore, nioPosix])])
+    + layer("House", [tests("HouseTests")])
 
 /// The modules whose parsers of bytes from outside are fuzzed.
 let fuzzed: [Target.Dependency] = [
@@ -208,8 +536,8 @@ let fuzzing: [Target] =
             .testTarget(
                 name: "FuzzTests",
                 dependencies: fuzzed + [nioCore, nioHTTP1],
- path: "Tests/Fuzz/FuzzTests",
- exclude: ["Corpus", "Runner.swift"],
+                path: "Tests/Fuzz/FuzzTests",
+                exclude: ["Corpus", "Runner.swift"],
                 swiftSettings: settings
             )
         ]
@@ -234,7 +562,8 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-collections", exact: "1.6.0"),
         .package(url: "https://github.com/apple/swift-numerics", exact: "1.1.1"),
     ],
-    targets: [c, core, base, peer, storage, cluster, api, program, simulation, support, fuzzing].flatMap { $0 }
+    targets: [c, core, base, peer, storage, cluster, api, program, simulation, support, fuzzing]
+        .flatMap { $0 }
 )
 
 // MARK: Partial builds
@@ -253,9 +582,13 @@ case "core":
     package.dependencies = []
     package.targets.removeAll { !names.contains($0.name) }
 case "simulation":
-    let others = Set((api + program).map(\.name) + ["Peering", "EventLoopSupport", "triolet-chaos"]).subtracting(["Node"])
+    let others = Set(
+        (api + program).map(\.name) + ["Peering", "EventLoopSupport", "triolet-chaos"]
+    ).subtracting(["Node"])
     package.products = []
-    package.targets.removeAll { others.contains($0.name) || $0.type == .test && !optimizedTests.contains($0.name) }
+    package.targets.removeAll {
+        others.contains($0.name) || $0.type == .test && !optimizedTests.contains($0.name)
+    }
 case "unsimulated":
     package.targets.removeAll { optimizedTests.contains($0.name) || $0.name == "triolet-sim" }
 default:

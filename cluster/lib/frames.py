@@ -1,9 +1,6 @@
-#!/usr/bin/env python3
-"""Records the peer traffic of a release, so that tests can replay it against later versions.
+"""Records the peer traffic of a release (`cluster/record-release`), so that tests can replay it against later versions.
 
-    cluster/lib/frames.py PROGRAM
-
-Starts three nodes of that program on its recorded data (cluster/lib/releases.py), with a proxy in front of
+Starts three nodes of a program on its recorded data (cluster/lib/releases.py), with a proxy in front of
 node 1. VERSION.frames.json lists requests to that node in hexadecimal: the sender's hello, the frames, and the
 release's reply to a replay. Of a reply that is long, differs between replays or depends on background tasks, it
 has the message kind only. Formats: docs/protocol/frames.md.
@@ -17,7 +14,6 @@ import socket
 import socketserver
 import struct
 import subprocess
-import sys
 import tempfile
 import threading
 import time
@@ -27,12 +23,11 @@ from .releases import BASE_PORT, RELEASES, SECRETS, unpack
 
 PEER = ("127.0.0.1", BASE_PORT + 2)
 BEHIND_PROXY = ("127.0.0.1", BASE_PORT + 3)
-HELLO_BYTES, PROOF_BYTES, HEADER_BYTES, PREFIX_BYTES = 56, 32, 24, 17
+HELLO_BYTES, MARK_BYTES, PROOF_BYTES, HEADER_BYTES, PREFIX_BYTES = 56, 20, 32, 24, 17
 REQUEST, REPLY, DATA = 1, 2, 3
 REGISTER, DIGESTS, BALLOTS = 1, 10, 11
 PART_ROW = 0x18
 WINDOW_BYTES = 128 << 10
-QUIET_OF_0_1_0 = {f"TRIOLET_TUNING_{name}_INTERVAL": "1h" for name in ("SWEEP", "AUDIT", "HEAL")}
 
 
 def version_of(program):
@@ -49,8 +44,7 @@ def running(version, program):
     wait_until(lambda: are_free(BASE_PORT, 3), f"ports from {BASE_PORT} on are taken")
     with tempfile.TemporaryDirectory() as directory:
         unpack(version, directory)
-        quiet = QUIET_OF_0_1_0 if version_of(program) == "0.1.0" else QUIET
-        yield from started(directory, base_port=BASE_PORT, binary=program, environment=quiet)
+        yield from started(directory, base_port=BASE_PORT, binary=program, environment=QUIET)
 
 
 def read_frames(reader):
@@ -66,10 +60,12 @@ def send(hello, request):
     with socket.create_connection(PEER, timeout=60) as peer, peer.makefile("rb") as reader:
         peer.sendall(hello)
         other = reader.read(HELLO_BYTES)
-        assert other[:8] == b"TRIP\x01\x02\x00\x00", f"0.1.0 refuses the hello {other.hex()}"
+        assert other[:6] == b"TRIP\x02\x02" and other[6] <= hello[7], f"the release refuses the hello {other.hex()}"
         # A recorded proof is invalid: it covers the listener's nonce.
-        peer.sendall(hmac.digest(key, b"\x01" + hello + other, "sha256"))
-        assert reader.read(PROOF_BYTES) == hmac.digest(key, b"\x02" + hello + other, "sha256")
+        mark = bytes(MARK_BYTES)
+        peer.sendall(mark + hmac.digest(key, b"\x01" + hello + other + mark, "sha256"))
+        mark = reader.read(MARK_BYTES)
+        assert reader.read(PROOF_BYTES) == hmac.digest(key, b"\x02" + hello + other + mark, "sha256")
         peer.sendall(request)
         reply = b""
         for kind, _, frame in read_frames(reader):
@@ -101,7 +97,7 @@ class Proxy(socketserver.StreamRequestHandler):
         with contextlib.suppress(OSError), socket.create_connection(BEHIND_PROXY) as node:
             threading.Thread(target=self.forward_replies, args=[node], daemon=True).start()
             node.sendall(hello := self.rfile.read(HELLO_BYTES))
-            node.sendall(self.rfile.read(PROOF_BYTES))
+            node.sendall(self.rfile.read(MARK_BYTES + PROOF_BYTES))
             streams = {}
             for kind, stream, frame in read_frames(self.rfile):
                 if kind == REQUEST:
@@ -168,7 +164,7 @@ def is_anti_entropy(exchange):
     return kind in (DIGESTS, BALLOTS) or (kind == REGISTER and key[0] == PART_ROW)
 
 
-def main(program):
+def record(program):
     version = version_of(program)
     exchanges, background = capture(version, program)
     # Background tasks change some rows after a start: the second replay follows them.
@@ -180,9 +176,3 @@ def main(program):
     recording(version).write_text(json.dumps(exchanges, indent=1) + "\n")
     kinds = collections.Counter(bytes.fromhex(e["request"])[HEADER_BYTES] for e in exchanges)
     print(f"{recording(version)}: requests by message kind: {dict(kinds)}")
-
-
-if __name__ == "__main__":
-    if len(sys.argv) != 2:
-        sys.exit(__doc__)
-    main(sys.argv[1])

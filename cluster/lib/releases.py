@@ -1,18 +1,7 @@
-#!/usr/bin/env python3
-"""Records data written by a release, so that tests can open it with later versions.
-
-    cluster/lib/releases.py PROGRAM
-    cluster/lib/releases.py PROGRAM full-key
-
-Starts three nodes of that program, writes a small data set (`dataset.py`), and packs their directories into
-Tests/Support/Releases/VERSION.tar.xz. VERSION.jsonl beside it lists what has to be read back (`inventory.py`). Run it
-once for each release, with the program that is released. It takes 12 minutes. `full-key` writes
-VERSION.full-key.tar.xz instead: one key at the limits of release 0.1.0.
-"""
+"""Records data written by a release (`cluster/record-release`), so that tests can open it with later versions."""
 
 import lzma
 import subprocess
-import sys
 import tarfile
 import tempfile
 from pathlib import Path
@@ -51,45 +40,21 @@ def unpack(version, directory):
         archive.extractall(directory)
 
 
-def write_full_key(cluster):
-    """Writes 1,000 versions of `full/key`, the newest a delete marker, and opens 100 uploads of it."""
-    s3, name = cluster.s3(1), {"Bucket": "full", "Key": "key"}
-    s3.create_bucket(Bucket="full")
-    s3.put_bucket_versioning(Bucket="full", VersioningConfiguration={"Status": "Enabled"})
-    for _ in range(100):
-        upload = s3.create_multipart_upload(**name)["UploadId"]
-        s3.upload_part(**name, UploadId=upload, PartNumber=1, Body=upload)
-    for number in range(999):
-        s3.put_object(**name, Body=full_key_body(number))
-    s3.delete_object(**name)
-    # A start empties the log, which has many copies of the record.
-    cluster.down()
-    cluster.up()
+def record(program):
+    """Writes a small data set through three nodes, and packs their directories.
 
-
-def full_key_body(number):
-    return f"{number} ".encode() * (2000 if number % 100 == 0 else 1)
-
-
-def main(program, kind=None):
+    VERSION.jsonl beside the archive lists what has to be read back."""
     version = subprocess.check_output([program, "version"], text=True).split()[-1]
-    archive = RELEASES / (f"{version}.{kind}.tar.xz" if kind else f"{version}.tar.xz")
+    archive = RELEASES / f"{version}.tar.xz"
     with tempfile.TemporaryDirectory() as directory:
         for name, secret in SECRETS.items():
             file = Path(directory, name)
             file.touch(mode=0o600)
             file.write_text(secret)
-        options = {"base_port": BASE_PORT, "binary": program, "environment": {} if kind else QUICK}
+        options = {"base_port": BASE_PORT, "binary": program, "environment": QUICK}
         for cluster in started(directory, **options, keep_data=True):
-            lines = write_full_key(cluster) if kind else write(cluster)
+            lines = write(cluster)
         RELEASES.mkdir(exist_ok=True)
         pack(Path(directory), archive)
-    if lines:
-        (RELEASES / f"{version}.jsonl").write_text("".join(line + "\n" for line in lines))
+    (RELEASES / f"{version}.jsonl").write_text("".join(line + "\n" for line in lines))
     print(f"{archive}: {archive.stat().st_size} bytes")
-
-
-if __name__ == "__main__":
-    if len(sys.argv) < 2 or sys.argv[2:] not in ([], ["full-key"]):
-        sys.exit(__doc__)
-    main(*sys.argv[1:])

@@ -72,14 +72,15 @@ class Insider:
         key = hmac.digest(secret, b"triolet handshake 1", hashlib.sha256)
         self.peer = socket.create_connection(("127.0.0.1", cluster.peer_port(node)))
         self.peer.settimeout(8)
-        own = b"TRIP\x01\x01\x00\x00" + os.urandom(16) + os.urandom(32)
+        own = b"TRIP\x02\x01\x04\x04" + os.urandom(16) + os.urandom(32)
         self.peer.sendall(own)
         other = self.receive(56)
-        proof = hmac.digest(key, b"\x01" + own + other, hashlib.sha256)
+        mark = bytes(20)
+        proof = mark + hmac.digest(key, b"\x01" + own + other + mark, hashlib.sha256)
         self.peer.sendall(proof)
         # For replay attacks: what an eavesdropper records.
         self.recorded = own + proof
-        expected = hmac.digest(key, b"\x02" + own + other, hashlib.sha256)
+        expected = hmac.digest(key, b"\x02" + own + other + self.receive(20), hashlib.sha256)
         assert self.receive(32) == expected
 
     def receive(self, count):

@@ -35,13 +35,13 @@ def test_status_names_what_the_cluster_withstands_and_the_cure(fresh_cluster):
     cluster = fresh_cluster
     fill(cluster).copy_object(Bucket="photos", Key="copy", CopySource="photos/0")
     text = wait_until(lambda: (text := cluster.command("status", node=2).stdout) and "21 objects" in text and text, "sizes")
-    assert "ok: stands the loss of 1 node; of zone n1 or n2 or n3: yes" in text
+    assert "ok: tolerates the failure of 1 node; zone n1 or n2 or n3 may fail" in text
     assert cluster.status(3)["saved_bytes"] == 100_000
     assert all(node["status"]["chunk_bytes"] > 0 for node in cluster.status()["nodes"])
 
     cluster.kill(3)
     degraded = cluster.command("status", check=False)
-    assert degraded.returncode == 3 and "degraded: stands the loss of no node" in degraded.stdout
+    assert degraded.returncode == 3 and "degraded: tolerates no further node failure" in degraded.stdout
     assert "triolet layout replace n3" in warnings(cluster)["n3 is down"]
     wait_until(lambda: cluster.node_total(1, "triolet_cluster_nodes_up") == 2, "the metric follows")
     assert cluster.node_total(1, "triolet_cluster_tolerated_failures") == 0
@@ -82,9 +82,9 @@ def test_a_member_is_added_changed_removed_and_forgotten(growing):
     address = f"127.0.0.1:{cluster.peer_port(4)}"
     wait_until(lambda: address in cluster.command("layout", "add").stdout, "the node introduces itself")
     plan = cluster.command("layout", "add", "n4", "--plan").stdout
-    assert "192 replicas of partitions" in plan and "Nothing is gained in safety" in plan
+    assert "192 replicas of partitions" in plan and "This change adds no fault tolerance" in plan
     assert cluster.status()["epoch"] == 1
-    assert "Nothing is gained in safety" in cluster.command("layout", "add", "n4").stderr
+    assert "This change adds no fault tolerance" in cluster.command("layout", "add", "n4").stderr
 
     # Half of the replicas of buckets and keys are then in one zone.
     assert "less safe" in cluster.command("layout", "set", "n4", "--zone", "n1", "--plan").stdout

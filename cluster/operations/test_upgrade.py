@@ -1,6 +1,6 @@
 """Upgrades: the current program serves the data and the peer requests of each release.
 
-The rolling upgrade runs only if TEST_OLD_BINARY is the path of a release's program.
+The rolling upgrade runs only if TEST_OLD_BINARY is the path of a release's program: `cluster/test upgrade` builds one.
 """
 
 import json
@@ -10,12 +10,11 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
+from lib import frames
 from lib.cluster import BINARY, QUICK, are_free, content, started, wait_until
 from lib.dataset import ALICE
 from lib.inventory import fingerprint, inventory
-from lib.releases import BASE_PORT, RELEASES, full_key_body, unpack
-
-from lib import frames
+from lib.releases import BASE_PORT, RELEASES, unpack
 
 OLD_BINARY = os.environ.get("TEST_OLD_BINARY")
 VERSIONS = sorted(path.stem for path in RELEASES.glob("*.jsonl"))
@@ -130,28 +129,21 @@ def test_data_of_a_release_is_read_and_changed(upgraded, version):
     )
 
 
-@pytest.mark.parametrize("version", ["0.1.0.full-key"])
-def test_key_at_the_limits_of_a_release_goes_on(upgraded):
-    s3, name = upgraded.s3(1, attempts=4), {"Bucket": "full", "Key": "key"}
-    s3.put_object(**name, Body=full_key_body(999))
-    pages = list(s3.get_paginator("list_object_versions").paginate(Bucket="full"))
-    ids = [version["VersionId"] for page in pages for version in page["Versions"]][::-1]
-    assert len(ids) == 1000 and len(pages[0]["DeleteMarkers"]) == 1
-    for number in [*range(0, 1000, 50), 999]:
-        assert s3.get_object(**name, VersionId=ids[number])["Body"].read() == full_key_body(number)
+def test_a_directory_from_before_the_first_release_is_refused_and_left_untouched(fresh_cluster):
+    cluster, data = fresh_cluster, fresh_cluster.data(1)
+    cluster.down()
 
-    new = s3.create_multipart_upload(**name)["UploadId"]
-    uploads = {upload["UploadId"] for upload in s3.list_multipart_uploads(Bucket="full")["Uploads"]}
-    assert len(uploads) == 101 and new in uploads
-    old = max(uploads - {new})
-    part = {"PartNumber": 1, "ETag": s3.list_parts(**name, UploadId=old)["Parts"][0]["ETag"]}
-    s3.complete_multipart_upload(**name, UploadId=old, MultipartUpload={"Parts": [part]})
-    assert s3.get_object(**name)["Body"].read() == old.encode()
-    for upload in uploads - {old}:
-        s3.abort_multipart_upload(**name, UploadId=upload)
-    s3.delete_objects(Bucket="full", Delete={"Objects": [{"Key": "key", "VersionId": each} for each in ids]})
-    delete_everything(s3)
-    wait_until(lambda: upgraded.total("triolet_chunks_stored") == 0, "chunks without an object", within=120)
+    def files():
+        return {path: (path.stat().st_size, path.stat().st_mtime_ns) for path in data.rglob("*")}
+
+    for text, message in [(None, "before release 0.2.0"), ("5", "before release 0.2.0"), ("200", "has format 200"), ("?", "damaged")]:
+        (data / "format").write_text(text) if text else (data / "format").unlink()
+        before = files()
+        result = cluster.run("serve", "--config", str(cluster.directory / "n1/triolet.yaml"), check=False)
+        assert result.returncode == 5 and message in result.stderr and "Nothing in the directory was changed" in result.stderr
+        assert files() == before
+    (data / "format").write_text((cluster.data(2) / "format").read_text())
+    cluster.up()
 
 
 def test_recorded_frames_of_a_release_get_its_replies(version):

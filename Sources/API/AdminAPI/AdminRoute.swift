@@ -19,7 +19,12 @@ package struct AdminRoute: Sendable {
     package let access: Access
     let handler: @Sendable (AdminRequest) async throws -> HTTPResponse
 
-    package init(_ method: HTTPMethod, _ path: String, access: Access, handler: @escaping @Sendable (AdminRequest) async throws -> HTTPResponse) {
+    package init(
+        _ method: HTTPMethod,
+        _ path: String,
+        access: Access,
+        handler: @escaping @Sendable (AdminRequest) async throws -> HTTPResponse
+    ) {
         self.method = method
         self.path = path.split(separator: "/")
         self.access = access

@@ -82,7 +82,9 @@ struct AdminRouter: HTTPResponder {
         }
         if route.access != .open {
             try self.browsers.check(request)
-            try BearerAuthentication(token: self.token, guardsReads: route.access == .token).check(request)
+            try BearerAuthentication(token: self.token, guardsReads: route.access == .token).check(
+                request
+            )
         }
         var request = request
         request.parameters = zip(segments, route.path).filter { $1 == "*" }.map { String($0.0) }

@@ -55,9 +55,9 @@ package struct AdminServer: Service {
             connectionsMax: settings.connectionsMax
         )
         self.routes = routes
- self.readiness = readiness
- self.refreshMetrics = refreshMetrics
-self.registry = registry
+        self.readiness = readiness
+        self.refreshMetrics = refreshMetrics
+        self.registry = registry
         self.logger = logger
         self.listening = listening
     }

@@ -1,4 +1,3 @@
-
 package enum NodeReadiness: Hashable, Sendable {
     case ready
     /// The reason, as shown to operators.

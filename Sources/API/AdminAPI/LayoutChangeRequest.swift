@@ -51,4 +51,3 @@ package struct LayoutChangeRequest: Hashable, Sendable, Codable {
         self.replace = replace
     }
 }
-

@@ -1,4 +1,3 @@
-
 /// A secret that all nodes share.
 package enum SecretKind: String, Hashable, Sendable, Codable, CaseIterable {
     /// The setting `peer.secret_file`.

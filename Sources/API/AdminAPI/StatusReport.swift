@@ -80,8 +80,8 @@ package struct NodeStatus: Hashable, Sendable, Codable {
     package var diskBytes: UInt64 = 0
     package var freeBytes: UInt64 = 0
     /// The setting `tuning.disk_reserve`, and how much of it is free.
- package var reserveBytes: UInt64 = 0
- package var reserveLeftBytes: UInt64 = 0
+    package var reserveBytes: UInt64 = 0
+    package var reserveLeftBytes: UInt64 = 0
     /// Physical bytes of chunks.
     package var chunkBytes: UInt64 = 0
     /// When the disk is full at its recent growth; null if it does not grow, or that is unknown.

@@ -80,7 +80,7 @@ private final class DigestContext: @unchecked Sendable {
 
     /// A context for digests of whole messages: creating one costs more than a short digest.
     ///
-    /// Without a mutex, on which many threads form a lock convoy (docs/reports/profiles.md).
+    /// Without a mutex, on which many threads form a lock convoy .
     private static let idle = unsafe Atomic<Unmanaged<DigestContext>?>(nil)
 
     /// The idle context, which now begins a digest; a new one if another thread has it.

@@ -1,4 +1,4 @@
-import Glibc
+package import Glibc
 
 /// An error of the system, as `errno` has it.
 package struct SystemError: Error, Hashable, CustomStringConvertible {
@@ -35,9 +35,13 @@ package final class PlainFile: Sendable {
         return bytes
     }
 
-    package func write(_ text: String) throws(SystemError) { try Self.write(text, to: self.descriptor) }
+    package func write(_ text: String) throws(SystemError) {
+        try Self.write(text, to: self.descriptor)
+    }
 
-    package func write(_ bytes: [UInt8]) throws(SystemError) { try Self.write(bytes, to: self.descriptor) }
+    package func write(_ bytes: [UInt8]) throws(SystemError) {
+        try Self.write(bytes, to: self.descriptor)
+    }
 
     /// Writes the whole text.
     package static func write(_ text: String, to descriptor: Int32) throws(SystemError) {

@@ -42,7 +42,12 @@ package struct PeriodicWorker: Worker {
     private let work: @Sendable () async throws -> Void
 
     /// With `startsAtOnce` the first run has no pause before it.
-    package init(_ name: String, every interval: Duration, startsAtOnce: Bool = false, work: @escaping @Sendable () async throws -> Void) {
+    package init(
+        _ name: String,
+        every interval: Duration,
+        startsAtOnce: Bool = false,
+        work: @escaping @Sendable () async throws -> Void
+    ) {
         self.name = name
         self.firstPause = startsAtOnce ? .zero : interval
         self.interval = interval

@@ -47,7 +47,10 @@ package final class WorkerRunner: Sendable {
         var worker = worker
         var status = Status(name: worker.name)
         let steps = Counter(label: "worker_steps_total", dimensions: [("worker", status.name)])
-        let failures = Counter(label: "worker_failures_total", dimensions: [("worker", status.name)])
+        let failures = Counter(
+            label: "worker_failures_total",
+            dimensions: [("worker", status.name)]
+        )
         var next = NextStep.after(worker.firstPause)
         var retryPause = Self.firstRetryPause
         self.publish(status)
@@ -58,7 +61,10 @@ package final class WorkerRunner: Sendable {
                 next = try await worker.step()
                 (status.error, retryPause) = (nil, Self.firstRetryPause)
             } catch {
-                self.logger.debug("step postponed", metadata: ["worker": "\(status.name)", "error": "\(error)"])
+                self.logger.debug(
+                    "step postponed",
+                    metadata: ["worker": "\(status.name)", "error": "\(error)"]
+                )
                 failures.increment()
                 status.failures += 1
                 status.error = "\(error)"

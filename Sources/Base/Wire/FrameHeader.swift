@@ -19,7 +19,7 @@ package enum FrameKind: UInt8, Hashable, Sendable, CaseIterable {
     case goAway = 8
     /// A request after the id (u64) of the S3 request that it belongs to.
     ///
-    
+
     case requestWithID = 9
 
     /// Bytes of a request id.

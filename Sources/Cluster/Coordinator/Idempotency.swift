@@ -158,7 +158,7 @@ extension ClusterError.Code {
             true
         case .bucketNotFound, .bucketAlreadyOwned, .bucketNotEmpty, .tooManyBuckets, .versionGone,
             .tokenReused,
-             .tooFragmented, .bodyInvalid, .busy, .quorumUnavailable, .cancelled,
+            .tooFragmented, .bodyInvalid, .busy, .quorumUnavailable, .cancelled,
             .outcomeUnknown, .dataUnavailable, .storageFull, .notReady, .internalError:
             false
         }

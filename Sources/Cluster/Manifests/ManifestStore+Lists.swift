@@ -32,7 +32,7 @@ extension ManifestStore {
             case .manifest(let manifest, _, let digest, _) = version.content
         else { return nil }
         return try await self.lists(of: manifest, digest: digest).parts
-}
+    }
 
     private func segments(of content: VersionContent) async throws(ClusterError) -> [SegmentRun] {
         guard case .manifest(let manifest, let segments, let digest, _) = content else { return [] }

@@ -45,7 +45,6 @@ package final class ClockMonitor: Sendable {
     /// The result of the last measurement; nil before the first.
     package var skew: ClockSkew? { self.state.withLock { $0.skew } }
 
-
     package func measure() async {
         let members = self.metadata.layouts.layout?.members ?? []
         let others = members.filter { $0 != self.metadata.caller.own }

@@ -161,7 +161,7 @@ package final class LayoutChangeLog: Sendable {
         if !down.isEmpty { metadata["nodes.down"] = "\(joint.names(of: down))" }
         if missing > 0 { metadata["chunks.missing"] = "\(missing)" }
         self.logger.warning(
-            "layout change waits: start nodes that are down, make room on full disks",
+            "layout change waits: start nodes that are down, free space on full disks",
             metadata: metadata
         )
     }

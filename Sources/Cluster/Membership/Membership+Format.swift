@@ -20,7 +20,9 @@ extension Membership {
 
         func step() async throws -> NextStep {
             await self.membership.raiseFormat()
-            guard self.membership.local.clusterFormat < .newest else { return .never }
+            guard self.membership.local.clusterFormat < self.membership.settings.newestFormat else {
+                return .never
+            }
             throw ClusterError(.notReady, "a member is down, or runs an older release")
         }
     }
@@ -34,7 +36,7 @@ extension Membership {
             guard let formats = await self.formats(of: node.id) else {
                 throw ClusterError(.notReady, "node \(node.name) does not respond")
             }
-            guard formats.newest >= .newest else {
+            guard formats.newest >= self.settings.newestFormat else {
                 throw ClusterError(.notReady, "node \(node.name) runs an older release: upgrade it")
             }
         }
@@ -42,18 +44,20 @@ extension Membership {
 
     /// Adopts the format that all members read, or that one of them knows all to read.
     package func raiseFormat() async {
-        guard self.local.clusterFormat < .newest, let layout = self.metadata.layouts.layout else {
+        guard self.local.clusterFormat < self.settings.newestFormat,
+            let layout = self.metadata.layouts.layout
+        else {
             return
         }
         let replies = await gather(
             from: layout.members,
             background: self.environment.background,
             request: { await self.formats(of: $0) },
-            enough: { $0.last?.reply?.cluster == .newest }
+            enough: { $0.last?.reply?.cluster == self.settings.newestFormat }
         )
         let read = replies.map { $0.reply?.newest ?? .first }.min() ?? .first
         let known = replies.compactMap { $0.reply?.cluster }.max() ?? .first
-        let format = min(max(read, known), .newest)
+        let format = min(max(read, known), self.settings.newestFormat)
         guard format > self.local.clusterFormat, self.metadata.layouts.epoch == layout.epoch
         else { return }
         _ = await self.logger.attempt("raise the cluster format") {

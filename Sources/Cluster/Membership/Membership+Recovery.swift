@@ -49,13 +49,19 @@ extension Membership {
         self.log.record(layout)
         let now = self.environment.time.now
         if layout.epoch != state.epoch {
-            state = RecoveryState(epoch: layout.epoch, since: now, completeEpoch: state.completeEpoch)
+            state = RecoveryState(
+                epoch: layout.epoch,
+                since: now,
+                completeEpoch: state.completeEpoch
+            )
         }
         let turn = layout.replicaSet(of: .system).firstIndex(of: self.local.id)
         if let turn, now.elapsed(since: state.since) >= self.settings.layoutRecoveryTurn * turn {
             await self.resumeChange(of: layout, &state)
         }
-        if !layout.isJoint, layout.epoch > max(state.completeEpoch, 1), await self.fetchMissed(by: layout) {
+        if !layout.isJoint, layout.epoch > max(state.completeEpoch, 1),
+            await self.fetchMissed(by: layout)
+        {
             state.completeEpoch = layout.epoch
         }
     }

@@ -1,9 +1,13 @@
+package import StoreModel
+
 #if INJECTED_BUGS
 package import Runtime
 #endif
 
 /// Intervals and timeouts of layout changes, with defaults for production.
 package struct MembershipSettings: Sendable {
+    /// The newest cluster format that the node reads; tests raise it to act as a later release.
+    package var newestFormat = ClusterFormat.newest
     /// Pause between two checks for an interrupted layout change.
     package var layoutRecoveryInterval: Duration = .seconds(5)
     /// Additional delay of each further node of the system set, which resumes a change only if the

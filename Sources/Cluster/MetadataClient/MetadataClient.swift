@@ -74,7 +74,6 @@ package final class MetadataClient: Sendable {
         )
     }
 
-
     var local: any LocalStorage { self.proposer.replicas.client.local }
 
     /// How this coordinator has changed registers since its start.

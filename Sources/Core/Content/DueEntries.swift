@@ -27,7 +27,7 @@ package struct DueEntries: Hashable, Sendable {
     package var needsPages = false
 
     package var isEmpty: Bool {
-        self.current == nil && self.versions.isEmpty  && !self.needsPages
+        self.current == nil && self.versions.isEmpty && !self.needsPages
     }
 }
 

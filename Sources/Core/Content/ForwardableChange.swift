@@ -212,4 +212,3 @@ extension DeleteChange.Outcome: BinaryRecord {
         }
     }
 }
-

@@ -228,7 +228,7 @@ extension ObjectRecord {
 
     private var body: [UInt8]? {
         let isEmpty =
-            self.versions.isEmpty  && self.garbage.isEmpty
+            self.versions.isEmpty && self.garbage.isEmpty
             && self.pending == nil && self.archive == nil
         return isEmpty ? nil : self.encoded
     }
@@ -252,7 +252,7 @@ extension RegisterValue? {
     /// Whether the record of an object or of an upload names the manifest under this entry.
     package func names(_ manifest: ManifestID, entry: Entry) throws(RecordError) -> Bool {
         if case .version(let id) = entry { return try ObjectRecord(self).names(manifest, in: id) }
-return try UploadRecord(self).map { !$0.isClosed && $0.upload.manifest == manifest }
+        return try UploadRecord(self).map { !$0.isClosed && $0.upload.manifest == manifest }
             ?? false
     }
 }

@@ -64,7 +64,7 @@ extension ObjectRecord {
     /// Whether the ids of all entries are distinct.
     fileprivate var areEntriesDistinct: Bool {
         Set(self.holders.map(\.id)).count == self.holders.count
-            
+
     }
 
     /// Checks fields that only grow, and the pending rename.
@@ -103,7 +103,6 @@ extension ObjectRecord {
             older = older[((place ?? older.startIndex) + 1)...]
         }
     }
-
 
     /// Checks that the garbage list gets exactly the references that the record no longer names.
     fileprivate func checkGarbage(after old: ObjectRecord, at ballot: Ballot) {

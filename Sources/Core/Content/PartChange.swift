@@ -26,7 +26,6 @@ package struct PartChange: RegisterChange {
     /// Whether existing chunks with the same bytes may replace the part's own.
     private let keepsChunks: Bool
 
-
     package init(_ part: PartRecord, keepsChunks: Bool = true) {
         self.part = part
         self.keepsChunks = keepsChunks

@@ -1,7 +1,6 @@
 package import Register
 package import StoreModel
 
-
 /// Completes a multipart upload: adds its version as the newest one and closes the upload, in one
 /// change, so that an upload creates at most one object.
 ///
@@ -29,8 +28,8 @@ package struct CompleteUploadChange: RegisterChange {
 
     /// - Precondition: the version has the id of an upload.
     package init?(_ version: Version, manifest: ManifestID, condition: WriteCondition) {
- guard let upload = version.upload else { return nil }
- self.manifest = manifest
+        guard let upload = version.upload else { return nil }
+        self.manifest = manifest
         self.upload = upload
         self.version = version
         self.condition = condition
@@ -47,7 +46,7 @@ package struct CompleteUploadChange: RegisterChange {
         var record = try ObjectRecord(value)
         assert(self.version.upload == self.upload, "The version remembers its upload.")
         guard !record.hasClosed(self.upload) else {
-return .keep(record.completion(of: self.version).map { .completed($0) } ?? .notOpen)
+            return .keep(record.completion(of: self.version).map { .completed($0) } ?? .notOpen)
         }
         if let refusal = self.condition.refusal(on: record.current) {
             return .keep(.refused(refusal))
@@ -85,7 +84,6 @@ return .keep(record.completion(of: self.version).map { .completed($0) } ?? .notO
         return .dropped
     }
 }
-
 
 extension ObjectRecord {
 

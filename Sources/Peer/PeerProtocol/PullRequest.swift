@@ -10,7 +10,7 @@ package struct PullRequest: Hashable, Sendable, BinaryRecord {
     package let sources: [NodeID]
     /// Whether the chunk has at most ``shortBytes``, so that the node pulls more of them at once.
     ///
-    /// The kind of the message has it. 
+    /// The kind of the message has it.
     package var isShort = false
 
     /// Most bytes of content in a short chunk.

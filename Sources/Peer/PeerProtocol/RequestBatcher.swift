@@ -57,7 +57,7 @@ package final class RequestBatcher: Sendable {
     }
 
     func accepts(_ message: PeerMessage) -> Bool {
-        Self.isBatching && message.fitsBatch 
+        Self.isBatching && message.fitsBatch
     }
 
     func call(_ node: NodeID, _ message: PeerMessage, within timeout: Duration)

@@ -67,7 +67,6 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
             }
         }
 
-
         /// The same with prefixes and delimiters that fit into a message.
         fileprivate var bounded: Subject {
             switch self {
@@ -93,11 +92,10 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
     /// 1 to ``Limit/scanRows``.
     package let limit: Int
 
-
     /// The common prefix of a row's name; nil if the row is an entry of its own.
     package func group(of name: [UInt8]) -> [UInt8]? {
         switch self.subject {
-        case .objects(_, let prefix, let delimiter?), 
+        case .objects(_, let prefix, let delimiter?),
             .versions(_, let prefix, let delimiter?):
             CommonPrefix.of(name, prefix: prefix, delimiter: delimiter)
         case .uploads(_, let prefix, let delimiter?):
@@ -109,7 +107,7 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
     /// Cuts prefix, delimiter and marker to ``longestMarker`` bytes: no key is longer, so the
     /// result is the same.
     package init(_ subject: Subject, after: [UInt8]?, limit: Int) {
-precondition((1...Limit.scanRows).contains(limit))
+        precondition((1...Limit.scanRows).contains(limit))
         self.subject = subject.bounded
         self.after = after?.bounded
         self.limit = limit

@@ -27,11 +27,12 @@ struct HandshakeHello: Hashable, Sendable {
     let role: HandshakeRole
     let node: NodeID
     let nonce: [UInt8]
- /// What the sender supports.
- let versions: ProtocolVersions
+    /// What the sender supports.
+    let versions: ProtocolVersions
 
- init(role: HandshakeRole, node: NodeID, nonce: [UInt8], versions: ProtocolVersions = .supported) {
- self.versions = versions
+    init(role: HandshakeRole, node: NodeID, nonce: [UInt8], versions: ProtocolVersions = .supported)
+    {
+        self.versions = versions
         precondition(nonce.count == Self.nonceBytes)
         self.role = role
         self.node = node
@@ -50,9 +51,13 @@ struct HandshakeHello: Hashable, Sendable {
         guard version == Self.version else { throw .unsupportedVersion(version) }
         guard let role = HandshakeRole(rawValue: tag) else { throw .badRole(tag) }
         guard lowest <= highest else { throw .badVersions }
-        self.init(role: role, node: NodeID(high: high, low: low), nonce: nonce, versions: ProtocolVersions(lowest...highest))
+        self.init(
+            role: role,
+            node: NodeID(high: high, low: low),
+            nonce: nonce,
+            versions: ProtocolVersions(lowest...highest)
+        )
     }
-
 
     var encoded: [UInt8] {
         var writer = ByteWriter(reserving: Self.byteCount)
@@ -60,7 +65,7 @@ struct HandshakeHello: Hashable, Sendable {
         writer.write(Self.version)
         writer.write(self.role.rawValue)
         writer.write(self.versions.range.lowerBound)
- writer.write(self.versions.range.upperBound)
+        writer.write(self.versions.range.upperBound)
         self.node.encode(into: &writer)
         writer.writeRaw(self.nonce)
         return writer.bytes
@@ -103,7 +108,13 @@ struct Handshake {
     /// Begins the handshake of the local node, which announces `versions`.
     ///
     /// Only tests pass a `nonce`.
-    init(role: HandshakeRole, own: NodeID, key: AuthenticationKey, nonce: [UInt8] = Self.freshNonce(), versions: ProtocolVersions = .supported) {
+    init(
+        role: HandshakeRole,
+        own: NodeID,
+        key: AuthenticationKey,
+        nonce: [UInt8] = Self.freshNonce(),
+        versions: ProtocolVersions = .supported
+    ) {
         self.role = role
         self.key = key
         self.ownHello = HandshakeHello(role: role, node: own, nonce: nonce, versions: versions)
@@ -164,11 +175,12 @@ struct Handshake {
         }
     }
 
-
     /// The own end's last message: its mark of the other end, and a proof that covers it.
     private func ownProof(to hello: HandshakeHello) -> [UInt8] {
-        let mark = self.detector?.progress(of: hello.node)?.encoded ?? [UInt8](repeating: 0, count: NodeProgress.byteCount)
-return mark + self.key.code(for: self.transcript(self.role, hello) + mark)
+        let mark =
+            self.detector?.progress(of: hello.node)?.encoded
+            ?? [UInt8](repeating: 0, count: NodeProgress.byteCount)
+        return mark + self.key.code(for: self.transcript(self.role, hello) + mark)
     }
 
     /// What the proof of `role` covers: its role, the dialer's hello, the listener's.

@@ -9,7 +9,7 @@ enum HandshakeError: Error, Hashable, Sendable {
     case noCommonVersion(ProtocolVersions)
     case badRole(UInt8)
     /// The lowest protocol version in the hello is above the highest.
- case badVersions
+    case badVersions
     /// Another secret, another cluster name, or a man in the middle.
     case wrongProof
     /// The listener has closed the connection in place of its proof.
@@ -33,7 +33,7 @@ extension HandshakeError: CustomStringConvertible {
             "not a Triolet node: it sent 0x\(String(magic, radix: 16)) first"
         case .unsupportedVersion(let version):
             "unknown handshake version \(version) (supported: \(HandshakeHello.version)):"
- + " upgrade the node with the older release"
+                + " upgrade the node with the older release"
         case .noCommonVersion(let versions):
             """
             no common protocol version: the peer supports \(versions), this node \

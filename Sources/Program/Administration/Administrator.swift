@@ -17,16 +17,30 @@ package struct Administrator: Sendable {
     /// Also makes the node answer the requests of operators that other nodes relay.
     ///
     /// `certificateExpiry` returns when the TLS certificate expires; nil without TLS.
-    package init(_ local: NodeAdmin, rootKey: String, secrets: [RotatingSecret], certificateExpiry: @escaping @Sendable () -> Date?) {
-        let relay = NodeRelay(monitor: NodeMonitor(local, secrets: secrets, certificateExpiry: certificateExpiry))
+    package init(
+        _ local: NodeAdmin,
+        rootKey: String,
+        secrets: [RotatingSecret],
+        certificateExpiry: @escaping @Sendable () -> Date?
+    ) {
+        let relay = NodeRelay(
+            monitor: NodeMonitor(local, secrets: secrets, certificateExpiry: certificateExpiry)
+        )
         self.local = local
-        self.access = NodeAccess(store: local.coordinator, settings: KeyRoster.Settings(rootKey: rootKey, users: local.startup.configuration.users.users))
+        self.access = NodeAccess(
+            store: local.coordinator,
+            settings: KeyRoster.Settings(
+                rootKey: rootKey,
+                users: local.startup.configuration.users.users
+            )
+        )
         self.cluster = ClusterOperations(relay: relay, access: self.access)
         local.node.serve { await relay.answer($0) }
     }
 
     /// The server of the admin port.
-    package func server(_ settings: AdminServer.Settings, registry: MetricsRegistry) -> AdminServer {
+    package func server(_ settings: AdminServer.Settings, registry: MetricsRegistry) -> AdminServer
+    {
         AdminServer(
             settings: settings,
             routes: Endpoints.all.map { $0.route(to: self) },

@@ -1,5 +1,5 @@
-import Configuration
 import AdminAPI
+import Configuration
 import Coordinator
 import FoundationEssentials
 import Placement

@@ -1,5 +1,5 @@
-import Configuration
 import AdminAPI
+import Configuration
 import Coordinator
 import Membership
 import ObjectStore
@@ -52,9 +52,9 @@ extension NodeAdmin {
     }
 
     /// Changes the layout.
- ///
- /// - Returns: whether the change is complete; otherwise it continues in the background.
- func change(_ change: LayoutChangeRequest) async throws(AdminError) -> Bool {
+    ///
+    /// - Returns: whether the change is complete; otherwise it continues in the background.
+    func change(_ change: LayoutChangeRequest) async throws(AdminError) -> Bool {
         let (_, resolved) = try await self.resolve(change)
         let done: LayoutRecord?
         do throws(ClusterError) {

@@ -1,11 +1,11 @@
-import Configuration
-import Node
 import AdminAPI
 import ChunkStore
+import Configuration
 import Coordinator
 import Maintenance
 import Membership
 import Metrics
+import Node
 import ObjectStore
 import PeerProtocol
 import Placement
@@ -15,7 +15,7 @@ import StoreModel
 
 /// Reports about the local node, and the layout changes that it coordinates.
 package struct NodeAdmin: Sendable {
-/// Timeout of the request that decides whether a node is up.
+    /// Timeout of the request that decides whether a node is up.
     private static let upTimeout = Duration.seconds(1)
     let startup: NodeStartup
     /// Size and free space of the data directory's file system; nil if it does not answer.
@@ -45,7 +45,7 @@ package struct NodeAdmin: Sendable {
 
     func readiness() async -> NodeReadiness { await self.startup.readiness() }
 
-        func cluster() async -> ClusterReport {
+    func cluster() async -> ClusterReport {
         guard let layout = self.node.layouts.layout else {
             return ClusterReport(
                 version: ProductVersion.text,

@@ -50,8 +50,8 @@ struct NodeRelay: Sendable {
             )
         } catch {
             throw AdminError(.unavailable, "\(node.name) does not respond")
-}
-let reply = try? JSONDecoder().decode(Reply<Value>.self, from: Data(bytes))
+        }
+        let reply = try? JSONDecoder().decode(Reply<Value>.self, from: Data(bytes))
         guard let value = reply?.value else {
             throw AdminError(
                 .conflict,

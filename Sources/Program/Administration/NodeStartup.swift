@@ -17,7 +17,6 @@ package final class NodeStartup: Sendable {
     /// Start of the readiness reason that only a layout change resolves.
     package static let notMember = "not a member of the cluster"
 
-
     package let node: ClusterNode
     let configuration: NodeConfiguration
     let connector: any SeedConnector
@@ -27,7 +26,12 @@ package final class NodeStartup: Sendable {
     private let hasBuckets = Atomic(false)
 
     /// `isSecretRefused` returns whether other nodes have refused the cluster secret.
-    package init(_ node: ClusterNode, configuration: NodeConfiguration, connector: any SeedConnector, isSecretRefused: @escaping @Sendable () -> Bool) {
+    package init(
+        _ node: ClusterNode,
+        configuration: NodeConfiguration,
+        connector: any SeedConnector,
+        isSecretRefused: @escaping @Sendable () -> Bool
+    ) {
         self.node = node
         self.configuration = configuration
         self.connector = connector
@@ -38,7 +42,11 @@ package final class NodeStartup: Sendable {
     /// Runs the node until the task is cancelled.
     package func run() async {
         do {
-            try await self.node.run(seeds: self.configuration.peer.seeds, connector: self.connector, plan: { try LayoutPlan.first(nodes: $0) }) {
+            try await self.node.run(
+                seeds: self.configuration.peer.seeds,
+                connector: self.connector,
+                plan: { try LayoutPlan.first(nodes: $0) }
+            ) {
                 self.logDifferences()
                 await self.node.coordinator.membership.raiseFormat()
                 await self.node.runner.run(BucketCreator(startup: self))
@@ -51,7 +59,10 @@ package final class NodeStartup: Sendable {
     }
 
     private func logDifferences() {
-        let options = self.configuration.differences(from: self.node.coordinator.layout, as: self.node.storage.id).joined(separator: " ")
+        let options = self.configuration.differences(
+            from: self.node.coordinator.layout,
+            as: self.node.storage.id
+        ).joined(separator: " ")
         guard !options.isEmpty else { return }
         let name = self.configuration.node.name
         self.logger.warning(
@@ -71,7 +82,7 @@ package final class NodeStartup: Sendable {
                 do throws(ClusterError) {
                     try await self.startup.node.coordinator.createBucket(bucket)
                     self.startup.logger.info("bucket created", metadata: ["bucket": "\(bucket)"])
-                } catch where error.code == .bucketAlreadyOwned {}
+                } catch  where error.code == .bucketAlreadyOwned {}
             }
             self.startup.hasBuckets.store(true, ordering: .relaxed)
             return .never
@@ -86,7 +97,9 @@ package final class NodeStartup: Sendable {
     package func readiness() async -> NodeReadiness {
         let readiness = await self.localReadiness()
         guard readiness != .ready, self.isSecretRefused() else { return readiness }
-        return .notReady("the other nodes refuse this node's cluster secret: correct peer.secret_file")
+        return .notReady(
+            "the other nodes refuse this node's cluster secret: correct peer.secret_file"
+        )
     }
 
     private func localReadiness() async -> NodeReadiness {
@@ -122,7 +135,9 @@ package final class NodeStartup: Sendable {
                     + "run timedatectl set-ntp true"
             )
         }
-        guard self.hasBuckets.load(ordering: .relaxed), coordinator.metadata.quotaLedger.isInitialized else {
+        guard self.hasBuckets.load(ordering: .relaxed),
+            coordinator.metadata.quotaLedger.isInitialized
+        else {
             return .notReady("negotiating the cluster format, creating buckets and reading quotas")
         }
         return .ready

@@ -1,5 +1,5 @@
-package import Configuration
 import AdminAPI
+package import Configuration
 import Cryptography
 import FoundationEssentials
 import StoreModel
@@ -71,7 +71,8 @@ package final class RotatingSecret: Sendable {
     var validCount: Int { self.state.withLock { $0.valid.count } }
 
     /// Reads the files and executes a step, unless they have changed since they had `fingerprint`.
-    package func execute(_ step: Step, challenge: String, fingerprint: String?) throws(AdminError) -> State
+    package func execute(_ step: Step, challenge: String, fingerprint: String?) throws(AdminError)
+        -> State
     {
         guard let file else {
             let setting = self.kind == .cluster ? "peer.secret_file" : "root.secret_key_file"

@@ -9,7 +9,9 @@ package enum ByteSize {
     /// Parses a size; a number without a unit is in bytes.
     ///
     /// - Returns: nil if the text is no size or exceeds 64 bits.
-    package static func bytes(_ text: String) -> UInt64? { UInt64(text) ?? text.product(of: self.units) }
+    package static func bytes(_ text: String) -> UInt64? {
+        UInt64(text) ?? text.product(of: self.units)
+    }
 
     /// Parses an argument of the command line.
     package static func argument(_ text: String) throws(Failure) -> UInt64 {

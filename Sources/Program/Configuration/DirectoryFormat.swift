@@ -15,7 +15,9 @@ package enum DirectoryFormat {
         guard FileManager.default.fileExists(atPath: directory + "/rows/CURRENT") else { return }
         let text: String
         do { text = try PlainFile(directory + "/format", O_RDONLY).text() } catch {
-            guard error.number == ENOENT else { throw Failure("cannot read \(directory)/format: \(error)") }
+            guard error.number == ENOENT else {
+                throw Failure("cannot read \(directory)/format: \(error)")
+            }
             text = "0"
         }
         let (first, newest) = (ClusterFormat.first.number, ClusterFormat.newest.number)
@@ -23,15 +25,20 @@ package enum DirectoryFormat {
         switch UInt8(text.trimmed()) {
         case (first...newest)?: return
         case (..<first)?:
-            reason = "it was written before release 0.2.0, in a format that no release reads\n"
+            reason =
+                "it was written before release 0.2.0, in a format that no release reads\n"
                 + "Start the program that wrote it, and copy the objects to a new cluster"
         case let number?:
-            reason = "it has format \(number), and this release reads up to \(newest)\n"
+            reason =
+                "it has format \(number), and this release reads up to \(newest)\n"
                 + "Install the newer release again"
         case nil:
             reason = "its file format is damaged\nCopy that file from another node of the cluster"
         }
-        throw Failure("cannot use \(directory): \(reason). Nothing in the directory was changed.", .unusable)
+        throw Failure(
+            "cannot use \(directory): \(reason). Nothing in the directory was changed.",
+            .unusable
+        )
     }
 
     /// Writes the file durably if the directory has no rows yet.
@@ -40,6 +47,8 @@ package enum DirectoryFormat {
         let file = try PlainFile(directory + "/format", O_WRONLY | O_CREAT | O_TRUNC)
         try file.write("\(ClusterFormat.first.number)\n")
         let folder = try PlainFile(directory, O_RDONLY)
-        guard fsync(file.descriptor) == 0, fsync(folder.descriptor) == 0 else { throw SystemError() }
+        guard fsync(file.descriptor) == 0, fsync(folder.descriptor) == 0 else {
+            throw SystemError()
+        }
     }
 }

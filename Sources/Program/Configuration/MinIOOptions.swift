@@ -1,6 +1,6 @@
-import Platform
 import FoundationEssentials
 import Glibc
+import Platform
 import StoreModel
 
 /// Arguments and environment variables of `minio server`, as settings of a node.

@@ -17,4 +17,3 @@ extension NodeConfiguration {
         } catch { throw Failure("\(error)", .usage) }
     }
 }
-

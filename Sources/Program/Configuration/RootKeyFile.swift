@@ -1,7 +1,7 @@
-import Platform
 import FoundationEssentials
 import Glibc
 import Logging
+import Platform
 
 /// The generated root key of a cluster of one node, in its data directory.
 package enum RootKeyFile {

@@ -1,6 +1,6 @@
-import Platform
 import FoundationEssentials
 import Glibc
+import Platform
 
 /// A secret string, redacted in descriptions, so that no log line or error contains it.
 package struct Secret: Hashable, Sendable, CustomStringConvertible, CustomDebugStringConvertible {

@@ -36,12 +36,11 @@ struct Setting: Sendable {
         _ help: String
     ) {
         self.key = key
-        
+
         self.kind = kind
         self.standard = standard
         self.help = help
     }
-
 
     /// "--peer-secret-file".
     var flag: String { Self.flag(of: self.key) }

@@ -1,5 +1,5 @@
-import Platform
 import Glibc
+import Platform
 
 /// The text of a setting and its origin.
 struct GivenValue: Hashable, Sendable {
@@ -7,7 +7,6 @@ struct GivenValue: Hashable, Sendable {
     /// "--peer-seeds", "TRIOLET_PEER_SEEDS" or "peer.seeds in triolet.yaml".
     let origin: String
 }
-
 
 /// All errors of a configuration.
 package struct ConfigurationError: Error, Hashable, Sendable, CustomStringConvertible {
@@ -161,7 +160,6 @@ struct SettingSources: Sendable {
         }
         for name in unknown.sorted() { self.addUnknown(name, from: source) }
     }
-
 
     private mutating func addUnknown(_ name: String, from source: Source) {
         let nearest = NearestName.of(name, among: Setting.all.map { source.name(of: $0.key) })

@@ -50,7 +50,11 @@ package struct ClusterNode: Sendable {
         overrides: Overrides = Overrides(),
         makeLogger: (String) -> Logger = { .disabled($0) }
     ) {
-        let network = LoopbackNetwork(own: storage.id, handler: overrides.handler ?? storage, remote: remote)
+        let network = LoopbackNetwork(
+            own: storage.id,
+            handler: overrides.handler ?? storage,
+            remote: remote
+        )
         storage.attach(network)
         self.storage = storage
         self.coordinator = Coordinator(
@@ -58,7 +62,10 @@ package struct ClusterNode: Sendable {
             local: overrides.local ?? storage,
             layouts: storage.layouts,
             environment: environment,
-            ballots: BallotGenerator(incarnation: overrides.incarnation ?? storage.incarnation, clock: environment.time),
+            ballots: BallotGenerator(
+                incarnation: overrides.incarnation ?? storage.incarnation,
+                clock: environment.time
+            ),
             settings: settings,
             inFlightOperations: storage.inFlightOperations,
             makeLogger: makeLogger
@@ -108,21 +115,26 @@ package struct ClusterNode: Sendable {
     ) async throws(ClusterError) {
         let (membership, own) = (self.coordinator.membership, self.storage.description)
         if self.coordinator.layout == nil {
-            self.logger.info("waiting for all seeds to form the cluster", metadata: ["seeds": "\(seeds.joined(separator: ","))"])
+            self.logger.info(
+                "waiting for all seeds to form the cluster",
+                metadata: ["seeds": "\(seeds.joined(separator: ","))"]
+            )
         }
         try await membership.formCluster(seeds: seeds, own: own, connector: connector, plan: plan)
         if !membership.isMember { self.logNotMember() }
         try await membership.waitForMembership()
         self.logger.info(
             "this node is a member of the cluster",
-            metadata: ["node.name": "\(own.name)", "epoch": "\(self.coordinator.layout?.epoch ?? 0)"]
+            metadata: [
+                "node.name": "\(own.name)", "epoch": "\(self.coordinator.layout?.epoch ?? 0)",
+            ]
         )
     }
 
     /// Logs why the node waits, and the command that makes it a member.
     private func logNotMember() {
         let own = self.storage.description
- let member = self.coordinator.layout?.nodes.first { $0.address == own.address }
+        let member = self.coordinator.layout?.nodes.first { $0.address == own.address }
         var metadata: Logger.Metadata = [
             "node.id": "\(own.id)",
             "node.address": "\(own.address)",

@@ -1,5 +1,5 @@
-import Platform
 import Glibc
+import Platform
 import Synchronization
 
 /// A ballast file: disk space that the node keeps for the day when another program fills the disk.

@@ -1,7 +1,7 @@
 import Configuration
-import Platform
 import FoundationEssentials
 import Glibc
+import Platform
 
 /// The data directory of a node, locked while the node runs.
 ///
@@ -32,7 +32,7 @@ struct DataDirectory: Sendable {
             )
         }
         try DirectoryFormat.check(path)
- let lockPath = path + "/lock"
+        let lockPath = path + "/lock"
         let lock: PlainFile
         do { lock = try PlainFile(lockPath, O_RDWR | O_CREAT) } catch {
             throw Self.failure(path, error)
@@ -48,9 +48,9 @@ struct DataDirectory: Sendable {
         ballast.makeRoom()
         ftruncate(lock.descriptor, 0)
         do throws(SystemError) {
- try lock.write("\(getpid())\n")
- try DirectoryFormat.create(in: path)
- } catch { throw Self.failure(path, error) }
+            try lock.write("\(getpid())\n")
+            try DirectoryFormat.create(in: path)
+        } catch { throw Self.failure(path, error) }
         let directory = DataDirectory(path: path, ballast: ballast, lock: lock)
         for part in [directory.rows, directory.chunks] {
             try PlainFile.createDirectory(part, mode: 0o700)

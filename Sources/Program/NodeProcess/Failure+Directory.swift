@@ -1,5 +1,5 @@
-import Configuration
 import ChunkStore
+import Configuration
 import MetadataStore
 import Runtime
 import StorageNode

@@ -1,6 +1,6 @@
-import Configuration
 import AdminAPI
 import ChunkStore
+import Configuration
 import Coordinator
 import FoundationEssentials
 import HTTPServer

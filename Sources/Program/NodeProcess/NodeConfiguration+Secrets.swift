@@ -1,6 +1,6 @@
+import AdminAPI
 import Administration
 import Configuration
-import AdminAPI
 import Peering
 import S3Gateway
 import S3Protocol

@@ -1,7 +1,6 @@
-package import Configuration
-package import Administration
-import Node
 import AdminAPI
+package import Administration
+package import Configuration
 import Coordinator
 import FoundationEssentials
 import Logging
@@ -9,6 +8,7 @@ import MetadataClient
 import MetadataStore
 import Metrics
 import NIOPosix
+import Node
 import PeerProtocol
 import Peering
 import Placement
@@ -67,8 +67,19 @@ package enum NodeProcess {
         let remote = PeerNetwork(peering, group: group, logger: Logger(label: "triolet.peering")) {
             layouts.layout?.address(of: $0)
         }
-        let clusterNode = ClusterNode(storage: node, remote: remote, environment: environment, settings: configuration.coordinator, makeLogger: { Logger(label: $0) })
-let startup = NodeStartup(clusterNode, configuration: configuration, connector: remote, isSecretRefused: { remote.isSecretRefused })
+        let clusterNode = ClusterNode(
+            storage: node,
+            remote: remote,
+            environment: environment,
+            settings: configuration.coordinator,
+            makeLogger: { Logger(label: $0) }
+        )
+        let startup = NodeStartup(
+            clusterNode,
+            configuration: configuration,
+            connector: remote,
+            isSecretRefused: { remote.isSecretRefused }
+        )
         let server = AsyncPromise<PeerServer>()
         let clusterSecret = try configuration.clusterSecret(of: peering) {
             background.run { await server.value.reauthenticate() }
@@ -86,8 +97,8 @@ let startup = NodeStartup(clusterNode, configuration: configuration, connector: 
         server.fulfil(peers)
 
         // The S3 port.
- let coordinator = clusterNode.coordinator
-let certificate = try configuration.tls.map { try CertificateFiles($0) }
+        let coordinator = clusterNode.coordinator
+        let certificate = try configuration.tls.map { try CertificateFiles($0) }
         let keys = configuration.keys(root: root, store: coordinator, environment: environment)
         let gateway = configuration.gateway(
             store: coordinator,
@@ -99,9 +110,14 @@ let certificate = try configuration.tls.map { try CertificateFiles($0) }
         )
         // Administration.
         let administrator = Administrator(
-            NodeAdmin(startup, connections: [gateway.connections, peers.handshakes], diskSpace: { try? directory.space() }),
+            NodeAdmin(
+                startup,
+                connections: [gateway.connections, peers.handshakes],
+                diskSpace: { try? directory.space() }
+            ),
             rootKey: root.accessKey,
-            secrets: [clusterSecret, try configuration.rootSecret(root, of: keys, in: directory)].compactMap(\.self),
+            secrets: [clusterSecret, try configuration.rootSecret(root, of: keys, in: directory)]
+                .compactMap(\.self),
             certificateExpiry: { certificate?.expires }
         )
         let admin = administrator.server(configuration.adminServer, registry: registry)
@@ -109,7 +125,12 @@ let certificate = try configuration.tls.map { try CertificateFiles($0) }
         // The jobs that only a real process has; those of every node are in `ClusterNode.workers`.
         let workers: [(any Worker)?] = [
             MemoryTrimmer(engine: engine),
-            DiskWatcher(node: node, ballast: directory.ballast, log: DiskSpaceLog(reserveBytes: configuration.diskReserveBytes), logger: logger),
+            DiskWatcher(
+                node: node,
+                ballast: directory.ballast,
+                log: DiskSpaceLog(reserveBytes: configuration.diskReserveBytes),
+                logger: logger
+            ),
             administrator.gauges(in: registry),
             certificate?.worker,
         ]
@@ -125,7 +146,11 @@ let certificate = try configuration.tls.map { try CertificateFiles($0) }
                 .init(service: PeerService(server: peers)),
                 .init(service: configuration.admin.service(admin)),
                 .init(service: WorkService { await startup.run() }),
-                .init(service: WorkService { await clusterNode.runner.run(workers.compactMap(\.self)) }),
+                .init(
+                    service: WorkService {
+                        await clusterNode.runner.run(workers.compactMap(\.self))
+                    }
+                ),
                 .init(service: configuration.s3.service(gateway)),
                 .init(service: retirement),
             ],

@@ -52,7 +52,6 @@ struct PortService: Service, CustomStringConvertible {
     }
 }
 
-
 extension NodeConfiguration.Admin {
     func service(_ server: any Service) -> PortService {
         PortService(service: server, setting: "admin.listen", address: self.listen)

@@ -1,5 +1,5 @@
-import Configuration
 import AdminAPI
+import Configuration
 import HTTPServer
 import Logging
 import NIOCore

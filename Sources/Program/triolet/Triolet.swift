@@ -1,8 +1,8 @@
-import Configuration
 import Administration
-import NodeProcess
 import ArgumentParser
+import Configuration
 import Glibc
+import NodeProcess
 import Platform
 
 @main
@@ -41,11 +41,11 @@ struct Triolet: AsyncParsableCommand {
             RepairCommand.self,
             ScrubCommand.self,
             LayoutCommand.self,
-            
+
             ConfigCommand.self,
             DevCertCommand.self,
             VersionCommand.self,
- ] + Endpoints.reports.map { $0.commandType }
+        ] + Endpoints.reports.map { $0.commandType }
     )
 
     /// Runs the command of the process's arguments.
@@ -73,4 +73,3 @@ struct Triolet: AsyncParsableCommand {
         }
     }
 }
-

@@ -1,10 +1,10 @@
-import Node
 import ChunkStore
 import Coordinator
 import Logging
 import Membership
 import MetadataClient
 import MetadataStore
+import Node
 import Placement
 import Register
 import Runtime
@@ -20,7 +20,7 @@ final class Member: Sendable {
 
     private struct State {
         /// The node between two crashes.
- var running: ClusterNode?
+        var running: ClusterNode?
         /// Nodes of all incarnations.
         var nodes: [StorageNode] = []
         /// The last node id, running or not.
@@ -129,12 +129,22 @@ final class Member: Sendable {
                 var overrides = ClusterNode.Overrides()
                 overrides.handler = handler
                 if bugs.contains(.ballotsWithoutIncarnation) { overrides.incarnation = 1 }
-                let running = ClusterNode(storage: node, remote: peers, environment: environment, settings: settings, overrides: overrides)
+                let running = ClusterNode(
+                    storage: node,
+                    remote: peers,
+                    environment: environment,
+                    settings: settings,
+                    overrides: overrides
+                )
                 self.state.withLock { state in
                     state.running = running
                     state.id = node.id
                 }
-                try await running.run(seeds: seeds.filter { $0 != self.address }, connector: peers, plan: Cluster.firstLayout) {
+                try await running.run(
+                    seeds: seeds.filter { $0 != self.address },
+                    connector: peers,
+                    plan: Cluster.firstLayout
+                ) {
                     self.state.withLock { $0.isReady = true }
                     log.record("\(self.name) is ready, incarnation \(node.incarnation)")
                     // This starts the count of sizes beside the clients' writes; the run checks it

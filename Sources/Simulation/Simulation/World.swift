@@ -28,7 +28,7 @@ package struct World: Sendable {
     private let clients: [Client]
     private let changer: LayoutChanger?
     private let versions = VersionModel()
- private let expiry: ExpiryClient?
+    private let expiry: ExpiryClient?
 
     private init(_ scenario: Scenario, _ simulator: Simulator, _ log: EventLog) {
         let cluster = Cluster(
@@ -55,7 +55,13 @@ package struct World: Sendable {
         )
         if scenario.faults.has(.resettingClocks) { simulator.clockTick = 100_000 }
         let isSkewed = scenario.faults.has(.skew) || scenario.faults.has(.resettingClocks)
-        self.expiry = scenario.expiresObjects ? ExpiryClient(cluster, history: history, areClocksExact: !isSkewed && !scenario.skewsFromStart) : nil
+        self.expiry =
+            scenario.expiresObjects
+            ? ExpiryClient(
+                cluster,
+                history: history,
+                areClocksExact: !isSkewed && !scenario.skewsFromStart
+            ) : nil
         self.changer = scenario.layoutChanges.map { LayoutChanger($0, cluster, history) }
         let uses: @Sendable (Member) -> Bool = { [faults] in !faults.isIdle($0) }
         let tokens = ClientTokens(scenario)
@@ -100,7 +106,7 @@ package struct World: Sendable {
         if scenario.hasRetries { settings.metadata.tombstoneAge = .seconds(60) }
         settings.maintenance.antiEntropyInterval = .seconds(4)
         if scenario.expiresObjects { settings.maintenance.lifecycleDay = ExpiryClient.day }
- settings.partBytesMin = 0
+        settings.partBytesMin = 0
         settings.maintenance.compaction.versions = 4
         settings.maintenance.compaction.pages = 2
         settings.maintenance.compaction.masks = 2
@@ -214,8 +220,8 @@ package struct World: Sendable {
         await self.abortUploads()
         // Replicas collect garbage in turn; this is the delay of the last one.
         await self.simulator.sleep(nanoseconds: 65_000_000_000)
- await self.readEverything()
- await self.expiry?.check()
+        await self.readEverything()
+        await self.expiry?.check()
         let inspection = self.inspection
         await inspection.checkReferences(keys: self.scenario.workload.allKeys)
         await inspection.checkContent(keys: self.scenario.workload.allKeys)
@@ -267,7 +273,7 @@ package struct World: Sendable {
                     continue
                 }
                 if await self.expiry?.createBucket() == false { continue }
- if await self.finalClient.createBucket(at: member) { return true }
+                if await self.finalClient.createBucket(at: member) { return true }
             }
             await self.simulator.sleep(nanoseconds: 1_000_000_000)
         }
@@ -295,7 +301,9 @@ package struct World: Sendable {
         }
         if let expiry = self.expiry {
             for writer in 1...ExpiryClient.writers {
-                environment.background.run { await expiry.run(writer: writer, until: start + 3 * phase) }
+                environment.background.run {
+                    await expiry.run(writer: writer, until: start + 3 * phase)
+                }
             }
         }
         if self.scenario.searchesOrphans {

@@ -84,4 +84,3 @@ struct StartNumber: Hashable, Sendable, BinaryRecord {
         writer.write(self.sequenceAtStart)
     }
 }
-

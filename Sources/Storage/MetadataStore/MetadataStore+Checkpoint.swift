@@ -36,7 +36,7 @@ private struct Checkpoint: BinaryRecord {
             return (partition, ranges)
         }
         self.usage = try reader.readOptional(UsageTable.init(from:))
-        
+
         guard try reader.read(UInt8.self) == Self.version else { throw .invalid("checkpoint") }
     }
 

@@ -40,12 +40,12 @@ extension MetadataStore {
         try await onEngine { () async throws(EngineError) in
             try await engine.commit(changes, durable: true)
         }
-        
+
         let store = MetadataStore(
             engine: engine,
             identity: identity,
             start: start,
-            state: try await StateLoader.state(in: engine),
+            state: try await StateLoader.state(in: engine, newestFormat: settings.newestFormat),
             settings: settings,
             logger: logger
         )
@@ -83,7 +83,8 @@ private enum StateLoader {
     }
 
     static func state(
-        in engine: any KeyValueEngine
+        in engine: any KeyValueEngine,
+        newestFormat: ClusterFormat
     ) async throws(MetadataError) -> NodeState {
         var state = NodeState()
         let key = NodeRow.layout
@@ -100,7 +101,7 @@ private enum StateLoader {
         if let ceiling = try await PromiseCeiling(storedIn: engine) {
             state.raiseCeiling(to: ceiling)
         }
-        state.format = try await ClusterFormat(storedIn: engine)
+        state.format = try await ClusterFormat(storedIn: engine, newest: newestFormat)
         try await Self.eachRow(in: engine, .node, NodeRow.fences, NodeRow.fencesEnd) {
             key,
             value throws(MetadataError) in
@@ -154,7 +155,7 @@ private enum StateLoader {
         _ family: ColumnFamily,
         _ start: [UInt8],
         _ end: [UInt8]?,
-        
+
         _ body: ([UInt8], [UInt8]) throws(MetadataError) -> Void
     ) async throws(MetadataError) {
         var start = start
@@ -167,7 +168,6 @@ private enum StateLoader {
             start = last.key + [0]
         }
     }
-
 
 }
 
@@ -195,17 +195,19 @@ extension PromiseCeiling {
 
 extension ClusterFormat {
     /// - Throws: ``MetadataError/damaged(_:)`` if this release cannot read the cluster's records.
-    fileprivate init(storedIn engine: any KeyValueEngine) async throws(MetadataError) {
+    fileprivate init(storedIn engine: any KeyValueEngine, newest: ClusterFormat)
+        async throws(MetadataError)
+    {
         let key = NodeRow.format
         let value = try await onEngine { () async throws(EngineError) in
             try await engine.get(.node, key)
         }
         // After damage the members are requested again.
         self = value.flatMap { try? ClusterFormat(sealed: $0, under: key) } ?? .first
-        guard self <= .newest else {
+        guard self <= newest else {
             throw .damaged(
                 "the cluster has format \(self.number), and this release reads up to "
-                    + "\(Self.newest.number): install the newer release again"
+                    + "\(newest.number): install the newer release again"
             )
         }
     }

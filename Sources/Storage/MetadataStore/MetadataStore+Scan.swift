@@ -128,7 +128,6 @@ extension MetadataStore {
         }
     }
 
-
     /// The rows of the entries in a range of a secondary index.
     ///
     /// Rows that have changed since their entry was read are left out.

@@ -14,6 +14,7 @@ extension MetadataStore {
         detachedList: [UInt8]?,
         _ log: RedoLog? = nil
     ) async throws(MetadataError) {
+        assert(self.isAllowed(from: before, to: after))
         var batch = RowBatch()
         batch.put(.rows, key.row, after.sealed(under: key.row))
         self.changeDetachedList(of: key.row, from: before, to: after, detachedList, in: &batch)
@@ -44,6 +45,18 @@ extension MetadataStore {
         isWritten = true
         self.space.record(after, replacing: before)
         self.promises.forget(key)
+    }
+
+    /// Checks the invariants of each change of a row: it returns true or ends the process.
+    private func isAllowed(from before: AcceptorRow, to after: AcceptorRow) -> Bool {
+        #if INJECTED_BUGS
+        guard self.settings.injectedBugs.isEmpty else { return true }
+        #endif
+        assert(after.accepted >= before.accepted, "An accepted ballot never decreases.")
+        assert(after.promised >= before.promised, "A promise is never taken back.")
+        assert(after.promised >= after.accepted, "An accept is a promise, too.")
+        assert(after.value != nil || after.accepted == .zero, "An accepted ballot has a value.")
+        return true
     }
 
     /// Rows that are locked together while their tombstones are settled.

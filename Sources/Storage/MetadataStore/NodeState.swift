@@ -141,7 +141,7 @@ struct PromiseCeiling: Hashable, Sendable, BinaryRecord {
 
     init(from reader: inout ByteReader) throws(RecordError) {
         self.round = try reader.read()
-        }
+    }
 
     func encode(into writer: inout ByteWriter) {
         writer.write(self.round)

@@ -1,4 +1,4 @@
-import StoreModel
+package import StoreModel
 
 #if INJECTED_BUGS
 package import Register
@@ -6,6 +6,8 @@ package import Register
 
 /// Settings of the metadata store.
 package struct RowSettings: Hashable, Sendable {
+    /// The newest cluster format that the node reads; tests raise it to act as a later release.
+    package var newestFormat = ClusterFormat.newest
     /// Segment lists of at least so many bytes are stored apart from their rows.
     package var detachedListBytes = Limit.detachedListBytes
     /// Promises kept in memory; the least recently used one is written to make room.

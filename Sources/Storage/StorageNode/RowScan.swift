@@ -46,7 +46,7 @@ struct RowScan: Sendable {
 
     mutating func run() async throws(MetadataError) -> ScanPage {
         switch self.request.subject {
-        case .objects(let bucket, let prefix, _), 
+        case .objects(let bucket, let prefix, _),
             .versions(let bucket, let prefix, _), .judged(let bucket, let prefix):
             return try await self.names(in: RowRange.objects(of: bucket), prefix)
         case .uploads(let bucket, let prefix, _):
@@ -148,15 +148,16 @@ struct RowScan: Sendable {
             self.rows.tombstoneStore.enqueue(content, of: scanned.key)
         }
         if case .live = scanned.content, let group = self.request.group(of: name) {
- self.doneGroup = group
- self.skipped = 0
-}
-self.report(scanned)
+            self.doneGroup = group
+            self.skipped = 0
+        }
+        self.report(scanned)
         return .next
     }
 
     mutating func report(_ row: ScannedRow) {
         self.page.append(row)
+ assert(self.page.count <= Limit.scanRows, "A page is bounded.")
         self.bytes += Self.envelopeBytes
         if case .live(let record) = row.content { self.bytes += record.count }
     }

@@ -44,7 +44,7 @@ extension StorageNode {
     /// Only the node itself knows whether it still needs its copies, and how busy its disk is.
     private func checkIsOwn(_ node: NodeID) throws(PeerFailure) {
         guard node == self.id else {
-            throw PeerFailure(.badRequest, "only the own coordinator may send this")
+            throw PeerFailure(.badRequest, "only the local coordinator may send this request")
         }
     }
 

@@ -77,7 +77,8 @@ extension StorageNode {
             throw PeerFailure(.badRequest, "not a request for the storage node")
         case .format:
             return .done(
-                UInt64(self.clusterFormat.number) << 8 | UInt64(ClusterFormat.newest.number)
+                UInt64(self.clusterFormat.number) << 8
+                    | UInt64(self.settings.rows.newestFormat.number)
             )
         case .clock: return .done(self.environment.time.wallMicroseconds)
         case .describe:

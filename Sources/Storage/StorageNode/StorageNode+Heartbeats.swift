@@ -109,6 +109,7 @@ package struct Heartbeats: Sendable {
                 let hasNews = isKnown != true || peer.hasReconnected || peer.pending != nil
                 guard hasNews, !peer.isInFlight else { return nil }
                 let mark = peer.pending ?? progress
+ assert(mark.start == progress.start, "A node reports only marks of its present start.")
                 (peer.pending, peer.isInFlight, peer.hasReconnected) = (mark, true, false)
                 peer.serial += 1
                 return Heartbeat(mark, serial: peer.serial, isFull: isFull)

@@ -8,11 +8,10 @@ import Testing
 
 @testable import AdminAPI
 
-/// An admin server on a free local port, with a fake node and a fake store.
+/// An admin server on a free local port, with routes that only record their requests.
 struct TestNode {
     let port: Int
     let source: FixedSource
-    let access: FixedAccess
     let log: TestLog
 
     /// Runs `body` against a server that stops afterwards.
@@ -20,14 +19,15 @@ struct TestNode {
         _ settings: AdminServer.Settings = .init(host: "127.0.0.1", port: 0),
         _ body: (TestNode) async throws -> Void
     ) async throws {
-        let (source, access, log) = (FixedSource(), FixedAccess(), TestLog())
+        let (source, log) = (FixedSource(), TestLog())
         let registry = MetricsRegistry()
         registry.makeCounter(label: "things_total", dimensions: []).increment(by: 2)
         let (ports, port) = AsyncStream.makeStream(of: Int.self)
         let server = AdminServer(
             settings: settings,
-            source: source,
-            access: access,
+            routes: source.routes,
+            readiness: { source.isReady.withLock { $0 } ? .ready : .notReady("no layout yet") },
+            refreshMetrics: {},
             registry: registry,
             logger: Logger(label: "test") { _ in TestLogHandler(log: log) },
             listening: { port.yield($0) }
@@ -36,7 +36,7 @@ struct TestNode {
             group.addTask { try await server.run() }
             var iterator = ports.makeAsyncIterator()
             let port = try #require(await iterator.next())
-            try await body(TestNode(port: port, source: source, access: access, log: log))
+            try await body(TestNode(port: port, source: source, log: log))
             group.cancelAll()
         }
     }

@@ -38,9 +38,12 @@ struct SystemEnvironmentTests {
 
     @Test("A sleep ends early when its task is cancelled")
     func cancelledSleep() async {
-        let task = Task { await SystemTime().sleep(for: .seconds(60)) }
+        let time = SystemTime()
+        let due = time.now.advanced(by: .seconds(50))
+        let task = Task { await time.sleep(for: .seconds(50)) }
         task.cancel()
         await task.value
+        #expect(time.now < due)
     }
 
     @Test("On an event loop, too, a sleep lasts its time, and ends early if cancelled")

@@ -36,22 +36,10 @@ struct LifecycleTests {
         )
     }
 
-    private static func upload(_ number: UInt64, at time: UInt64) -> Upload {
-        Upload(
-            id: UploadID(high: 0, low: number),
-            manifest: manifestID(number),
-            ceiling: ballot(500),
-            storageClass: .standard,
-            initiated: HybridTime(microseconds: time),
-            checksum: nil,
-            metadata: ObjectMetadata()
-        )
-    }
-
-    private static func record(_ versions: [Version], uploads: [Upload] = []) -> ObjectRecord {
+    private static func record(_ versions: [Version]) -> ObjectRecord {
         ObjectRecord(
             versions: versions,
-            uploads: uploads,
+
             garbage: [],
             modified: HybridTime(microseconds: 5_000)
         )
@@ -166,20 +154,19 @@ struct LifecycleTests {
             LifecycleRule(id: "r", expiration: .days(1), noncurrent: .init(days: 1), abortDays: 1)
         ])
         let key = try Self.objectKey()
-        let old = Self.record([Self.made(1, at: 1_050)], uploads: [Self.upload(7, at: 1_050)])
+        let old = Self.record([Self.made(1, at: 1_050)])
         let now = Self.clock(1_250)
         #expect(!rules.dueEntries(in: old, of: key, at: now).isEmpty)
-        let young = Self.record([Self.made(2, at: 1_240)], uploads: [Self.upload(8, at: 1_240)])
+        let young = Self.record([Self.made(2, at: 1_240)])
         let change = ExpireChange(key, by: rules, at: now, behind: nil)
         for value in [young.value, nil] as [RegisterValue?] {
             let decision = try change.apply(to: value, ballot: ballot(9_000))
             #expect(kept(decision) == ExpireChange.Outcome())
         }
         let gone = try #require(written(try change.apply(to: old.value, ballot: ballot(9_000))))
-        #expect(gone.outcome.objects == 1 && gone.outcome.uploads == 1)
+        #expect(gone.outcome.objects == 1)
         let after = try ObjectRecord(decoding: try #require(gone.body))
-        #expect(after.versions.isEmpty && after.uploads.isEmpty)
-        #expect(after.garbage.map(\.entry) == [.upload(UploadID(high: 0, low: 7))])
+        #expect(after.versions.isEmpty)
         let again = try change.apply(to: after.value, ballot: ballot(9_001))
         #expect(kept(again) == ExpireChange.Outcome())
     }

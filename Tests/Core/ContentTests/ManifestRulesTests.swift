@@ -136,23 +136,6 @@ struct ManifestRulesTests {
         #expect(throws: Never.self) { try ManifestRecord(decoding: record.encoded) }
     }
 
-    @Test("A manifest with many uploads of release 0.1.0 has at most 256 references")
-    func uploadsOfOldRelease() {
-        var record = sealed(Self.manifest, reference(owner("s", 0), upTo: 20))
-        let wanted = digest(of: Self.manifest)
-        for number in 0..<UInt64(100) {
-            let upload = Reference(owner: .manifest(manifestID(100 + number)), ceiling: .zero)
-            #expect(record.addReference(upload, digest: wanted) == .added)
-        }
-        var outcomes: [Bool] = []
-        for number in 1...UInt64(Limit.versionReferences) {
-            let next = reference(owner("s", number), upTo: 20)
-            outcomes.append(record.addReference(next, digest: wanted) == .added)
-        }
-        #expect(outcomes.count { $0 } == Limit.references - 101)
-        #expect(record.references.count == Limit.references)
-    }
-
     @Test("Borrowing uploads count as versions, and leave the places of children free")
     func uploads() {
         var record = sealed(Self.manifest, reference(owner("s", 0), upTo: 20))

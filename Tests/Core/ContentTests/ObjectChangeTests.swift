@@ -177,10 +177,10 @@ struct ObjectChangeTests {
     @Test("R10: an entry references a manifest only if the record has exactly this pair")
     func names() {
         let record = Self.record(version(1, of: Self.manifest, upTo: 5))
-        #expect(record.names(Self.manifest, entry: .version(entry(1))))
-        #expect(!record.names(Self.manifest, entry: .version(entry(2))))
-        #expect(!record.names(manifestID(11), entry: .version(entry(1))))
-        #expect(!Self.record(version(1)).names(Self.manifest, entry: .version(entry(1))))
+        #expect(record.names(Self.manifest, in: entry(1)))
+        #expect(!record.names(Self.manifest, in: entry(2)))
+        #expect(!record.names(manifestID(11), in: entry(1)))
+        #expect(!Self.record(version(1)).names(Self.manifest, in: entry(1)))
     }
 
     @Test("A corrupt record is refused, not replaced")

@@ -5,22 +5,12 @@ import Testing
 
 /// The change that drops all entries of a key after its bucket was deleted.
 struct PurgeKeyChangeTests {
-    private static func upload(_ number: UInt64, upTo round: UInt64) -> Upload {
-        Upload(
-            id: UploadID(high: 0, low: number),
-            manifest: manifestID(number),
-            ceiling: ballot(round),
-            storageClass: .standard,
-            initiated: HybridTime(microseconds: 1),
-            checksum: nil,
-            metadata: ObjectMetadata()
-        )
-    }
 
     private static func record(garbage: Int = 0) throws -> ObjectRecord {
         var record = ObjectRecord(
-            versions: [version(1, of: manifestID(1), upTo: 10)],
-            uploads: [Self.upload(2, upTo: 20)],
+            versions: [
+                version(2, of: manifestID(2), upTo: 20), version(1, of: manifestID(1), upTo: 10),
+            ],
             garbage: (0..<garbage).map {
                 Garbage(
                     entry: .version(entry(UInt64(100 + $0))),
@@ -42,10 +32,10 @@ struct PurgeKeyChangeTests {
         return try ObjectRecord(decoding: body)
     }
 
-    @Test("Versions, uploads and the version of a pending rename are dropped")
+    @Test("Versions and the version of a pending rename are dropped")
     func everything() throws {
         let record = try Self.apply(try Self.record(), at: 31)
-        #expect(record.versions.isEmpty && record.uploads.isEmpty && record.pending == nil)
+        #expect(record.versions.isEmpty && record.pending == nil)
         let dropped = Set(record.garbage.map(\.manifest))
         #expect(dropped == [manifestID(1), manifestID(2), manifestID(3)])
         #expect(record.garbage.allSatisfy { $0.fence == ballot(31) })
@@ -72,11 +62,11 @@ struct PurgeKeyChangeTests {
         let before = try Self.record(garbage: Limit.garbage - 2)
         var record = try Self.apply(before, at: 31)
         #expect(record.garbage.count == Limit.garbage)
-        #expect(record.versions.isEmpty && record.pending == nil && record.uploads.count == 1)
+        #expect(record.holders.count == 1)
         record.garbage = []
         record = try Self.apply(record, at: 32)
-        #expect(record.garbage.map(\.manifest) == [manifestID(2)])
-        #expect(record.uploads.isEmpty)
+        #expect(record.garbage.count == 1)
+        #expect(record.holders.isEmpty && record.pending == nil)
     }
 
     @Test("An absent key stays unchanged")

@@ -351,7 +351,7 @@ final class ReferenceModel: @unchecked Sendable {
     /// Releases a reference after proving that its owner does not name the manifest.
     private func release(_ reference: Reference, _ manifest: ManifestID) async throws {
         guard case .version(let target, let entry) = reference.owner else { return }
-        guard !self.record(target).names(manifest, entry: .version(entry)) else { return }
+        guard !self.record(target).names(manifest, in: entry) else { return }
         if self.broken == .orphanSearchWithoutFence {
             try await self.step()
             try await self.release(
@@ -372,7 +372,7 @@ final class ReferenceModel: @unchecked Sendable {
             base
             ?? RegisterValue(changeNumber: 0, recentOperations: [], body: nil, hasGarbage: false)
         guard self.accept(target, fence, recommit) else { return }
-        guard try !ObjectRecord(base).names(manifest, entry: .version(entry)) else { return }
+        guard try !ObjectRecord(base).names(manifest, in: entry) else { return }
         try await self.step()
         try await self.release(reference.owner, manifest, fence: fence)
     }

@@ -62,7 +62,7 @@ struct RenameChangeTests {
         let record = try Self.record(decision)
         #expect(record.versions == [version(2)])
         #expect(record.current?.id == entry(2))
-        #expect(record.names(manifestID(1), entry: .version(entry(7))))
+        #expect(record.names(manifestID(1), in: entry(7)))
         #expect(record.modified == Self.now)
         let offered = try #require(record.incoming)
         guard case .manifest(_, _, _, let ceiling) = offered.version.content else {

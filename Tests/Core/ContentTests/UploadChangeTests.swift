@@ -7,26 +7,14 @@ struct UploadChangeTests {
     private static let manifest = manifestID(10)
     private static let id = UploadID(high: 7, low: 1)
 
-    private static func upload(_ id: UploadID = Self.id, upTo round: UInt64 = 500) -> Upload {
-        Upload(
-            id: id,
-            manifest: Self.manifest,
-            ceiling: ballot(round),
-            storageClass: .standard,
-            initiated: HybridTime(microseconds: 4_000),
-            checksum: nil,
-            metadata: ObjectMetadata()
-        )
-    }
-
     private static func record(
-        _ uploads: [Upload],
+
         _ versions: [Version] = [],
         garbage: [Garbage] = []
     ) -> ObjectRecord {
         ObjectRecord(
             versions: versions,
-            uploads: uploads,
+
             garbage: garbage,
             modified: HybridTime(microseconds: 5_000)
         )
@@ -46,7 +34,9 @@ struct UploadChangeTests {
         on record: ObjectRecord,
         at round: UInt64 = 2_000_000
     ) throws -> ChangeDecision<CompleteUploadChange.Outcome> {
-        let change = try #require(CompleteUploadChange(version, condition: condition))
+        let change = try #require(
+            CompleteUploadChange(version, manifest: Self.manifest, condition: condition)
+        )
         return try change.apply(to: record.value, ballot: ballot(round))
     }
 
@@ -65,63 +55,25 @@ struct UploadChangeTests {
         fence: ballot(2_000_000)
     )
 
-    @Test("A new upload has a ceiling above its ballot, is sorted by id, and hides no version")
-    func open() throws {
-        var record = Self.record([], [version(1)])
-        for low: UInt64 in [3, 1, 2] {
-            let change = OpenUploadChange(Self.upload(UploadID(high: 7, low: low)))
-            record = try Self.recordWritten(
-                by: change.apply(to: record.value, ballot: ballot(1_000))
-            )
-        }
-        #expect(record.uploads.map(\.id.low) == [1, 2, 3])
-        #expect(record.uploads.allSatisfy { $0.ceiling == ballot(1_000).ceiling })
-        #expect(record.current?.id == entry(1))
-    }
-
-    @Test("The number of open uploads of a key is bounded")
-    func full() throws {
-        let many = (0..<UInt64(Limit.uploads)).map { Self.upload(UploadID(high: 1, low: $0)) }
-        let change = OpenUploadChange(Self.upload())
-        let decision = try change.apply(
-            to: Self.record(many).value,
-            ballot: ballot(1_000)
-        )
-        #expect(kept(decision) == .full)
-    }
-
     @Test("One change closes the upload, drops the old version and adds the new one")
     func complete() throws {
         let old = manifestID(3)
-        let before = Self.record([Self.upload()], [version(1, of: old, upTo: 700)])
+        let before = Self.record([version(1, of: old, upTo: 700)])
         let after = try Self.recordWritten(by: Self.complete(Self.made(), on: before))
         #expect(after.versions.map(\.id) == [entry(9)])
-        #expect(after.uploads == [])
         #expect(
             after.garbage == [
                 Self.closed,
                 Garbage(entry: .version(entry(1)), manifest: old, fence: ballot(2_000_000)),
             ]
         )
-        #expect(after.names(Self.manifest, entry: .version(entry(9))))
-        #expect(!after.names(Self.manifest, entry: .upload(Self.id)))
-        #expect(before.names(Self.manifest, entry: .upload(Self.id)))
-        #expect(!before.names(old, entry: .upload(Self.id)))
-    }
-
-    @Test("Other uploads of the key stay open")
-    func others() throws {
-        let other = Self.upload(UploadID(high: 7, low: 2))
-        let before = Self.record([Self.upload(), other])
-        #expect(
-            try Self.recordWritten(by: Self.complete(Self.made(), on: before)).uploads == [other]
-        )
+        #expect(after.names(Self.manifest, in: entry(9)) && after.hasClosed(Self.id))
     }
 
     @Test("A repeated completion returns the same version; with other parts the upload is closed")
     func again() throws {
         let after = try Self.recordWritten(
-            by: Self.complete(Self.made(), on: Self.record([Self.upload()]))
+            by: Self.complete(Self.made(), on: Self.record())
         )
         guard case .completed(let found)? = kept(try Self.complete(Self.made(11), on: after)) else {
             Issue.record("A repeated completion has another outcome.")
@@ -129,78 +81,25 @@ struct UploadChangeTests {
         }
         #expect(found == after.current)
         #expect(kept(try Self.complete(Self.made(11, etag: "etag-3"), on: after)) == .notOpen)
-        // After the version was replaced the upload is unknown.
-        let replaced = Self.record([], [version(2)])
+        // After the version was replaced the upload stays closed.
+        let replaced = Self.record([version(2)], garbage: [Self.closed])
         #expect(kept(try Self.complete(Self.made(11), on: replaced)) == .notOpen)
     }
 
     @Test("A false condition leaves the upload open")
     func conditions() throws {
-        let before = Self.record([Self.upload()], [version(1)])
+        let before = Self.record([version(1)])
         #expect(
             kept(try Self.complete(Self.made(), .absent, on: before))
                 == .refused(.preconditionFailed)
         )
         let matching = WriteCondition.matches(etag: "etag1")
         #expect(written(try Self.complete(Self.made(), matching, on: before)) != nil)
-        let empty = Self.record([Self.upload()])
+        let empty = Self.record()
         #expect(
             kept(try Self.complete(Self.made(), matching, on: empty)) == .refused(.targetMissing)
         )
         #expect(written(try Self.complete(Self.made(), .absent, on: empty)) != nil)
-    }
-
-    @Test("R9: an upload is closed at a ballot above its ceiling, which becomes the fence")
-    func fence() throws {
-        let before = Self.record([Self.upload(upTo: 500)])
-        let abort = AbortUploadChange(Self.id, now: HybridTime(microseconds: 9_000))
-        for round: UInt64 in [499, 500] {
-            for above in [
-                try Self.complete(Self.made(), on: before, at: round).retryAbove,
-                try abort.apply(to: before.value, ballot: ballot(round)).retryAbove,
-            ] { #expect(above == ballot(500)) }
-        }
-        let after = try Self.recordWritten(
-            by: abort.apply(to: before.value, ballot: ballot(2_000_000))
-        )
-        #expect(after.garbage == [Self.closed])
-        var content = ManifestRecord(
-            state: .open,
-            storageClass: .standard,
-            segments: [],
-            borrows: [],
-            references: [Reference(owner: .upload(key("k"), Self.id), ceiling: ballot(500))]
-        )
-        #expect(content.release(.upload(key("k"), Self.id), fence: Self.closed.fence) == .deleted)
-    }
-
-    @Test("Only an open upload is aborted; after its release the key has a tombstone")
-    func abort() throws {
-        let abort = AbortUploadChange(Self.id, now: HybridTime(microseconds: 9_000))
-        #expect(kept(try abort.apply(to: nil, ballot: ballot(9))) == .notOpen)
-        let aborted = Self.record([], garbage: [Self.closed])
-        #expect(kept(try abort.apply(to: aborted.value, ballot: ballot(9))) == .notOpen)
-        let forgotten = try #require(
-            written(
-                try RemoveGarbageChange([Self.closed]).apply(to: aborted.value, ballot: ballot(9))
-            )
-        )
-        #expect(forgotten.body == nil)
-    }
-
-    @Test("A key with an open upload is not empty")
-    func notEmpty() throws {
-        let before = Self.record([Self.upload()], [version(1)])
-        let delete = DeleteChange(condition: .none, now: HybridTime(microseconds: 9_000))
-        let after = try Self.recordWritten(
-            by: delete.apply(to: before.value, ballot: ballot(2_000_000))
-        )
-        #expect(after.uploads == before.uploads)
-        let put = PutChange(version(2), condition: .none)
-        let replaced = try Self.recordWritten(
-            by: put.apply(to: before.value, ballot: ballot(2_000_000))
-        )
-        #expect(replaced.uploads == before.uploads)
     }
 
     @Test("With too much garbage no upload is closed")
@@ -208,13 +107,8 @@ struct UploadChangeTests {
         let waiting = (0..<UInt64(Limit.garbage)).map {
             Garbage(entry: .version(entry(100 + $0)), manifest: manifestID($0), fence: ballot(3))
         }
-        let before = Self.record([Self.upload()], garbage: waiting)
+        let before = Self.record(garbage: waiting)
         #expect(kept(try Self.complete(Self.made(), on: before)) == .refused(.garbageFull))
-        let abort = AbortUploadChange(Self.id, now: HybridTime(microseconds: 9_000))
-        #expect(
-            kept(try abort.apply(to: before.value, ballot: ballot(2_000_000)))
-                == .refused(.garbageFull)
-        )
     }
 }
 
@@ -439,12 +333,5 @@ struct PartChangeTests {
         let replaced = RegisterValue.after(nil, body: Self.part("b").encoded)
         #expect(kept(try change.apply(to: replaced, ballot: ballot(5))) == false)
         #expect(kept(try change.apply(to: nil, ballot: ballot(5))) == false)
-    }
-}
-
-extension ChangeDecision {
-    fileprivate var retryAbove: Ballot? {
-        guard case .retry(let above) = self else { return nil }
-        return above
     }
 }

@@ -117,7 +117,7 @@ struct VersionChangeTests {
         )
     }
 
-    @Test("A key with 1,000 versions by release 0.1.0 takes another change only after a deletion")
+    @Test("A key with 1,000 versions in its record takes another change only after a deletion")
     func thousand() throws {
         let full = Self.record(Self.many(Limit.versions))
         let marker = Deletion.hide(Self.marker(9_999))
@@ -294,13 +294,14 @@ struct VersionChangeTests {
             checksum: nil,
             metadata: ObjectMetadata()
         )
-        var before = Self.record([Self.versioned(2, upTo: 900), version(1)])
-        before.uploads = [upload]
+        let before = Self.record([Self.versioned(2, upTo: 900), version(1)])
         for isNull in [false, true] {
             var made = version(3, of: manifestID(9), upTo: 100)
             made.upload = upload.id
             made.isNull = isNull
-            let change = try #require(CompleteUploadChange(made, condition: .none))
+            let change = try #require(
+                CompleteUploadChange(made, manifest: upload.manifest, condition: .none)
+            )
             let after = try Self.after(change.apply(to: before.value, ballot: ballot(200)))
             let left = isNull ? [entry(3), entry(2)] : [entry(3), entry(2), entry(1)]
             #expect(after.versions.map(\.id) == left)

@@ -23,7 +23,6 @@ struct ListedRecordTests {
         if random.number(0...3) > 0 { version.access = AccessList(owner: "another") }
         if random.number(0...3) > 0 { version.metadata = ObjectMetadata() }
         record.versions = [version]
-        if random.number(0...3) > 0 { record.uploads = [] }
         if random.number(0...3) > 0 { record.garbage = [] }
         if random.number(0...3) > 0 { (record.fence, record.pending) = (0, nil) }
         return record

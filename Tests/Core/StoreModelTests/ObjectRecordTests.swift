@@ -104,24 +104,6 @@ struct ObjectRecordTests {
         }
     }
 
-    @Test("An upload list has the ids of the uploads, without the metadata of the future objects")
-    func uploadList() throws {
-        var random = SplitMix64(seed: 12)
-        var record = Self.record()
-        #expect(UploadList(record) == nil)
-        record.uploads = (0..<3).map { _ in random.upload() }
-        let list = try #require(UploadList(record))
-        #expect(list.uploads.map(\.id) == record.uploads.map(\.id))
-        #expect(list.uploads.map(\.manifest) == record.uploads.map(\.manifest))
-        #expect(list.uploads.map(\.access.owner) == record.uploads.map(\.access.owner))
-        for upload in list.uploads {
-            #expect(upload.metadata == ObjectMetadata() && upload.tags.isEmpty)
-        }
-        #expect(throws: RecordError.invalid("empty list of uploads")) {
-            try UploadList(decoding: [0, 0, 0, 0])
-        }
-    }
-
     @Test("The owner of a reference identifies the entry of the record")
     func owners() throws {
         let key = RegisterKey.object(BucketID(1), try #require(ObjectKey("k")))

@@ -78,7 +78,7 @@ struct PartListTests {
         }
     }
 
-    @Test("A manifest without parts keeps the format of release 0.1.0; one with parts has another")
+    @Test("The first byte of a manifest says whether it has a list of parts")
     func manifestVersions() throws {
         let list = try #require(try PartList([Self.part(1)]))
         let (with, without) = (Self.manifest(parts: list), Self.manifest(parts: nil))

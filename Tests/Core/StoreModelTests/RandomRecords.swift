@@ -397,7 +397,6 @@ extension SplitMix64 {
         while versions.count(where: \.isNull) > 1 { versions.removeLast() }
         var record = ObjectRecord(
             versions: versions,
-            uploads: self.list(0...2) { $0.upload() },
             garbage: self.list(0...4) { $0.garbage() },
             modified: self.time()
         )

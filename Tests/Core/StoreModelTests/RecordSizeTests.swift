@@ -61,7 +61,7 @@ struct RecordSizeTests {
         #expect(try ManifestRecord(decoding: record.encoded) == record)
     }
 
-    @Test("A key with the most uploads and the most garbage fits")
+    @Test("A key with the largest version and the most garbage fits")
     func fullestKey() throws {
         var metadata = ObjectMetadata()
         let header = String(repeating: "h", count: ObjectMetadata.headerBytes)
@@ -98,7 +98,6 @@ struct RecordSizeTests {
         let garbage = Garbage(entry: .upload(upload.id), manifest: Self.manifest, fence: .zero)
         let record = ObjectRecord(
             versions: [version],
-            uploads: [Upload](repeating: upload, count: Limit.uploads),
             garbage: [Garbage](repeating: garbage, count: Limit.garbage),
             modified: HybridTime(microseconds: 1)
         )

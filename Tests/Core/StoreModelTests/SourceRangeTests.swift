@@ -78,7 +78,6 @@ struct SourceRangeTests {
             segments: [SegmentRun(manifest: Self.manifest, length: 25)]
         )
         #expect(part.content == 0..<25)
-        #expect(part.encoded.first == 1, "Release 0.1.0 can read it.")
     }
 
     @Test("The size of all runs is their sum, or nil on overflow")

@@ -38,7 +38,7 @@ struct DocumentTests {
     func settings() throws {
         let setting = /Setting\(\s*"([a-z0-9_.]+)"/
         var names: Set<String> = []
-        for file in try SourceFile.all(in: "Sources/Program/triolet") {
+        for file in try SourceFile.all(of: "Configuration") {
             names.formUnion(file.text.matches(of: setting).map { String($0.1) })
         }
         let listed = self.firstColumn(try SourceFile("docs/reference/settings.md"))
@@ -54,9 +54,8 @@ struct DocumentTests {
             "GetBucketConfiguration", "PutBucketConfiguration", "DeleteBucketConfiguration",
             "Preflight",
         ]
-        let source = try SourceFile("Sources/API/S3Gateway/Requests/S3Operation.swift")
-        let names = source.text.matches(of: /case [a-zA-Z0-9]+ = "([A-Za-z0-9]+)"/).map {
-            String($0.1)
+        let names = try SourceFile.all(of: "S3Gateway").flatMap { file in
+            file.text.matches(of: /S3Operation\(\s*"([A-Za-z0-9]+)"/).map { String($0.1) }
         }
         let page = try SourceFile("docs/reference/operations.md")
         let words = page.lines.filter { !$0.contains("| 501 |") }.flatMap { line in
@@ -108,8 +107,9 @@ struct DocumentTests {
         let suites = script.drop { $0 != "slow_tests=(" }.dropFirst().prefix { $0 != ")" }
         #expect(suites.count > 5)
         for suite in suites.map({ $0.trimmingCharacters(in: .whitespaces) }) {
-            let path = "Tests/" + suite.replacing(".", with: "/") + ".swift"
-            #expect(SourceFile.exists(path), "\(suite)")
+            let names = suite.split(separator: ".").map(String.init)
+            let files = try SourceFile.all(of: names[0])
+            #expect(files.contains { $0.path.hasSuffix("/\(names[1]).swift") }, "\(suite)")
         }
     }
 

@@ -15,7 +15,7 @@ struct ImportTests {
         "Wire": ["CChecksum", "CZlib"],
         "MetadataStore": ["CRocksDB", "CRocksReads", "NIOPosix"],
         "Peering": ["NIOPosix"],
-        "Platform": ["CPlatform", "NIOPosix"],
+        "Platform": ["CPlatform", "NIOPosix", "Glibc"],
         "HTTPServer": ["NIOHTTP1", "NIOPosix", "ServiceLifecycle", "Glibc"],
     ]
 
@@ -29,7 +29,7 @@ struct ImportTests {
     func libraries(module: String) throws {
         let common = Self.pure.contains(module) ? ["Synchronization"] : Self.common
         let allowed = common.union(Self.own[module] ?? []).union(Modules.imported.names)
-        for file in try SourceFile.all(in: "Sources/\(module)") {
+        for file in try SourceFile.all(of: module) {
             for name in file.imports where !allowed.contains(name) {
                 Issue.record("\(file.path) imports \(name)")
             }
@@ -86,7 +86,7 @@ struct ImportTests {
         ]
         let imported = Modules.imported.dependencies["S3Gateway"] ?? []
         #expect(imported.subtracting(allowed).sorted() == [])
-        for file in try Modules.simulated.flatMap({ try SourceFile.all(in: "Sources/\($0)") }) {
+        for file in try Modules.simulated.flatMap({ try SourceFile.all(of: $0) }) {
             let isHTTP = file.code.contains { $0.text.contains("HTTP") }
             #expect(!isHTTP, "\(file.path) mentions HTTP")
         }

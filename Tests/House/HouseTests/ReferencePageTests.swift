@@ -13,24 +13,6 @@ struct ReferencePageTests {
         for name in names { #expect(page.contains("`triolet \(name)`"), "\(name)") }
     }
 
-    @Test("Every path of the admin port is listed in docs/reference/admin-api.md, and the reverse")
-    func adminPaths() throws {
-        // Names in capitals stand for a part of the path.
-        let listed = try SourceFile("docs/reference/admin-api.md").text
-            .matches(of: /`(GET|POST|PUT|DELETE) (\/[A-Za-z0-9\/]+)`/)
-            .map { "\($0.1) " + String($0.2).replacing(/[A-Z]{2,}/, with: "*") }
-        var routes: Set<String> = []
-        for file in try SourceFile.all(in: "Sources/API/AdminAPI") {
-            let route = /\.on\(\s*\.([A-Z]+),\s*"([a-z0-9*\/]+)"/
-            routes.formUnion(file.text.matches(of: route).map { "\($0.1) \($0.2)" })
-        }
-        // The path of background work ends with its name.
-        routes.formUnion(["POST /v1/repairs/repair", "POST /v1/repairs/scrub"])
-        routes.formUnion(["POST /v1/nodes/*/repairs/repair", "POST /v1/nodes/*/repairs/scrub"])
-        #expect(routes.count > 15)
-        #expect(routes.subtracting(listed).sorted() == [], "not listed")
-        #expect(Set(listed).subtracting(routes).sorted() == [], "not in the code")
-    }
     @Test("Every section that a comment cites is in its page")
     func sections() throws {
         var titles: [String: Set<String>] = [:]

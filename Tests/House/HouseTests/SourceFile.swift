@@ -11,19 +11,32 @@ struct SourceFile: Sendable {
     /// The repository's root.
     static let root = URL(fileURLWithPath: #filePath).resolvingSymlinksInPath()
         .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
+        .deletingLastPathComponent()
 
     /// All text files below a directory with one of these extensions, sorted by path.
     ///
     /// Without hidden files and the fuzzer's corpus.
-    static func all(
-        in directory: String,
-        _ extensions: Set<String> = ["swift"]
-    ) throws -> [SourceFile] {
-        if extensions == ["swift"] {
-            return Self.swift.filter { $0.path.hasPrefix(directory + "/") }
-        }
-        return try Self.read(directory, extensions)
+    ///
+    /// - Throws: ``NoFiles`` if there is none: a rule must not pass because its folder has moved.
+    static func all(in directory: String, _ extensions: Set<String> = ["swift"]) throws
+        -> [SourceFile]
+    {
+        let files =
+            extensions == ["swift"]
+            ? Self.swift.filter { $0.path.hasPrefix(directory + "/") }
+            : try Self.read(directory, extensions)
+        guard !files.isEmpty else { throw NoFiles(directory: directory) }
+        return files
     }
+
+    /// The Swift files of a module or a test target, in whichever layer it is.
+    static func all(of target: String) throws -> [SourceFile] {
+        let files = Self.swift.filter { $0.target == target }
+        guard !files.isEmpty else { throw NoFiles(directory: target) }
+        return files
+    }
+
+    struct NoFiles: Error { let directory: String }
 
     /// All Swift files, cached: removing their comments is slow.
     private static let swift: [SourceFile] =
@@ -65,8 +78,15 @@ struct SourceFile: Sendable {
         FileManager.default.fileExists(atPath: Self.root.appendingPathComponent(path).path)
     }
 
+    /// The layer: "Base" for "Sources/Base/Wire/FrameHeader.swift".
+    var layer: String { self.folder(1) }
+
     /// The module or test target: "Wire" for "Sources/Base/Wire/FrameHeader.swift".
-    var target: String { self.path.split(separator: "/").dropFirst().first.map(String.init) ?? "" }
+    var target: String { self.folder(2) }
+
+    private func folder(_ depth: Int) -> String {
+        self.path.split(separator: "/").dropFirst(depth).first.map(String.init) ?? ""
+    }
 
     var text: String { self.lines.joined(separator: "\n") }
 

@@ -34,6 +34,8 @@ struct SourceFileTests {
         #expect(files.contains { $0.path == "Sources/Base/Wire/FrameHeader.swift" })
         #expect(files.allSatisfy { $0.target == "Wire" })
         #expect(files.contains { $0.imports.contains("NIOCore") })
-        #expect(try SourceFile.all(in: "Sources/nowhere").isEmpty)
+        #expect(throws: SourceFile.NoFiles.self) { try SourceFile.all(in: "Sources/nowhere") }
+        #expect(throws: SourceFile.NoFiles.self) { try SourceFile.all(in: "docs", ["c"]) }
+        #expect(throws: SourceFile.NoFiles.self) { try SourceFile.all(of: "Nowhere") }
     }
 }

@@ -62,7 +62,7 @@ struct TestNameTests {
         for page in try SourceFile.all(in: "docs", ["md"]) {
             for reference in Self.references(in: page.lines) {
                 // A module of tests.
-                if SourceFile.exists("Tests/\(reference.suite)") { continue }
+                if (try? SourceFile.all(of: reference.suite)) != nil { continue }
                 count += 1
                 let methods = suites[reference.suite]
                 let isKnown = reference.method.map { methods?.contains($0) == true }

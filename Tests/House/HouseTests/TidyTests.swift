@@ -112,7 +112,7 @@ struct TidyTests {
             file.path.hasPrefix("Sources/Program/triolet/") || line.contains("func ")
         }
         let names = ["minio", "seaweed", "ceph", "aws s3", "rclone", "s3cmd", "boto3", "awscli"]
-        for file in files where file.target != "triolet" {
+        for file in files where file.layer != "Program" {
             for (index, line) in file.lines.enumerated() {
                 let code = line.range(of: "//").map { String(line[..<$0.lowerBound]) } ?? line
                 for name in names where code.lowercased().contains(name) {

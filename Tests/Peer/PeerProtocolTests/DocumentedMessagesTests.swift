@@ -71,13 +71,6 @@ struct DocumentedMessagesTests {
             limit: Limit.scanRows
         )
         try self.expect(.scan(scan), "scan head")
-        let proving = ScanRequest(
-            scan.subject,
-            after: nil,
-            limit: Limit.scanRows,
-            provingAbsence: true
-        )
-        try self.expect(.scan(proving), "proving scan head")
         let versions = ScanRequest(
             .versions(Self.bucket, prefix: [], delimiter: nil),
             after: nil,

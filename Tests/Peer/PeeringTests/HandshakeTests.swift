@@ -46,10 +46,10 @@ struct HandshakeTests {
         let proof = try self.step(&dialer, try page.bytes("listener hello"))
         #expect(proof == .send(try page.bytes("dialer proof")))
         let last = try self.step(&listener, try page.bytes("dialer proof"))
-        let first = AuthenticatedPeer(node: Self.dialer, version: 1)
+        let first = AuthenticatedPeer(node: Self.dialer, version: 4)
         #expect(last == .finished(first, last: try page.bytes("listener proof")))
         let end = try self.step(&dialer, try page.bytes("listener proof"))
-        #expect(end == .finished(AuthenticatedPeer(node: Self.listener, version: 1), last: []))
+        #expect(end == .finished(AuthenticatedPeer(node: Self.listener, version: 4), last: []))
     }
 
     /// Remembers one mark of every node, and has the marks up to a sequence number itself.
@@ -148,12 +148,12 @@ struct HandshakeTests {
         }
     }
 
-    @Test("Another version, role or reserved field is refused by name")
+    @Test("Another version, role or range of versions is refused by name")
     func badHellos() throws {
         let page = try DocumentedBytes(page: "docs/protocol/frames.md")
         let cases: [(Int, UInt8, HandshakeError)] = [
-            (0, 0x00, .badMagic(0x0052_4950)), (4, 2, .unsupportedVersion(2)), (5, 7, .badRole(7)),
-            (5, 2, .badRole(2)), (7, 1, .badReserved(1)),
+            (0, 0x00, .badMagic(0x0052_4950)), (4, 1, .unsupportedVersion(1)), (5, 7, .badRole(7)),
+            (5, 2, .badRole(2)), (7, 1, .badVersions),
         ]
         for (index, value, expected) in cases {
             var listener = try self.end(.listener)
@@ -172,7 +172,7 @@ struct HandshakeTests {
         let dialer = try self.end(.dialer)
         let channel = EmbeddedChannel()
         let handler = HandshakeHandler(dialer, timeout: .seconds(1)) { result, _ in
-            #expect(result == .success(AuthenticatedPeer(node: Self.listener, version: 1)))
+            #expect(result == .success(AuthenticatedPeer(node: Self.listener, version: 4)))
         }
         try channel.pipeline.syncOperations.addHandler(handler)
         channel.pipeline.fireChannelActive()

@@ -92,7 +92,9 @@ final class RawPeer: Sendable {
         var received = try await self.receive(HandshakeHello.byteCount)
         guard case .send(let proof) = try handshake.receive(&received) else { return }
         try await self.send(ByteBuffer(bytes: proof))
-        received = try await self.receive(HandshakeHello.byteCount + Handshake.proofBytes)
+        received = try await self.receive(
+            HandshakeHello.byteCount + NodeProgress.byteCount + Handshake.proofBytes
+        )
         received.moveReaderIndex(forwardBy: HandshakeHello.byteCount)
         guard case .finished = try handshake.receive(&received) else { return }
         try await self.channel.eventLoop.submit { [inbox] in inbox.received.value.clear() }.get()

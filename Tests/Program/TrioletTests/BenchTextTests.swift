@@ -1,7 +1,7 @@
-@testable import Configuration
 import LoadGenerator
 import Testing
 
+@testable import Configuration
 @testable import triolet
 
 struct BenchTextTests {

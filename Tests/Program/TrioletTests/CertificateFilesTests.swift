@@ -1,9 +1,9 @@
-@testable import NodeProcess
-@testable import Configuration
 import Foundation
 import TestSupport
 import Testing
 
+@testable import Configuration
+@testable import NodeProcess
 @testable import triolet
 
 struct CertificateFilesTests {

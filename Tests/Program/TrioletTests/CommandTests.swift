@@ -1,20 +1,10 @@
-@testable import Configuration
 import ArgumentParser
 import Testing
 
+@testable import Configuration
 @testable import triolet
 
 struct CommandTests {
-    @Test("The old command `ring` is a hidden alias of `layout`")
-    func ring() throws {
-        for noun in ["layout", "ring"] {
-            let command = try Triolet.parseAsRoot([noun, "replace", "n2", "n5", "--json"])
-            let replace = try #require(command as? LayoutCommand.Replace)
-            #expect(replace.old == "n2" && replace.new == "n5" && replace.change.port.json)
-        }
-        let help = Triolet.helpMessage()
-        #expect(help.contains("\n  layout") && !help.contains("\n  ring"))
-    }
 
     @Test("Invalid arguments are errors that name the valid ones")
     func messages() async throws {

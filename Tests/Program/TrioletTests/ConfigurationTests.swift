@@ -1,4 +1,3 @@
-@testable import Configuration
 import AdminAPI
 import Coordinator
 import Foundation
@@ -7,6 +6,7 @@ import StoreModel
 import TestSupport
 import Testing
 
+@testable import Configuration
 @testable import triolet
 
 struct ConfigurationTests {
@@ -143,37 +143,6 @@ struct ConfigurationTests {
         #expect(Set(errors) == Set(expected))
     }
 
-    @Test("Old names of settings are valid in each source, and reported with the new ones")
-    func oldNames() throws {
-        let file = try self.directory.file(
-            "t.yaml",
-            "tuning: { audit_age: 20m, heal_interval: 2h, repair_interval: 3h }\n"
-        )
-        let configuration = try NodeConfiguration.load(
-            flags: ["--tuning-sweep-interval", "7s"],
-            environment: [
-                "TRIOLET_TUNING_AUDIT_INTERVAL": "2m", "TRIOLET_TUNING_ORPHAN_ROWS": "9",
-            ],
-            file: file
-        )
-        let settings = configuration.coordinator
-        #expect(settings.maintenance.collectionInterval == .seconds(7))
-        #expect(settings.maintenance.orphanSearchInterval == .seconds(120))
-        #expect(settings.maintenance.orphanSearchRows == 9)
-        #expect(settings.maintenance.orphanAge == .seconds(1_200))
-        #expect(
-            settings.maintenance.repairInterval == .seconds(3 * 3_600),
-            "The new name takes precedence."
-        )
-        #expect(
-            configuration.renamedSettings.map { "\($0.old) \($0.new)" } == [
-                "--tuning-sweep-interval --tuning-collection-interval",
-                "TRIOLET_TUNING_AUDIT_INTERVAL TRIOLET_TUNING_ORPHAN_INTERVAL",
-                "tuning.audit_age tuning.orphan_age", "tuning.heal_interval tuning.repair_interval",
-            ]
-        )
-    }
-
     @Test("Old names of settings are neither documented nor suggested")
     func hiddenOldNames() {
         let old = Setting.all.compactMap(\.oldKey)
@@ -304,7 +273,8 @@ struct ConfigurationTests {
 enum Repository {
     static func path(_ name: String) -> String {
         URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-            .deletingLastPathComponent().appendingPathComponent(name).path
+            .deletingLastPathComponent().deletingLastPathComponent().appendingPathComponent(name)
+            .path
     }
 
     static func text(_ name: String) throws -> String {

@@ -1,7 +1,7 @@
-@testable import NodeProcess
 import Logging
 import Testing
 
+@testable import NodeProcess
 @testable import triolet
 
 struct DiskSpaceLogTests {

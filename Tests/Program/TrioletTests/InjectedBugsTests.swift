@@ -1,9 +1,9 @@
-@testable import NodeProcess
-@testable import Configuration
 import Coordinator
 import Runtime
 import Testing
 
+@testable import Configuration
+@testable import NodeProcess
 @testable import triolet
 
 struct InjectedBugsTests {

@@ -1,9 +1,9 @@
-@testable import Configuration
-@testable import Administration
 import AdminAPI
 import StoreModel
 import Testing
 
+@testable import Administration
+@testable import Configuration
 @testable import triolet
 
 struct KeyRosterTests {

@@ -1,8 +1,8 @@
-@testable import Configuration
 import AdminAPI
 import ArgumentParser
 import Testing
 
+@testable import Configuration
 @testable import triolet
 
 struct KeyTextTests {

@@ -1,9 +1,9 @@
-@testable import Administration
 import AdminAPI
 import Placement
 import StoreModel
 import Testing
 
+@testable import Administration
 @testable import triolet
 
 struct LayoutCandidatesTests {

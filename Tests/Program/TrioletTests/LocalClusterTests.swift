@@ -1,10 +1,10 @@
-@testable import NodeProcess
-@testable import Configuration
 import Foundation
 import NIOCore
 import TestSupport
 import Testing
 
+@testable import Configuration
+@testable import NodeProcess
 @testable import triolet
 
 struct LocalClusterTests {

@@ -1,4 +1,3 @@
-@testable import NodeProcess
 import Dispatch
 import Foundation
 import Logging
@@ -7,6 +6,7 @@ import S3Protocol
 import Synchronization
 import Testing
 
+@testable import NodeProcess
 @testable import triolet
 
 struct LogRecordTests {

@@ -1,9 +1,9 @@
-@testable import Configuration
 import Foundation
 import StoreModel
 import TestSupport
 import Testing
 
+@testable import Configuration
 @testable import triolet
 
 struct MinIOOptionsTests {

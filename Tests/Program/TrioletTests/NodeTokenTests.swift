@@ -1,7 +1,7 @@
-@testable import Configuration
 import TestSupport
 import Testing
 
+@testable import Configuration
 @testable import triolet
 
 struct NodeTokenTests {

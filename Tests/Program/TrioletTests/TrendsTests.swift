@@ -1,7 +1,7 @@
-@testable import Administration
 import AdminAPI
 import Testing
 
+@testable import Administration
 @testable import triolet
 
 struct TrendsTests {

@@ -1,6 +1,6 @@
-@testable import Configuration
 import Testing
 
+@testable import Configuration
 @testable import triolet
 
 struct YAMLNodeTests {

@@ -196,32 +196,4 @@ struct PromiseTests {
         }
     }
 
-    /// The ceiling's row as release 0.1.0 reads it.
-    private struct OldCeiling: BinaryRecord {
-        let round: UInt64
-
-        init(from reader: inout ByteReader) throws(RecordError) { self.round = try reader.read() }
-
-        func encode(into writer: inout ByteWriter) { writer.write(self.round) }
-    }
-
-    @Test("The first start on data of 0.1.0 gives the ceiling a form that 0.1.0 refuses")
-    func upgrade() async throws {
-        try await RocksSubject.with { subject in
-            _ = try await Self.open(subject)
-            // As 0.1.0 has written it: round 1,000,005.
-            let old = try #require(Hexadecimal.bytes("011fa18de700000000000f4245"))
-            #expect(try OldCeiling(sealed: old, under: [5]).round == 1_000_005)
-            var batch = RowBatch()
-            batch.put(.node, [5], old)
-            try await subject.engine.commit(batch, durable: true)
-            try await subject.reopen()
-            let store = try await Self.open(subject)
-            let row = try #require(try await subject.engine.get(.node, [5]))
-            #expect(throws: RecordError.self) { try OldCeiling(sealed: row, under: [5]) }
-            let key = try MetadataStoreTests.key("a")
-            let refusal = try await Self.refusal(of: Self.prepare(1_000_004), on: key, in: store)
-            #expect(refusal == 1_000_005)
-        }
-    }
 }

@@ -30,11 +30,10 @@ struct AttachmentTests {
     )
 
     /// A node that has a volume, and a ceiling above the ballots of these tests.
-    private static func node(on machine: SimulatedMachine, format: ClusterFormat = .newest)
+    private static func node(on machine: SimulatedMachine)
         async throws -> TestNode
     {
         let node = try await TestNode.alone(on: machine)
-        try await node.node.raiseClusterFormat(to: format)
         _ = await node.ask(.writeChunk(chunkName(0, of: manifest(2)), chunk(100)))
         _ = await node.put(key("a"), value(live: true), round: 100)
         return node
@@ -133,14 +132,4 @@ struct AttachmentTests {
         }
     }
 
-    @Test("A node writes no attachment before it has stored the format that has them")
-    func olderFormat() throws {
-        try Simulator.run { simulator in
-            let machine = simulator.machine("a")
-            let node = try await Self.node(on: machine, format: .archives)
-            let syncs = machine.engine.syncCount
-            #expect(await node.ask(Self.request).number == 1)
-            #expect(machine.engine.syncCount == syncs + 1)
-        }
-    }
 }

@@ -290,7 +290,7 @@ struct ScanTests {
         }
     }
 
-    @Test("Scans that prove absence report tombstones in each group up to its first live key")
+    @Test("Scans report tombstones in each group up to its first live key")
     func tombstonesInGroups() throws {
         try Simulator.run { simulator in
             let node = try await TestNode.alone(on: simulator.machine("a"))
@@ -300,54 +300,11 @@ struct ScanTests {
             let scan = ScanRequest(
                 .objects(Self.bucket, prefix: [], delimiter: Array("/".utf8)),
                 after: nil,
-                limit: 10,
-                provingAbsence: true
+                limit: 10
             )
             let page = try #require(await node.ask(.scan(scan)).page)
             #expect(page.rows.map(Self.text) == ["d/1", "d/2", "e/1", "f"])
             #expect(page.rows.map { $0.content == .deleted } == [true, false, true, false])
-        }
-    }
-
-    @Test(
-        "Scans that prove absence report keys whose uploads were closed recently",
-        arguments: [nil, "/"]
-    )
-    func closedUploads(delimiter: String?) throws {
-        try Simulator.run { simulator in
-            let node = try await TestNode.alone(on: simulator.machine("a"))
-            for name in ["d/1", "d/2", "d/3"] {
-                var record = try ObjectRecord(
-                    decoding: try #require(value(live: true, content: 100).body)
-                )
-                if name == "d/2" {
-                    let ballot = Ballot(round: 5, node: 0, incarnation: 1, sequence: 0)
-                    let manifest = ManifestID(
-                        partition: key(name).partition,
-                        creationBallot: ballot
-                    )
-                    let entry = Entry.upload(UploadID(high: 1, low: 1))
-                    record.garbage = [Garbage(entry: entry, manifest: manifest, fence: ballot)]
-                }
-                let changed = RegisterValue(
-                    changeNumber: 1,
-                    recentOperations: [],
-                    body: record.encoded,
-                    hasGarbage: !record.garbage.isEmpty
-                )
-                _ = await node.put(key(name), changed)
-            }
-            _ = await node.put(key("d/4"), value(live: false))
-            let delimiter = delimiter.map { Array($0.utf8) }
-            let scan = ScanRequest(
-                .uploads(Self.bucket, prefix: [], delimiter: delimiter),
-                after: nil,
-                limit: 10,
-                provingAbsence: true
-            )
-            let page = try #require(await node.ask(.scan(scan)).page)
-            #expect(page.rows.map(Self.text) == ["d/2"] && page.rows[0].content == .deleted)
-            #expect(page.next == nil)
         }
     }
 

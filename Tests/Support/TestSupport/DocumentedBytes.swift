@@ -26,6 +26,7 @@ package struct DocumentedBytes {
         // The package may be reached through a symbolic link.
         let root = URL(fileURLWithPath: #filePath).resolvingSymlinksInPath()
             .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
+            .deletingLastPathComponent()
         return try String(contentsOf: root.appendingPathComponent(page), encoding: .utf8)
     }
 

@@ -17,14 +17,14 @@ extension AccessControl {
     ) async throws(S3Error) {
         let comparesObject: Bool
         switch operation.effect {
- case .createsObject:
+        case .createsObject:
             comparesObject = try TargetCondition(request.headers).comparesObject
         case .deletesObject:
             comparesObject = try DeleteCondition(request.headers).comparesObject
         case .renamesObject:
             comparesObject = ReadConditions(reading: request.headers).comparesObject
         case .none, .preparesObject: return
-}
+        }
         guard comparesObject else { return }
         try await self.checkReading(
             of: request.object,
@@ -46,7 +46,10 @@ extension AccessControl {
         _ context: PolicyContext
     ) async throws(S3Error) {
         guard let access = try request.sender.bound(by: request.access) else { return }
-        let (action, authority) = (S3Operation.getObject.action(hasVersion: version != nil), S3Operation.getObject.authority)
+        let (action, authority) = (
+            S3Operation.getObject.action(hasVersion: version != nil),
+            S3Operation.getObject.authority
+        )
         var context = context
         context["s3:VersionId"] = version.map { [$0.description] }
         let authorization = try access.authorization(

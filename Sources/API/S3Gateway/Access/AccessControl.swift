@@ -28,7 +28,9 @@ final class AccessControl: StoreClient {
         _ operation: S3Operation
     ) async throws(S3Error) -> GatewayRequest {
         let version = request.target["versionId"]
-        let (action, authority) = (operation.action(hasVersion: version != nil), operation.authority)
+        let (action, authority) = (
+            operation.action(hasVersion: version != nil), operation.authority
+        )
         if authority == .allUsers { return request }
         if authority == .authenticatedUsers {
             guard request.sender.user != nil else { throw S3Error(.accessDenied) }
@@ -78,7 +80,9 @@ final class AccessControl: StoreClient {
         also further: [String] = []
     ) throws(S3Error) -> Authorization {
         guard let access else { return .root }
-        let (action, authority) = (operation.action(hasVersion: source.version != nil), operation.authority)
+        let (action, authority) = (
+            operation.action(hasVersion: source.version != nil), operation.authority
+        )
         return try access.authorization(
             action,
             also: further,
@@ -119,7 +123,10 @@ final class AccessControl: StoreClient {
     ) throws(S3Error) {
         guard let access = try request.sender.bound(by: request.access) else { return }
         let hasVersion = version != nil
-        let (action, authority) = (S3Operation.deleteObject.action(hasVersion: hasVersion), S3Operation.deleteObject.authority)
+        let (action, authority) = (
+            S3Operation.deleteObject.action(hasVersion: hasVersion),
+            S3Operation.deleteObject.authority
+        )
         var context = context
         context["s3:VersionId"] = version.map { [$0] }
         context["s3:if-match"] = etag.map { [$0] }

@@ -61,7 +61,7 @@ extension GatewayRequest {
             context["s3:x-amz-metadata-directive"] = nil
         }
         switch operation.effect {
- case .createsObject, .renamesObject:
+        case .createsObject, .renamesObject:
             context["s3:ObjectCreationOperation"] = ["true"]
             // An invalid condition fails the operation later.
             guard let condition = try? TargetCondition(self.headers), let name = condition.header
@@ -77,8 +77,11 @@ extension GatewayRequest {
 
     /// What the object that the operation creates takes from its source, whatever the headers say.
     func inheritance(of operation: S3Operation) -> Set<PolicyContext.Inheritance> {
-        if operation == .renameObject { return [.tags, .accessList, .storageClass, .websiteRedirect] }
-        return operation == .copyObject && self.headers.first("x-amz-tagging-directive") != "REPLACE" ? [.tags] : []
+        if operation == .renameObject {
+            return [.tags, .accessList, .storageClass, .websiteRedirect]
+        }
+        return operation == .copyObject
+            && self.headers.first("x-amz-tagging-directive") != "REPLACE" ? [.tags] : []
     }
 
     private func add(_ verified: VerifiedSignature, _ user: S3User, to context: inout PolicyContext)

@@ -56,7 +56,9 @@ struct SourceAuthorization: Sendable {
                 [$0]
             }
         }
-        let (action, authority) = (self.operation.action(hasVersion: false), self.operation.authority)
+        let (action, authority) = (
+            self.operation.action(hasVersion: false), self.operation.authority
+        )
         _ = try target.authorization(
             action,
             also: further,

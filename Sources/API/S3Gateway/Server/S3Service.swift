@@ -231,7 +231,11 @@ package final class S3Service: HTTPResponder {
         _ request: GatewayRequest,
         _ identity: ResponseIdentity
     ) async throws(S3Error) {
-        let operation = try S3Operation.route(request.method, to: request.resource, target: request.target, headers: request.headers
+        let operation = try S3Operation.route(
+            request.method,
+            to: request.resource,
+            target: request.target,
+            headers: request.headers
         )
         request.record.update {
             $0.operation = operation
@@ -262,7 +266,6 @@ package final class S3Service: HTTPResponder {
             await self.send(response, on: request.exchange, request.record)
         }
     }
-
 
     // MARK: Sending
 

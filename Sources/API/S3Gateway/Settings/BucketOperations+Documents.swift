@@ -5,15 +5,13 @@ import ObjectStore
 import S3Protocol
 import StoreModel
 
-
 extension BucketOperations {
 
-
     /// Stores a document of the request's bucket; nil deletes it.
- func setDocument(
-_ kind: BucketDocument.Kind,
- to bytes: [UInt8]?,
- for request: GatewayRequest
+    func setDocument(
+        _ kind: BucketDocument.Kind,
+        to bytes: [UInt8]?,
+        for request: GatewayRequest
     ) async throws(S3Error) {
         try await self.withS3Errors(request.subject) { () throws(ClusterError) in
             try await self.store.set(.document(kind, bytes), of: request.bucket)
@@ -36,4 +34,3 @@ _ kind: BucketDocument.Kind,
         return .xml(document)
     }
 }
-

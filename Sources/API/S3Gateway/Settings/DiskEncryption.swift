@@ -26,8 +26,9 @@ enum DiskEncryption {
     ///
     /// - Throws: `InvalidArgument`.
     static func check(_ headers: [HeaderField], of operation: S3Operation) throws(S3Error) {
-        guard operation.traits.contains(.refusesEncryption), let value = headers.first(Self.header) else { return }
-throw .invalidArgument(
+        guard operation.traits.contains(.refusesEncryption), let value = headers.first(Self.header)
+        else { return }
+        throw .invalidArgument(
             "\(Self.header) header is not supported for this operation.",
             Self.header,
             value
@@ -36,7 +37,9 @@ throw .invalidArgument(
 
     /// Reports the encryption where S3 does: in responses about objects and their parts.
     static func report(in response: inout HTTPResponse, to operation: S3Operation) {
-        guard operation.traits.contains(.reportsEncryption), response.status.code < 304 else { return }
+        guard operation.traits.contains(.reportsEncryption), response.status.code < 304 else {
+            return
+        }
         response.headers.add(name: Self.header, value: Self.algorithm)
     }
 

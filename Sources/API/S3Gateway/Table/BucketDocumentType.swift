@@ -9,7 +9,9 @@ import StoreModel
 ///
 /// Recipe: CONTRIBUTING.md, "A bucket document".
 struct BucketDocumentType: Sendable {
-    static let all: [BucketDocumentType] = [.cors, .lifecycle, .ownershipControls, .policy, .publicAccessBlock, .tagging]
+    static let all: [BucketDocumentType] = [
+        .cors, .lifecycle, .ownershipControls, .policy, .publicAccessBlock, .tagging,
+    ]
 
     /// The number under which the bucket's record stores the document.
     let kind: BucketDocument.Kind
@@ -24,7 +26,9 @@ struct BucketDocumentType: Sendable {
     /// The error of a get if the bucket has no such document.
     let missing: S3Error.Code
     /// Validates the body of a put to a bucket, and returns the form to be stored.
-    let parse: @Sendable (_ body: [UInt8], _ headers: [HeaderField], BucketSummary) throws(S3Error) -> [UInt8]
+    let parse:
+        @Sendable (_ body: [UInt8], _ headers: [HeaderField], BucketSummary) throws(S3Error) ->
+            [UInt8]
     /// The response to a get, from the stored form; nil if the document is equivalent to none.
     var response: @Sendable ([UInt8]) -> GatewayResponse? = { .xml($0) }
     /// The response to a put, from the stored form.
@@ -32,19 +36,36 @@ struct BucketDocumentType: Sendable {
 
     /// The get, the put and the deletion of the document.
     var operations: [S3Operation] {
-        let get = S3Operation.reading(self.subresource, as: self.policyName, missing: self.missing) { _, bucket in
+        let get = S3Operation.reading(self.subresource, as: self.policyName, missing: self.missing)
+        { _, bucket in
             bucket.settings[self.kind].flatMap(self.response)
         }
-        let put = S3Operation("PutBucketConfiguration", route: .bucket(.PUT, self.subresource), action: "s3:Put" + self.policyName, authority: .bucketOwner, effect: .none) { gateway, request, _ throws(S3Error) in
+        let put = S3Operation(
+            "PutBucketConfiguration",
+            route: .bucket(.PUT, self.subresource),
+            action: "s3:Put" + self.policyName,
+            authority: .bucketOwner,
+            effect: .none
+        ) { gateway, request, _ throws(S3Error) in
             let body = try await request.wholeBody(bytesMax: self.bytesMax)
-            let stored = try self.parse(body, request.headers, try await gateway.buckets.bucket(request))
+            let stored = try self.parse(
+                body,
+                request.headers,
+                try await gateway.buckets.bucket(request)
+            )
             guard stored.count <= Limit.bucketDocumentBytes else {
                 throw .tooLong(bytesMax: Limit.bucketDocumentBytes)
             }
             try await gateway.buckets.setDocument(self.kind, to: stored, for: request)
             return self.confirmation(stored)
         }
-        let delete = S3Operation("DeleteBucketConfiguration", route: .bucket(.DELETE, self.subresource), action: self.deleteAction ?? "s3:Put" + self.policyName, authority: .bucketOwner, effect: .none) { gateway, request, _ throws(S3Error) in
+        let delete = S3Operation(
+            "DeleteBucketConfiguration",
+            route: .bucket(.DELETE, self.subresource),
+            action: self.deleteAction ?? "s3:Put" + self.policyName,
+            authority: .bucketOwner,
+            effect: .none
+        ) { gateway, request, _ throws(S3Error) in
             try await gateway.buckets.setDocument(self.kind, to: nil, for: request)
             return .empty(.noContent)
         }
@@ -53,21 +74,45 @@ struct BucketDocumentType: Sendable {
 }
 
 extension BucketDocumentType {
-    static let cors = Self(kind: .cors, subresource: "cors", policyName: "BucketCORS", missing: .noSuchCORSConfiguration,
-        parse: { body, _, _ throws(S3Error) in try CORSRules(parsing: body).document })
+    static let cors = Self(
+        kind: .cors,
+        subresource: "cors",
+        policyName: "BucketCORS",
+        missing: .noSuchCORSConfiguration,
+        parse: { body, _, _ throws(S3Error) in try CORSRules(parsing: body).document }
+    )
 
-    static let lifecycle = Self(kind: .lifecycle, subresource: "lifecycle", policyName: "LifecycleConfiguration", bytesMax: LifecycleDocument.bytesMax, missing: .noSuchLifecycleConfiguration,
-        parse: { body, headers, _ throws(S3Error) in try LifecycleDocument.read(body, headers).encoded },
+    static let lifecycle = Self(
+        kind: .lifecycle,
+        subresource: "lifecycle",
+        policyName: "LifecycleConfiguration",
+        bytesMax: LifecycleDocument.bytesMax,
+        missing: .noSuchLifecycleConfiguration,
+        parse: { body, headers, _ throws(S3Error) in
+            try LifecycleDocument.read(body, headers).encoded
+        },
         response: { stored in
             // The rules were validated when they were stored, so decoding does not fail.
             let rules = (try? LifecycleRules(decoding: stored)) ?? LifecycleRules([])
-            return .xml(LifecycleDocument.document(rules), headers: LifecycleDocument.headers(rules))
+            return .xml(
+                LifecycleDocument.document(rules),
+                headers: LifecycleDocument.headers(rules)
+            )
         },
         confirmation: { stored in
-            .empty(.ok, headers: (try? LifecycleRules(decoding: stored)).map(LifecycleDocument.headers) ?? [:])
-        })
+            .empty(
+                .ok,
+                headers: (try? LifecycleRules(decoding: stored)).map(LifecycleDocument.headers)
+                    ?? [:]
+            )
+        }
+    )
 
-    static let ownershipControls = Self(kind: .ownershipControls, subresource: "ownershipControls", policyName: "BucketOwnershipControls", missing: .ownershipControlsNotFound,
+    static let ownershipControls = Self(
+        kind: .ownershipControls,
+        subresource: "ownershipControls",
+        policyName: "BucketOwnershipControls",
+        missing: .ownershipControlsNotFound,
         parse: { body, _, bucket throws(S3Error) in
             let ownership = try ObjectOwnership(parsing: body)
             if ownership == .enforced, !bucket.settings.access.grants.isEmpty {
@@ -75,9 +120,20 @@ extension BucketDocumentType {
             }
             return Array(ownership.rawValue.utf8)
         },
-        response: { .xml((ObjectOwnership(rawValue: String(decoding: $0, as: UTF8.self)) ?? .writer).document) })
+        response: {
+            .xml(
+                (ObjectOwnership(rawValue: String(decoding: $0, as: UTF8.self)) ?? .writer).document
+            )
+        }
+    )
 
-    static let policy = Self(kind: .policy, subresource: "policy", policyName: "BucketPolicy", deleteAction: "s3:DeleteBucketPolicy", bytesMax: BucketPolicy.bytesMax, missing: .noSuchBucketPolicy,
+    static let policy = Self(
+        kind: .policy,
+        subresource: "policy",
+        policyName: "BucketPolicy",
+        deleteAction: "s3:DeleteBucketPolicy",
+        bytesMax: BucketPolicy.bytesMax,
+        missing: .noSuchBucketPolicy,
         parse: { body, _, bucket throws(S3Error) in
             let policy = try BucketPolicy(parsing: body, bucket: bucket.name.text)
             if policy.isPublic, PublicAccessBlock(of: bucket.settings).blocksPublicPolicy {
@@ -86,15 +142,34 @@ extension BucketDocumentType {
             return body
         },
         response: { stored in
-            .whole(HTTPResponse(.ok, headers: ["Content-Type": "application/json"], body: .bytes(ByteBuffer(bytes: stored))))
+            .whole(
+                HTTPResponse(
+                    .ok,
+                    headers: ["Content-Type": "application/json"],
+                    body: .bytes(ByteBuffer(bytes: stored))
+                )
+            )
         },
-        confirmation: { _ in .empty(.noContent) })
+        confirmation: { _ in .empty(.noContent) }
+    )
 
-    static let publicAccessBlock = Self(kind: .publicAccessBlock, subresource: "publicAccessBlock", policyName: "BucketPublicAccessBlock", missing: .noSuchPublicAccessBlock,
-        parse: { body, _, _ throws(S3Error) in try PublicAccessBlock(parsing: body).document })
+    static let publicAccessBlock = Self(
+        kind: .publicAccessBlock,
+        subresource: "publicAccessBlock",
+        policyName: "BucketPublicAccessBlock",
+        missing: .noSuchPublicAccessBlock,
+        parse: { body, _, _ throws(S3Error) in try PublicAccessBlock(parsing: body).document }
+    )
 
-    static let tagging = Self(kind: .tagging, subresource: "tagging", policyName: "BucketTagging", missing: .noSuchTagSet,
-        parse: { body, _, _ throws(S3Error) in TagSet.document(try TagSet.read(document: body, of: .bucket)) },
+    static let tagging = Self(
+        kind: .tagging,
+        subresource: "tagging",
+        policyName: "BucketTagging",
+        missing: .noSuchTagSet,
+        parse: { body, _, _ throws(S3Error) in
+            TagSet.document(try TagSet.read(document: body, of: .bucket))
+        },
         response: { $0 == TagSet.document([]) ? nil : .xml($0) },
-        confirmation: { _ in .empty(.noContent) })
+        confirmation: { _ in .empty(.noContent) }
+    )
 }

@@ -21,12 +21,15 @@ extension S3Operation {
         case "partNumber":
             throw .invalidArgument("This operation does not accept partNumber", name, name)
         // If these were ignored, each page of a list would be the first one.
-        case "continuation-token" where self == .listObjects, "start-after" where self == .listObjects:
+        case "continuation-token" where self == .listObjects,
+            "start-after" where self == .listObjects:
             try Self.checkEmpty(item, because: "only supported in REST.GET.BUCKET with list-type=2")
         case "marker" where self == .listObjectsV2:
             try Self.checkEmpty(item, because: "unsupported with REST.GET.BUCKET in list-type=2")
         default:
-            guard Self.subresources.contains(name) || name == "annotationName" || value.isEmpty && !method.isRead
+            guard
+                Self.subresources.contains(name) || name == "annotationName"
+                    || value.isEmpty && !method.isRead
             else { return }
             throw .notImplemented("The parameter \(name) of \(self.name)")
         }

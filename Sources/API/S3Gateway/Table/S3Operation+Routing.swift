@@ -4,12 +4,17 @@ import S3Protocol
 
 extension S3Operation {
     /// All operations but ``preflight``, which answers on every path; the most frequent come first.
-    static let all: [S3Operation] = Self.ofObjects + Self.ofUploads + Self.ofBuckets + BucketDocumentType.all.flatMap(\.operations)
+    static let all: [S3Operation] =
+        S3Operation.ofObjects + S3Operation.ofUploads + S3Operation.ofBuckets
+        + BucketDocumentType.all.flatMap(\.operations)
 
-    private static let withoutSubresource = Self.all.filter { $0.route.subresource == nil }
-    private static let bySubresource = Dictionary(grouping: Self.all, by: \.route.subresource)
+    private static let withoutSubresource = S3Operation.all.filter { $0.route.subresource == nil }
+    private static let bySubresource = Dictionary(
+        grouping: S3Operation.all,
+        by: \.route.subresource
+    )
     /// The query parameters that select an operation, here or in S3.
-    static let subresources = Subresource.all.union(Self.all.compactMap(\.route.subresource))
+    static let subresources = Subresource.all.union(S3Operation.all.compactMap(\.route.subresource))
 
     /// Finds the operation of a request, and checks the names of its parameters.
     ///
@@ -22,7 +27,11 @@ extension S3Operation {
     ) throws(S3Error) -> S3Operation {
         if method.isOptions { return .preflight }
         let copySource = headers.first("x-amz-copy-source")
-        var route = Route(resource: resource.kind, method: method, subresource: try Self.subresource(of: target))
+        var route = Route(
+            resource: resource.kind,
+            method: method,
+            subresource: try Self.subresource(of: target)
+        )
         if route.subresource == nil, route.resource != .object {
             guard route.resource == .bucket || method == .GET else {
                 throw .methodNotAllowed(method.rawValue, "SERVICE")
@@ -40,7 +49,11 @@ extension S3Operation {
             throw Subresource.missing(method, resource, route.subresource)
         }
         if let copySource, operation.route.variant != .copy {
-            throw .invalidArgument("You can only specify a copy source header for copy requests.", "x-amz-copy-source", copySource)
+            throw .invalidArgument(
+                "You can only specify a copy source header for copy requests.",
+                "x-amz-copy-source",
+                copySource
+            )
         }
         for item in target.query where item.name != route.subresource {
             try operation.check(item, method: method)
@@ -49,9 +62,12 @@ extension S3Operation {
     }
 
     private static func find(_ route: Route) -> S3Operation? {
-        let candidates = route.subresource == nil ? Self.withoutSubresource : Self.bySubresource[route.subresource]
+        let candidates =
+            route.subresource == nil
+            ? Self.withoutSubresource : Self.bySubresource[route.subresource]
         return candidates?.first {
-            $0.route.resource == route.resource && $0.route.variant == route.variant && $0.route.method == route.method
+            $0.route.resource == route.resource && $0.route.variant == route.variant
+                && $0.route.method == route.method
         }
     }
 

@@ -8,7 +8,9 @@ import StoreModel
 /// rejected by name: a client must never take the response of another operation for the one it
 /// requested. Recipe: CONTRIBUTING.md, "An S3 operation".
 final class S3Operation: Hashable, Sendable {
-    typealias Handler = @Sendable (S3Service, GatewayRequest, ResponseIdentity) async throws(S3Error) -> GatewayResponse
+    typealias Handler =
+        @Sendable (S3Service, GatewayRequest, ResponseIdentity) async throws(S3Error) ->
+        GatewayResponse
 
     /// The requests that select an operation.
     struct Route: Sendable {
@@ -29,11 +31,19 @@ final class S3Operation: Hashable, Sendable {
         var subresource: String?
         var variant = Variant.plain
 
-        static func bucket(_ method: HTTPMethod, _ subresource: String? = nil, as variant: Variant = .plain) -> Route {
+        static func bucket(
+            _ method: HTTPMethod,
+            _ subresource: String? = nil,
+            as variant: Variant = .plain
+        ) -> Route {
             Route(resource: .bucket, method: method, subresource: subresource, variant: variant)
         }
 
-        static func object(_ method: HTTPMethod, _ subresource: String? = nil, as variant: Variant = .plain) -> Route {
+        static func object(
+            _ method: HTTPMethod,
+            _ subresource: String? = nil,
+            as variant: Variant = .plain
+        ) -> Route {
             Route(resource: .object, method: method, subresource: subresource, variant: variant)
         }
     }
@@ -122,7 +132,9 @@ final class S3Operation: Hashable, Sendable {
     }
 
     /// The operation's action in policies.
-    func action(hasVersion: Bool) -> String { hasVersion ? self.versionAction ?? self.action : self.action }
+    func action(hasVersion: Bool) -> String {
+        hasVersion ? self.versionAction ?? self.action : self.action
+    }
 
     /// Further actions that the request includes, and for which a policy may deny it.
     ///

@@ -171,7 +171,7 @@ extension BucketRegistry {
             try await self.metadata.end(pending, at: key, generation: deleting.generation)
             record = try await self.recommit(key, deleting, ObjectRecord.init(_:))
         }
-        return record.holders.isEmpty 
+        return record.holders.isEmpty
     }
 
     private func recommit<Record>(

@@ -49,9 +49,6 @@ extension ObjectLister {
         return UploadPage(entries: entries, next: next.map { .init($0.key, upload: $0.upload) })
     }
 
-
-
-
 }
 
 extension ListUploadsRequest {

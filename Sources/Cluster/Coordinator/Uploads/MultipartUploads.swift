@@ -16,13 +16,13 @@ final class MultipartUploads: Sendable {
     private let manifests: ManifestStore
     private let idempotency: Idempotency
     /// Open uploads of a key, oldest first, among which a retry searches its first try.
- private static let searchedMax = 100
+    private static let searchedMax = 100
 
-    init(manifests: ManifestStore,  idempotency: Idempotency) {
+    init(manifests: ManifestStore, idempotency: Idempotency) {
         self.metadata = manifests.metadata
         self.manifests = manifests
         self.idempotency = idempotency
-        
+
     }
 
     func createUpload(
@@ -40,7 +40,9 @@ final class MultipartUploads: Sendable {
         // Each try creates the register, unless another one has.
         let upload = self.upload(id, for: request, key: attempt?.key, at: target)
         let outcome = try await self.create(
-            upload, of: target)
+            upload,
+            of: target
+        )
         room?.end(isStored: outcome.isApplied)
         if !outcome.isApplied {
             self.manifests.discard(ManifestReference(upload, of: target), of: target)
@@ -99,7 +101,7 @@ final class MultipartUploads: Sendable {
             ),
             after: nil,
             limit: Self.searchedMax
-)
+        )
         for case .row(_, let body) in oldest.entries.reversed() {
             let upload = try decoding { try Upload(decoding: body) }
             if upload.idempotencyKey == key { return upload.id }
@@ -110,8 +112,8 @@ final class MultipartUploads: Sendable {
     private func upload(
         _ id: UploadID,
         for request: CreateUploadRequest,
- key: IdempotencyKey?,
- at target: ObjectLocation
+        key: IdempotencyKey?,
+        at target: ObjectLocation
     ) -> Upload {
         Upload(
             id: id,
@@ -128,8 +130,10 @@ final class MultipartUploads: Sendable {
     }
 
     /// Creates the manifest of an upload, and then the register that names it (rule U1).
-    private func create(_ upload: Upload, of target: ObjectLocation) async throws(ClusterError) -> UploadRegisterChange.Outcome {
-let place = target.upload(upload.id)
+    private func create(_ upload: Upload, of target: ObjectLocation) async throws(ClusterError)
+        -> UploadRegisterChange.Outcome
+    {
+        let place = target.upload(upload.id)
         async let promise = self.metadata.promise(place.key, unless: nil)
         let reference = ManifestReference(upload, of: target)
         self.manifests.begin([.manifest(upload.manifest)])
@@ -143,7 +147,6 @@ let place = target.upload(upload.id)
         return try await self.manifests.commit(at: place, reference: reference, from: await promise)
         { _ in UploadRegisterChange.create(upload) }
     }
-
 
     func upload(_ name: UploadName) async throws(ClusterError) -> UploadSummary {
         UploadSummary(try await self.metadata.openUpload(name).upload)

@@ -149,7 +149,13 @@ final class UploadCompleter: Sendable {
         )
         self.manifests.begin([.version(version.id)])
         defer { self.manifests.end([.version(version.id)]) }
-        guard var change = CompleteUploadChange(version, manifest: upload.manifest, condition: request.condition) else {
+        guard
+            var change = CompleteUploadChange(
+                version,
+                manifest: upload.manifest,
+                condition: request.condition
+            )
+        else {
             throw ClusterError(.internalError)
         }
         change.attempt = attempt
@@ -295,7 +301,7 @@ final class UploadCompleter: Sendable {
     /// Enters the completion in the upload's register (rule U2).
     private func enter(_ version: VersionID, in upload: Upload, _ plan: Plan)
         async throws(ClusterError) -> ReferenceGuard
-{
+    {
         let ceiling = plan.promised?.ballot.ceiling ?? self.metadata.ceiling(for: plan.target.key)
         let completion = UploadRecord.Completion(version: version, ceiling: ceiling)
         guard

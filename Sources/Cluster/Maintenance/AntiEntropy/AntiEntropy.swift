@@ -17,8 +17,6 @@ package final class AntiEntropy: MaintenancePart, WakeableWorker {
     /// Rows that are fetched together.
     private static let batchRows = 256
 
-
-
     let context: MaintenanceContext
     private let repairState: RepairState
     private let passLog = PassLog<AntiEntropySummary>()
@@ -54,7 +52,6 @@ package final class AntiEntropy: MaintenancePart, WakeableWorker {
         guard let last = self.local.rowsScrubbed?.microseconds, last <= now else { return true }
         return now - last >= self.settings.scrubInterval.wholeMicroseconds
     }
-
 
     /// Compares the own rows with those of all other replicas, and fetches what is newer there.
     package func compare() async -> AntiEntropySummary {

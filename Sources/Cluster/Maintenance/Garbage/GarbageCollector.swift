@@ -121,7 +121,8 @@ package final class GarbageCollector: MaintenancePart {
     {
         let own = keys.filter { $0.bucket != nil || self.metadata.turn(of: $0) == 0 }
         let due = isBacklog && (!own.isEmpty || summary.manifestsDeleted > 0) ? own : keys
-        summary.postponed += keys.count - due.count
+        assert(keys.count <= RequestBatcher.requestsMax, "A page of garbage fits into one batch.")
+ summary.postponed += keys.count - due.count
         for (_, var one) in await self.metadata.inBatches(due, { await self.collect($0) }) {
             one.postponed += summary.postponed
             one.oldestDropped = [one.oldestDropped, summary.oldestDropped].compactMap { $0 }.min()
@@ -299,7 +300,8 @@ extension GarbageCollector {
         let released =
             zip(due, outcomes).compactMap { if case .success? = $1 { $0 } else { nil } }
             as [Garbage]
-        summary.released += released.count
+        assert(released.allSatisfy(record.garbage.contains), "Only garbage of the record is released.")
+ summary.released += released.count
         try await self.metadata.changeDespiteFence(
             key,
             RemoveGarbageChange(released),
@@ -371,7 +373,8 @@ extension GarbageCollector {
         async throws(ClusterError)
     {
         let owner = garbage.entry.owner(in: key)
-        let ceiling = try await self.manifests.release(
+ assert(key.bucket != nil, "Only objects and uploads have garbage with references.")
+ let ceiling = try await self.manifests.release(
             garbage.manifest,
             owner,
             fence: garbage.fence,

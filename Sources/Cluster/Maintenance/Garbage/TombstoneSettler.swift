@@ -18,7 +18,6 @@ package final class TombstoneSettler: MaintenancePart {
 
     init(_ context: MaintenanceContext) { self.context = context }
 
-
     /// Compares the tombstones that were queued before the previous call with the other replicas.
     package func settle() async {
         let taken = self.local.takeUnsettledTombstones()
@@ -31,7 +30,8 @@ package final class TombstoneSettler: MaintenancePart {
         let chosen = await self.environment.background.map(batches, width: Self.parallelMessages) {
             await self.chosen(among: $0, by: layout)
         }
-        let settled = await self.logger.attempt("settle tombstones") {
+        assert(chosen.reduce(0) { $0 + ($1?.count ?? 0) } <= queued.count, "Only queued tombstones are settled.")
+ let settled = await self.logger.attempt("settle tombstones") {
             try await self.local.settle(chosen.flatMap { $0 ?? [] }, under: layout.epoch)
         }
         self.instruments.tombstonesSettled.increment(by: settled ?? 0)

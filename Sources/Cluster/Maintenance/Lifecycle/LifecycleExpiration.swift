@@ -77,7 +77,9 @@ package final class LifecycleExpiration: MaintenancePart {
         do throws(ClusterError) {
             for (name, bucket) in try await self.metadata.listing().buckets(keeping: [.lifecycle]) {
                 guard bucket.settings[.lifecycle] != nil else { continue }
-                await self.scanBucket(name, id: bucket.id, into: &pass) { .judged(bucket.id, prefix: $0) }
+                await self.scanBucket(name, id: bucket.id, into: &pass) {
+                    .judged(bucket.id, prefix: $0)
+                }
                 await self.scanBucket(name, id: bucket.id, into: &pass) {
                     .uploads(bucket.id, prefix: UploadRowName.shifted($0), delimiter: nil)
                 }
@@ -121,9 +123,9 @@ extension LifecycleExpiration {
     ///
     /// Reads the bucket before each page: its rules may have changed.
     private func scanBucket(
-_ name: BucketName,
- id: BucketID,
- into pass: inout Pass,
+        _ name: BucketName,
+        id: BucketID,
+        into pass: inout Pass,
         rows subject: ([UInt8]) -> ScanRequest.Subject
     ) async {
         var after: [UInt8]?
@@ -214,10 +216,10 @@ _ name: BucketName,
 
 extension LifecycleExpiration {
     private func expireKeys(
-_ due: [RegisterKey],
- in bucket: BucketName,
- as record: BucketRecord,
- into pass: inout Pass
+        _ due: [RegisterKey],
+        in bucket: BucketName,
+        as record: BucketRecord,
+        into pass: inout Pass
     ) async {
         let outcomes = await self.metadata.inBatches(due) { key -> ExpireChange.Outcome? in
             await self.logger.attempt("expire \(key)") {
@@ -270,9 +272,10 @@ _ due: [RegisterKey],
             let (target, promised) = try await self.metadata.prepare(name, in: bucket.take())
             let outcome = try await self.expireOnce(target, promised, from: total.next ?? 0)
             total.next = outcome.next ?? total.next
-            total.objects += outcome.objects
+            assert(outcome.objects <= 1, "One change expires at most one current version.")
+ total.objects += outcome.objects
             total.versions += outcome.versions
-            
+
             total.refusal = outcome.refusal
             let isRefused = outcome.refusal != nil
             refusals = isRefused && outcome.isEmpty ? refusals + 1 : 0

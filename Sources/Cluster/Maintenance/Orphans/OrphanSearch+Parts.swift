@@ -53,7 +53,7 @@ extension OrphanSearch {
         let state = try await self.metadata.completed(key.register(of: upload))
         // As long as it is garbage, garbage collection removes its parts.
         guard state.body == nil else { return false }
-try await self.uploads.clear(upload, of: manifest, key)
+        try await self.uploads.clear(upload, of: manifest, key)
         return true
     }
 }

@@ -193,7 +193,8 @@ extension ChunkRepair {
             let outcomes = await self.environment.background.map(some, width: width) {
                 await self.pull($0.chunk, isShort: isShort, to: $0.node, from: $0.sources)
             }
-            pulled += zip(some, outcomes).map { ($0, $1 ?? .postponed) }
+            assert(outcomes.count == some.count, "Each pull has an outcome.")
+ pulled += zip(some, outcomes).map { ($0, $1 ?? .postponed) }
         }
         return pulled
     }

@@ -29,7 +29,9 @@ extension ChunkRepair {
 
         func step() async -> NextStep {
             if !self.repair.isAheadOfSchedule() { await self.repair.scrubChunks() }
-            return .after(self.repair.scrubStatus.isForced ? ChunkRepair.forcedPause : self.firstPause)
+            return .after(
+                self.repair.scrubStatus.isForced ? ChunkRepair.forcedPause : self.firstPause
+            )
         }
     }
 

@@ -40,12 +40,12 @@ package final class ChunkRepair: MaintenancePart {
         #endif
         return [
             ScrubWorker(repair: self),
-            PeriodicWorker("repair-queue", every: self.settings.repairPause) { await self.drainQueue() },
+            PeriodicWorker("repair-queue", every: self.settings.repairPause) {
+                await self.drainQueue()
+            },
             RepairRoundWorker(self),
         ]
     }
-
-
 
     /// One round: has missing copies made, then returns handoffs.
     ///

@@ -84,8 +84,8 @@ extension Listing {
             background: self.environment.background,
             request: { node in await self.scan(scan, on: node, by: layout) },
             enough: { answers in enough(answers.filter { $0.reply != nil }.map(\.node)) }
-)
-let answered = answers.filter { $0.reply != nil }.map(\.node)
+        )
+        let answered = answers.filter { $0.reply != nil }.map(\.node)
         #if INJECTED_BUGS
         let isEnough = enough(answered) || self.settings.injects(.listingSkipsPartitions)
         #else
@@ -116,9 +116,13 @@ let answered = answers.filter { $0.reply != nil }.map(\.node)
         )
     }
 
-
     /// A page of a node's rows; nil if the request fails, which a round without enough replies reports.
     private func scan(_ scan: ScanRequest, on node: NodeID, by layout: Layout) async -> ScanPage? {
-        try? await self.caller.rows(scan, on: node, under: layout.epoch, within: self.settings.registerTimeout)
+        try? await self.caller.rows(
+            scan,
+            on: node,
+            under: layout.epoch,
+            within: self.settings.registerTimeout
+        )
     }
 }

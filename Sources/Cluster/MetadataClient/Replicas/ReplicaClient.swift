@@ -74,7 +74,6 @@ final class ReplicaClient: Sendable {
         self.detachedLists = DetachedListCache(leastBytes: settings.detachedListBytes)
     }
 
-
     func request(
         _ request: RegisterRequest,
         about key: RegisterKey,

@@ -90,7 +90,7 @@ package struct PageSet: Sendable {
         unmasked.archive?.masks = SequenceSet()
         if let version = self.version(name, of: unmasked) { return version.sequence }
         guard case .id(let id) = name else { return .max }
- let latest = root.latestCommit(of: id)
+        let latest = root.latestCommit(of: id)
         func mayBeOlder(_ version: Version) -> Bool { version.modified.milliseconds <= latest }
         let archived = self.search(
             root,

@@ -66,6 +66,6 @@ package struct ArchiveRoot: Hashable, Sendable, BinaryRecord {
     ///
     /// Versions whose ids have a later time are newer, whatever the clocks show.
     package func latestCommit(of id: VersionID) -> UInt64 {
- max(id.milliseconds + self.delay, self.created)
+        max(id.milliseconds + self.delay, self.created)
     }
 }

@@ -11,8 +11,8 @@ package struct PageReference: Hashable, Sendable, BinaryRecord {
     /// Versions in the page, or below it; masked ones included.
     package let versions: UInt32
     /// The times in the ids of these versions, in milliseconds.
- package let times: ClosedRange<UInt64>
-/// The one chunk of the page's manifest.
+    package let times: ClosedRange<UInt64>
+    /// The one chunk of the page's manifest.
     package let segment: SegmentRun
     /// That of the page's reference to its manifest.
     package var ceiling: Ballot

@@ -148,7 +148,7 @@ extension ObjectRecord {
             reduced.parts = []
             return reduced
         }
-        
+
         return record
     }
 }

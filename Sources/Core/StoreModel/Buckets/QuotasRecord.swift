@@ -99,7 +99,7 @@ package struct QuotasRecord: Hashable, Sendable, BinaryRecord {
 
     package func encode(into writer: inout ByteWriter) {
         writer.write(UInt8(3))
-writer.writeList(self.quotas) { writer, quota in
+        writer.writeList(self.quotas) { writer, quota in
             quota.encode(into: &writer)
             writer.writeOptional(quota.buckets) { $0.write($1) }
         }

@@ -52,10 +52,9 @@ package struct Checksum: Hashable, Sendable, BinaryRecord {
         try reader.skip(2)
     }
 
-
     package func encode(into writer: inout ByteWriter) {
         self.algorithm.encode(into: &writer)
-writer.writeBytes(self.value)
+        writer.writeBytes(self.value)
         writer.write(self.parts)
     }
 }

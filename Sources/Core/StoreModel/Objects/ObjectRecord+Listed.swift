@@ -36,7 +36,9 @@ extension ObjectRecord {
     private static func onlyVersion(in body: [UInt8]) throws(RecordError) -> [UInt8]? {
         var reader = ByteReader(body)
         // The record has no flags, and one version.
- guard try reader.read(UInt8.self) == Self.formatVersion, try reader.read(UInt8.self) == 0, try reader.read(UInt32.self) == 1 else {
+        guard try reader.read(UInt8.self) == Self.formatVersion, try reader.read(UInt8.self) == 0,
+            try reader.read(UInt32.self) == 1
+        else {
             return nil
         }
         let start = reader.offset
@@ -53,7 +55,9 @@ extension ObjectRecord {
         try reader.skipASCII(limit: AccessList.ownerBytes)
         let limits = reader.offset
         // Whether the owner is limited, grants, garbage.
-        guard try !reader.readBool(), try reader.read(UInt32.self) == 0, try reader.read(UInt32.self) == 0 else { return nil }
+        guard try !reader.readBool(), try reader.read(UInt32.self) == 0,
+            try reader.read(UInt32.self) == 0
+        else { return nil }
         _ = try HybridTime(from: &reader)
         try reader.finish()
         var writer = ByteWriter(reserving: body.count)

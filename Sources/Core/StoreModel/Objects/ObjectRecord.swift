@@ -90,7 +90,7 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
 
     package init(
         versions: [Version],
-        
+
         garbage: [Garbage],
         modified: HybridTime,
         fence: UInt64 = 0,
@@ -98,7 +98,7 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
         archive: ArchiveRoot? = nil
     ) {
         self.versions = versions
-        
+
         self.garbage = garbage
         self.modified = modified
         self.fence = fence
@@ -168,7 +168,9 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
         assert(self.versions.count <= Limit.versions, "Versions are bounded.")
         let isRenaming = self.fence > 0 || self.pending != nil
         writer.write(Self.formatVersion)
-        writer.write((isRenaming ? Self.renameFlag : 0) | (self.archive == nil ? 0 : Self.archiveFlag))
+        writer.write(
+            (isRenaming ? Self.renameFlag : 0) | (self.archive == nil ? 0 : Self.archiveFlag)
+        )
         if isRenaming {
             writer.write(self.fence)
             writer.writeOptional(self.pending) { $1.encode(into: &$0) }

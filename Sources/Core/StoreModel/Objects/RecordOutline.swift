@@ -9,7 +9,7 @@ package struct RecordOutline: Sendable {
     package init(of body: [UInt8]) throws(RecordError) {
         var reader = ByteReader(body)
         self.archive = try ObjectRecord.Head(from: &reader).archive
-self.versions = Int(try reader.read(UInt32.self))
+        self.versions = Int(try reader.read(UInt32.self))
         self.reader = reader
     }
 

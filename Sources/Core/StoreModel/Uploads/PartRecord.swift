@@ -103,7 +103,7 @@ package struct PartRecord: Hashable, Sendable, BinaryRecord {
             guard range.fits(self.segments, size: self.size) else { throw .invalid("source range") }
             self.range = range
         }
-        
+
         self.replaced = try reader.readList(
             limit: Limit.replacedRuns + Limit.partRuns,
             SegmentRun.init(from:)
@@ -115,7 +115,6 @@ package struct PartRecord: Hashable, Sendable, BinaryRecord {
             })
         else { throw .invalid("replaced part") }
     }
-
 
     package func encode(into writer: inout ByteWriter) {
         assert(self.etag.utf8.count <= Version.etagBytes, "An ETag is bounded.")

@@ -22,7 +22,6 @@ package struct ChecksumKind: Hashable, Sendable, BinaryRecord {
     }
 }
 
-
 /// A multipart upload, in a register of its own (``UploadRecord``) or in its object's record.
 ///
 ///     upload id | manifest id | ceiling ballot | storage class u8 | initiated u64

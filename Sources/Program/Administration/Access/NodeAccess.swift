@@ -1,5 +1,5 @@
-import Configuration
 import AdminAPI
+import Configuration
 import Content
 import Coordinator
 import ObjectStore

@@ -49,18 +49,33 @@ package struct Endpoint<Body: Codable & Sendable, Response: Codable & Sendable>:
     /// The path with a percent-encoded name in the place of each `*`.
     package func target(of names: [String]) -> String {
         let parts = self.path.split(separator: "*", omittingEmptySubsequences: false)
-        precondition(parts.count == names.count + 1, "A call has one name for each `*` of the path.")
+        precondition(
+            parts.count == names.count + 1,
+            "A call has one name for each `*` of the path."
+        )
         return zip(parts, names + [""]).map { $0 + PercentEncoding.encode($1.utf8) }.joined()
     }
 
     package func route(to administrator: Administrator) -> AdminRoute {
         AdminRoute(self.method, self.path, access: self.access) { request in
-            let body = if let none = NoBody() as? Body { none } else { try await request.decode(Body.self) }
-            var call = Call(body: body, names: request.parameters, query: request.target, status: self.status)
+            let body =
+                if let none = NoBody() as? Body { none } else {
+                    try await request.decode(Body.self)
+                }
+            var call = Call(
+                body: body,
+                names: request.parameters,
+                query: request.target,
+                status: self.status
+            )
             let response = try await self.handler(administrator, &call)
             guard !(response is NoBody) else { return HTTPResponse(.noContent) }
             // Responses that need the token may contain secrets.
-            return try .json(response, call.status, headers: self.access == .token ? ["Cache-Control": "no-store"] : [:])
+            return try .json(
+                response,
+                call.status,
+                headers: self.access == .token ? ["Cache-Control": "no-store"] : [:]
+            )
         }
     }
 }
@@ -91,7 +106,8 @@ package enum Endpoints {
         WorkerList.self
     ]
 
-    package static let all: [any AnyEndpoint] = Self.ofCluster + Self.ofNodes + Self.ofAccess + Self.reports.map { $0.anyEndpoint }
+    package static let all: [any AnyEndpoint] =
+        Self.ofCluster + Self.ofNodes + Self.ofAccess + Self.reports.map { $0.anyEndpoint }
 }
 
 extension CommandReport {

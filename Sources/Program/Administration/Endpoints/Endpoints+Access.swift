@@ -3,66 +3,131 @@ import NIOHTTP1
 
 /// Access keys, grants, buckets and quotas. A key is named by its id, or by a unique prefix of it.
 extension Endpoints {
-    static let ofAccess: [any AnyEndpoint] = [Self.keys, Self.createKey, Self.key, Self.deleteKey, Self.grant, Self.revoke, Self.buckets, Self.createBucket, Self.bucket, Self.deleteBucket, Self.usage, Self.setQuota, Self.exportSettings, Self.importSettings]
+    static let ofAccess: [any AnyEndpoint] = [
+        Self.keys, Self.createKey, Self.key, Self.deleteKey, Self.grant, Self.revoke, Self.buckets,
+        Self.createBucket, Self.bucket, Self.deleteBucket, Self.usage, Self.setQuota,
+        Self.exportSettings, Self.importSettings,
+    ]
 
-    package static let keys = Endpoint<NoBody, KeyList>(.GET, "/v1/keys", access: .token) { admin, _ in
-try await admin.access.keys()
-}
+    package static let keys = Endpoint<NoBody, KeyList>(.GET, "/v1/keys", access: .token) {
+        admin,
+        _ in
+        try await admin.access.keys()
+    }
 
-    package static let createKey = Endpoint<KeyRequest, NewKey>(.POST, "/v1/keys", access: .token, status: .created) { admin, call in
-try await admin.access.createKey(call.body)
-}
+    package static let createKey = Endpoint<KeyRequest, NewKey>(
+        .POST,
+        "/v1/keys",
+        access: .token,
+        status: .created
+    ) { admin, call in
+        try await admin.access.createKey(call.body)
+    }
 
-    package static let key = Endpoint<NoBody, KeyReport>(.GET, "/v1/keys/*", access: .token) { admin, call in
-try await admin.access.key(call.names[0])
-}
+    package static let key = Endpoint<NoBody, KeyReport>(.GET, "/v1/keys/*", access: .token) {
+        admin,
+        call in
+        try await admin.access.key(call.names[0])
+    }
 
-    package static let deleteKey = Endpoint<NoBody, KeyReport>(.DELETE, "/v1/keys/*", access: .token) { admin, call in
-try await admin.access.deleteKey(call.names[0])
-}
+    package static let deleteKey = Endpoint<NoBody, KeyReport>(
+        .DELETE,
+        "/v1/keys/*",
+        access: .token
+    ) { admin, call in
+        try await admin.access.deleteKey(call.names[0])
+    }
 
-    package static let grant = Endpoint<GrantPermissions, GrantReport>(.PUT, "/v1/keys/*/grants/*", access: .token) { admin, call in
-try await admin.access.change(GrantChange(key: call.names[0], bucket: call.names[1], isGrant: true, permissions: call.body))
-}
+    package static let grant = Endpoint<GrantPermissions, GrantReport>(
+        .PUT,
+        "/v1/keys/*/grants/*",
+        access: .token
+    ) { admin, call in
+        try await admin.access.change(
+            GrantChange(
+                key: call.names[0],
+                bucket: call.names[1],
+                isGrant: true,
+                permissions: call.body
+            )
+        )
+    }
 
-    package static let revoke = Endpoint<NoBody, GrantReport>(.DELETE, "/v1/keys/*/grants/*", access: .token) { admin, call in
-try await admin.access.change(GrantChange(key: call.names[0], bucket: call.names[1], isGrant: false, permissions: try GrantPermissions(list: call.query["permissions"])))
-}
+    package static let revoke = Endpoint<NoBody, GrantReport>(
+        .DELETE,
+        "/v1/keys/*/grants/*",
+        access: .token
+    ) { admin, call in
+        try await admin.access.change(
+            GrantChange(
+                key: call.names[0],
+                bucket: call.names[1],
+                isGrant: false,
+                permissions: try GrantPermissions(list: call.query["permissions"])
+            )
+        )
+    }
 
-    package static let buckets = Endpoint<NoBody, BucketList>(.GET, "/v1/buckets", access: .token) { admin, _ in
-try await admin.access.buckets()
-}
+    package static let buckets = Endpoint<NoBody, BucketList>(.GET, "/v1/buckets", access: .token) {
+        admin,
+        _ in
+        try await admin.access.buckets()
+    }
 
-    package static let createBucket = Endpoint<BucketRequest, BucketReport>(.POST, "/v1/buckets", access: .token, status: .created) { admin, call in
-try await admin.access.createBucket(call.body)
-}
+    package static let createBucket = Endpoint<BucketRequest, BucketReport>(
+        .POST,
+        "/v1/buckets",
+        access: .token,
+        status: .created
+    ) { admin, call in
+        try await admin.access.createBucket(call.body)
+    }
 
-    package static let bucket = Endpoint<NoBody, BucketReport>(.GET, "/v1/buckets/*", access: .token) { admin, call in
-try await admin.access.bucket(call.names[0])
-}
+    package static let bucket = Endpoint<NoBody, BucketReport>(
+        .GET,
+        "/v1/buckets/*",
+        access: .token
+    ) { admin, call in
+        try await admin.access.bucket(call.names[0])
+    }
 
-    package static let deleteBucket = Endpoint<NoBody, NoBody>(.DELETE, "/v1/buckets/*", access: .token) { admin, call in
-try await admin.access.deleteBucket(call.names[0])
-return NoBody()
-}
+    package static let deleteBucket = Endpoint<NoBody, NoBody>(
+        .DELETE,
+        "/v1/buckets/*",
+        access: .token
+    ) { admin, call in
+        try await admin.access.deleteBucket(call.names[0])
+        return NoBody()
+    }
 
-    package static let usage = Endpoint<NoBody, AccountList>(.GET, "/v1/usage", access: .token) { admin, _ in
-AccountList(accounts: try await admin.access.sizes().accounts.map(\.report))
-}
+    package static let usage = Endpoint<NoBody, AccountList>(.GET, "/v1/usage", access: .token) {
+        admin,
+        _ in
+        AccountList(accounts: try await admin.access.sizes().accounts.map(\.report))
+    }
 
-    package static let setQuota = Endpoint<QuotaReport, NoBody>(.PUT, "/v1/quotas", access: .token) { admin, call in
-try await admin.access.set(call.body)
-return NoBody()
-}
+    package static let setQuota = Endpoint<QuotaReport, NoBody>(.PUT, "/v1/quotas", access: .token)
+    { admin, call in
+        try await admin.access.set(call.body)
+        return NoBody()
+    }
 
-    package static let exportSettings = Endpoint<NoBody, SettingsDocument>(.GET, "/v1/settings", access: .token) { admin, _ in
-try await admin.access.exportSettings()
-}
+    package static let exportSettings = Endpoint<NoBody, SettingsDocument>(
+        .GET,
+        "/v1/settings",
+        access: .token
+    ) { admin, _ in
+        try await admin.access.exportSettings()
+    }
 
-    package static let importSettings = Endpoint<SettingsDocument, NoBody>(.PUT, "/v1/settings", access: .token) { admin, call in
-try await admin.access.importSettings(call.body)
-return NoBody()
-}
+    package static let importSettings = Endpoint<SettingsDocument, NoBody>(
+        .PUT,
+        "/v1/settings",
+        access: .token
+    ) { admin, call in
+        try await admin.access.importSettings(call.body)
+        return NoBody()
+    }
 }
 
 extension GrantPermissions {

@@ -19,14 +19,26 @@ struct WorkerList: CommandReport {
 
     static let command = (name: "workers", abstract: "Show the background jobs of a node.")
 
-    static let endpoint = Endpoint<NoBody, Self>(.GET, "/v1/workers", access: .localReads) { admin, _ in
-        Self(workers: admin.local.clusterNode.runner.statuses.map {
-            Job(name: $0.name, state: $0.isFinished ? "finished" : $0.error == nil ? "running" : "failing", steps: $0.steps, failures: $0.failures, error: $0.error)
-        })
+    static let endpoint = Endpoint<NoBody, Self>(.GET, "/v1/workers", access: .localReads) {
+        admin,
+        _ in
+        Self(
+            workers: admin.local.clusterNode.runner.statuses.map {
+                Job(
+                    name: $0.name,
+                    state: $0.isFinished ? "finished" : $0.error == nil ? "running" : "failing",
+                    steps: $0.steps,
+                    failures: $0.failures,
+                    error: $0.error
+                )
+            }
+        )
     }
 
     var table: [[String]] {
         [["worker", "state", "steps", "failures", "last error"]]
-            + self.workers.map { [$0.name, $0.state, "\($0.steps)", "\($0.failures)", $0.error ?? ""] }
+            + self.workers.map {
+                [$0.name, $0.state, "\($0.steps)", "\($0.failures)", $0.error ?? ""]
+            }
     }
 }

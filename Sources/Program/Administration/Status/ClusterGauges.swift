@@ -18,11 +18,11 @@ struct ClusterGauges: Worker {
     private static let accountsMax = 33
 
     let name = "cluster-gauges"
- let relay: NodeRelay
+    let relay: NodeRelay
     let access: NodeAccess
     let registry: MetricsRegistry
- /// Steps since the node was last found not ready.
- var readySteps = 0
+    /// Steps since the node was last found not ready.
+    var readySteps = 0
 
     private var monitor: NodeMonitor { self.relay.monitor }
 
@@ -37,7 +37,9 @@ struct ClusterGauges: Worker {
             // The first figures come soon after the node is ready.
             return .after(.seconds(1))
         }
-        if self.readySteps % Self.usageIntervals == 0 { self.record(try? await self.access.sizes()) }
+        if self.readySteps % Self.usageIntervals == 0 {
+            self.record(try? await self.access.sizes())
+        }
         self.readySteps += 1
         return .after(Self.interval)
     }
@@ -121,4 +123,3 @@ extension ClusterSizes.Account {
         ]
     }
 }
-

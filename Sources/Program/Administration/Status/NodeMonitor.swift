@@ -1,6 +1,6 @@
-import Configuration
 import AdminAPI
 import ChunkStore
+import Configuration
 import Coordinator
 import FoundationEssentials
 import Maintenance
@@ -21,12 +21,16 @@ final class NodeMonitor: Sendable {
     let admin: NodeAdmin
     let secrets: [RotatingSecret]
     private let certificateExpiry: @Sendable () -> Date?
-private let started = ContinuousClock.now
+    private let started = ContinuousClock.now
     private let trends = Mutex(Trends())
 
     private var configuration: NodeConfiguration { self.admin.startup.configuration }
 
-    init(_ admin: NodeAdmin, secrets: [RotatingSecret], certificateExpiry: @escaping @Sendable () -> Date?) {
+    init(
+        _ admin: NodeAdmin,
+        secrets: [RotatingSecret],
+        certificateExpiry: @escaping @Sendable () -> Date?
+    ) {
         self.admin = admin
         self.secrets = secrets
         self.certificateExpiry = certificateExpiry

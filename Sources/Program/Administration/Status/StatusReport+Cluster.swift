@@ -1,9 +1,9 @@
-import Configuration
-import S3Protocol
 import AdminAPI
+import Configuration
 import FoundationEssentials
 import Membership
 import Placement
+import S3Protocol
 import StoreModel
 
 /// Derives the state of the cluster from the replies of its members.
@@ -177,7 +177,9 @@ extension StatusReport {
         }
     }
 
-    package var missingReplicas: Int { self.nodes.reduce(0) { $0 + ($1.status?.missingReplicas ?? 0) } }
+    package var missingReplicas: Int {
+        self.nodes.reduce(0) { $0 + ($1.status?.missingReplicas ?? 0) }
+    }
 }
 
 extension ToleranceReport {

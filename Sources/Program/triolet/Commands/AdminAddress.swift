@@ -1,5 +1,5 @@
-import Configuration
 import ArgumentParser
+import Configuration
 import Foundation
 
 /// The admin port that a command uses.

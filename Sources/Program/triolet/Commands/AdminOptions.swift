@@ -1,7 +1,7 @@
-import Configuration
-import Administration
 import AdminAPI
+import Administration
 import ArgumentParser
+import Configuration
 import FoundationEssentials
 import NIOHTTP1
 import S3Protocol
@@ -42,7 +42,9 @@ struct NodeSelection: ParsableArguments, AdminOptions {
     /// A node that does not respond is reported on standard error, unless it is the only one.
     ///
     /// - Returns: the reports by name, and whether all nodes have responded.
-    func callEach<Report>(_ endpoint: Endpoint<NoBody, Report>) async throws -> (reports: [(node: String, report: Report)], isComplete: Bool) {
+    func callEach<Report>(_ endpoint: Endpoint<NoBody, Report>) async throws -> (
+        reports: [(node: String, report: Report)], isComplete: Bool
+    ) {
         if let node { return ([(node, try await self.call(endpoint, of: node))], true) }
         let members = try await self.call(Endpoints.nodes).nodes.filter { $0.capacityBytes > 0 }
         var reports: [(node: String, report: Report)] = []
@@ -67,7 +69,11 @@ struct NodeSelection: ParsableArguments, AdminOptions {
 
 extension AdminOptions {
     /// Calls an endpoint that takes no body; `names` replace the `*` of its path.
-    func call<Response>(_ endpoint: Endpoint<NoBody, Response>, of names: String..., query: String = "") async throws -> Response {
+    func call<Response>(
+        _ endpoint: Endpoint<NoBody, Response>,
+        of names: String...,
+        query: String = ""
+    ) async throws -> Response {
         try await self.send(NoBody(), to: endpoint, at: endpoint.target(of: names) + query).response
     }
 
@@ -75,13 +81,25 @@ extension AdminOptions {
     ///
     /// - Returns: the response, and whether the work is complete; otherwise it goes on in the node.
     @discardableResult
-    func send<Body, Response>(_ body: Body, to endpoint: Endpoint<Body, Response>, of names: String...) async throws -> (response: Response, isComplete: Bool) {
+    func send<Body, Response>(
+        _ body: Body,
+        to endpoint: Endpoint<Body, Response>,
+        of names: String...
+    ) async throws -> (response: Response, isComplete: Bool) {
         try await self.send(body, to: endpoint, at: endpoint.target(of: names))
     }
 
-    private func send<Body, Response>(_ body: Body, to endpoint: Endpoint<Body, Response>, at target: String) async throws -> (response: Response, isComplete: Bool) {
+    private func send<Body, Response>(
+        _ body: Body,
+        to endpoint: Endpoint<Body, Response>,
+        at target: String
+    ) async throws -> (response: Response, isComplete: Bool) {
         let (status, text) = try await AdminClient(self.admin, tokenFile: self.tokenFile).send(
-            endpoint.method, target, body: body is NoBody ? "" : try Self.encode(body), valid: [200, 201, 202, 204])
+            endpoint.method,
+            target,
+            body: body is NoBody ? "" : try Self.encode(body),
+            valid: [200, 201, 202, 204]
+        )
         if let none = NoBody() as? Response, status == 204 { return (none, true) }
         guard let response = try? JSONDecoder().decode(Response.self, from: Data(text.utf8)) else {
             throw Failure("unexpected response from \(self.admin): is it an admin port?")
@@ -114,4 +132,3 @@ extension AdminOptions {
         return String(decoding: try encoder.encode(value), as: UTF8.self)
     }
 }
-

@@ -1,5 +1,5 @@
-import Configuration
 import ArgumentParser
+import Configuration
 import FoundationEssentials
 import LoadGenerator
 import S3Protocol

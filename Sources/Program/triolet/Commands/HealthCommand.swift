@@ -1,5 +1,5 @@
-import Configuration
 import ArgumentParser
+import Configuration
 import S3Client
 
 struct HealthCommand: AsyncParsableCommand {
@@ -17,7 +17,7 @@ struct HealthCommand: AsyncParsableCommand {
     var timeout: UInt16 = 60
 
     func run() async throws {
-        let address = try SocketName(argument:  self.node.text)
+        let address = try SocketName(argument: self.node.text)
         let deadline = ContinuousClock.now + .seconds(self.wait ? Int(self.timeout) : 0)
         while ContinuousClock.now < deadline,
             (try? await HTTPClient.admin(address).get("/health/ready"))?.status != 200

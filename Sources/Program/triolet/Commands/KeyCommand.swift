@@ -1,7 +1,7 @@
-import Administration
-import Configuration
 import AdminAPI
+import Administration
 import ArgumentParser
+import Configuration
 import FoundationEssentials
 import NIOHTTP1
 
@@ -111,7 +111,12 @@ struct KeyCommand: AsyncParsableCommand {
         @OptionGroup var port: AdminOption
 
         func run() async throws {
-            let report = try await self.port.send(self.subject.permissions, to: Endpoints.grant, of: self.subject.key, self.subject.bucket).response
+            let report = try await self.port.send(
+                self.subject.permissions,
+                to: Endpoints.grant,
+                of: self.subject.key,
+                self.subject.bucket
+            ).response
             try self.port.print(report, [KeyText.line(report)])
         }
     }
@@ -126,7 +131,12 @@ struct KeyCommand: AsyncParsableCommand {
 
         func run() async throws {
             let names = self.subject.permissions.names.joined(separator: ",")
-            let report = try await self.port.call(Endpoints.revoke, of: self.subject.key, self.subject.bucket, query: "?permissions=\(names)")
+            let report = try await self.port.call(
+                Endpoints.revoke,
+                of: self.subject.key,
+                self.subject.bucket,
+                query: "?permissions=\(names)"
+            )
             try self.port.print(report, [KeyText.line(report)])
         }
     }
@@ -150,7 +160,6 @@ struct GrantSubject: ParsableArguments {
             throw ValidationError("no permission given (valid: --read, --write, --owner)")
         }
     }
-
 
     var permissions: GrantPermissions {
         GrantPermissions(

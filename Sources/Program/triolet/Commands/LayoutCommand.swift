@@ -1,7 +1,7 @@
-import Configuration
-import Administration
 import AdminAPI
+import Administration
 import ArgumentParser
+import Configuration
 import FoundationEssentials
 import NIOHTTP1
 
@@ -146,7 +146,6 @@ struct LayoutCommand: AsyncParsableCommand {
     }
 }
 
-
 extension AdminOptions {
     fileprivate func layout() async throws -> LayoutReport {
         try await self.call(Endpoints.layout)
@@ -155,7 +154,7 @@ extension AdminOptions {
 
 /// Options of all commands that change the layout.
 struct LayoutChangeOptions: ParsableArguments {
-    @Flag(help: "Change nothing; show what would move, and what the cluster would withstand.")
+    @Flag(help: "Change nothing; show what would move, and which failures the cluster would tolerate.")
     var plan = false
 
     @Option(
@@ -172,7 +171,7 @@ struct LayoutChangeOptions: ParsableArguments {
         if let note = LayoutText.note(plan) { Terminal.printError(note) }
         let before = try await self.port.layout()
         var (report, isDone) = try await self.port.send(change, to: Endpoints.changeLayout)
-if !isDone {
+        if !isDone {
             // A change takes two epochs: joint, stable.
             isDone = try await self.port.wait(for: \.isMigration, atMost: self.wait.duration) {
                 $0.epoch >= before.epoch + 2
@@ -220,7 +219,7 @@ enum LayoutText {
         guard grows, after.nodes == before.nodes,
             !after.zones.contains(where: { $1 && before.zones[$0] == false })
         else { return nil }
-        return "Nothing is gained in safety: the cluster still \(StatusText.sentence(after))."
+        return "This change adds no fault tolerance: the cluster still \(StatusText.sentence(after))."
     }
 
     static func table(_ nodes: [LayoutReport.Node]) -> [[String]] {

@@ -1,6 +1,6 @@
-import Platform
 import FoundationEssentials
 import Glibc
+import Platform
 import Synchronization
 
 /// A progress bar on standard error; shown only on a terminal, and only after a second.

@@ -1,7 +1,7 @@
-import Configuration
-import Administration
 import AdminAPI
+import Administration
 import ArgumentParser
+import Configuration
 import NIOHTTP1
 
 /// Sizes and quotas of buckets and users.

@@ -1,11 +1,11 @@
-import NodeProcess
-import Configuration
-import Administration
 import AdminAPI
+import Administration
 import ArgumentParser
+import Configuration
 import Coordinator
 import FoundationEssentials
 import MetadataStore
+import NodeProcess
 import ObjectStore
 import Salvage
 import StorageNode

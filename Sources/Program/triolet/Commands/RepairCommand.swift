@@ -1,7 +1,7 @@
-import Configuration
-import Administration
 import AdminAPI
+import Administration
 import ArgumentParser
+import Configuration
 import FoundationEssentials
 import NIOHTTP1
 

@@ -1,6 +1,6 @@
-import Configuration
 import AdminAPI
 import ArgumentParser
+import Configuration
 import FoundationEssentials
 import Platform
 import Runtime

@@ -1,7 +1,7 @@
-import Configuration
-import Administration
 import AdminAPI
+import Administration
 import ArgumentParser
+import Configuration
 import NIOHTTP1
 
 struct SecretCommand: AsyncParsableCommand {
@@ -34,7 +34,10 @@ struct SecretCommand: AsyncParsableCommand {
             guard let kind = SecretKind(rawValue: self.secret) else {
                 throw Failure("no such secret: \(self.secret) (valid: cluster, root)", .usage)
             }
-            let report: RotationReport = try await self.port.send(RotationRequest(kind, force: self.force), to: Endpoints.rotateSecret).response
+            let report: RotationReport = try await self.port.send(
+                RotationRequest(kind, force: self.force),
+                to: Endpoints.rotateSecret
+            ).response
             var lines = [
                 (report.changed ? "" : "the files are unchanged: ")
                     + "\(report.nodes) nodes accept "

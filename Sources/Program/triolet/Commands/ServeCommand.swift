@@ -1,9 +1,9 @@
-import Configuration
-import NodeProcess
 import ArgumentParser
+import Configuration
 import FoundationEssentials
 import NIOCore
 import NIOPosix
+import NodeProcess
 import Platform
 
 struct ServeCommand: AsyncParsableCommand {

@@ -1,7 +1,7 @@
-import Administration
-import Configuration
 import AdminAPI
+import Administration
 import ArgumentParser
+import Configuration
 import FoundationEssentials
 import NIOHTTP1
 

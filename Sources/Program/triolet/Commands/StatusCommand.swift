@@ -1,7 +1,7 @@
-import Administration
-import Configuration
 import AdminAPI
+import Administration
 import ArgumentParser
+import Configuration
 import FoundationEssentials
 import Glibc
 import NIOHTTP1
@@ -119,20 +119,21 @@ enum StatusText {
         return lines
     }
 
-    /// "stands the loss of 1 node; of zone A: yes; of zone B: no".
+    /// "tolerates the failure of 1 node; zone A may fail, but not zone B".
     static func sentence(_ tolerance: ToleranceReport) -> String {
         guard tolerance.nodes >= 0 else { return "no quorum, requests fail" }
-        let nodes =
-            tolerance.nodes == 0
-            ? "no node" : tolerance.nodes == 1 ? "1 node" : "\(tolerance.nodes) nodes"
-        let zones = [true, false].compactMap { isTolerated -> String? in
-            let names = tolerance.zones.filter { $0.value == isTolerated }.keys.sorted()
-            return names.isEmpty
-                ? nil : "of zone \(names.joined(separator: " or ")): \(isTolerated ? "yes" : "no")"
+        let nodes = switch tolerance.nodes {
+            case 0: "tolerates no further node failure"
+            case 1: "tolerates the failure of 1 node"
+            case let count: "tolerates the failure of \(count) nodes"
+            }
+        guard tolerance.zones.count > 1 else { return nodes }
+        func names(tolerated: Bool) -> String {
+            tolerance.zones.filter { $0.value == tolerated }.keys.sorted().joined(separator: " or ")
         }
-        return (["stands the loss of \(nodes)"] + (tolerance.zones.count > 1 ? zones : [])).joined(
-            separator: "; "
-        )
+        let (tolerated, others) = (names(tolerated: true), names(tolerated: false))
+        guard !tolerated.isEmpty else { return nodes + "; no zone may fail" }
+        return nodes + "; zone \(tolerated) may fail" + (others.isEmpty ? "" : ", but not zone \(others)")
     }
 
     private static func row(_ node: StatusReport.Node) -> [String] {
@@ -151,7 +152,8 @@ enum StatusText {
             status.freeBytes,
         ]
         return [layout.name, state, status.version, layout.zone] + sizes.map(ByteSize.text) + [
-            ByteSize.text(bytes: status.reserveLeftBytes), status.fullAt.map(StatusReport.day) ?? "-",
+            ByteSize.text(bytes: status.reserveLeftBytes),
+            status.fullAt.map(StatusReport.day) ?? "-",
         ]
     }
 
@@ -187,7 +189,6 @@ enum StatusText {
     }
 
     static func size(_ bytes: Int64) -> String { ByteSize.text(bytes: UInt64(clamping: bytes)) }
-
 
     private static func time(_ seconds: Double) -> String {
         let seconds = Int(min(seconds, 1e9).rounded(.up))

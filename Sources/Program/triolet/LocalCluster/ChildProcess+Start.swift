@@ -1,6 +1,6 @@
-import Platform
 import FoundationEssentials
 import Glibc
+import Platform
 
 extension ChildProcess {
     /// Starts a program that survives this one.

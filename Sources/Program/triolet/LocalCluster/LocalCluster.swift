@@ -1,9 +1,9 @@
-import Platform
 import Administration
 import Configuration
 import FoundationEssentials
 import Glibc
 import NIOCore
+import Platform
 import S3Client
 
 /// A cluster of several node processes on this machine.

@@ -1,5 +1,5 @@
-import Configuration
 import ChunkStore
+import Configuration
 import FoundationEssentials
 import Glibc
 import MetadataStore
@@ -68,7 +68,9 @@ extension Salvage {
             )
         }
         // A directory that has lost the file is read nevertheless: its rows have versions, too.
-        if FileManager.default.fileExists(atPath: path + "/format") { try DirectoryFormat.check(path) }
+        if FileManager.default.fileExists(atPath: path + "/format") {
+            try DirectoryFormat.check(path)
+        }
         if let lock = try? PlainFile(path + "/lock", O_RDONLY),
             flock(lock.descriptor, LOCK_SH | LOCK_NB) != 0, errno == EWOULDBLOCK
         {

@@ -62,7 +62,7 @@ extension Inspection {
     /// Uploads that are not closed by the chosen value, each with its register.
     func openUploads() async -> [(register: RegisterKey, upload: Upload)] {
         var open: [(register: RegisterKey, upload: Upload)] = []
-for register in self.keys(where: { if case .upload = $0 { true } else { false } }) {
+        for register in self.keys(where: { if case .upload = $0 { true } else { false } }) {
             guard let record = try? UploadRecord(await self.chosen(register)), !record.isClosed
             else { continue }
             open.append((register, record.upload))

@@ -132,7 +132,6 @@ extension Client {
     }
 }
 
-
 extension ObjectSummary {
     /// What all answers to one write have in common.
     var effect: String? { "\(self.version) \(self.etag)" }

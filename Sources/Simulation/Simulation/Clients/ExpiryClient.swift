@@ -43,8 +43,13 @@ final class ExpiryClient: Sendable {
 
     /// - Returns: whether the bucket exists afterwards.
     func createBucket() async -> Bool {
-        let rule = LifecycleRule(id: "long", filter: LifecycleFilter(sizeAbove: UInt64(Self.shortBytes)), expiration: .days(1))
-        let result = await self.execute("create the expiring bucket") { coordinator throws(ClusterError) in
+        let rule = LifecycleRule(
+            id: "long",
+            filter: LifecycleFilter(sizeAbove: UInt64(Self.shortBytes)),
+            expiration: .days(1)
+        )
+        let result = await self.execute("create the expiring bucket") {
+            coordinator throws(ClusterError) in
             var settings = BucketSettings()
             settings.set(.document(.lifecycle, LifecycleRules([rule]).encoded))
             try await coordinator.createBucket(Self.name("-").bucket, settings: settings)
@@ -71,7 +76,9 @@ final class ExpiryClient: Sendable {
             // The object is due at the second midnight from now.
             let now = self.cluster.all[0].machine.environment.time.wallMicroseconds
             let due = 2 * Self.dayMicroseconds - now % Self.dayMicroseconds
-            let (early, isReplaced) = self.simulator.draw { ($0.number(in: 0...20_000), $0.chance(permille: 750)) }
+            let (early, isReplaced) = self.simulator.draw {
+                ($0.number(in: 0...20_000), $0.chance(permille: 750))
+            }
             await self.simulator.sleep(nanoseconds: (due - UInt64(early)) * 1_000)
             if isReplaced, await !self.put(name, bytes: Self.shortBytes) { continue }
             self.acknowledged.withLock { $0.append((name, isReplaced)) }
@@ -88,7 +95,9 @@ final class ExpiryClient: Sendable {
             switch exists {
             case nil: self.history.report(Violation(.noProgress, "\(name) cannot be read"))
             case false? where isShort:
-                self.history.report(Violation(.wronglyExpired, "\(name) is gone, and no rule matches it"))
+                self.history.report(
+                    Violation(.wronglyExpired, "\(name) is gone, and no rule matches it")
+                )
             case true? where !isShort:
                 self.history.report(Violation(.leak, "\(name) is due, and has not expired"))
             default: break
@@ -98,9 +107,20 @@ final class ExpiryClient: Sendable {
 
     /// - Returns: whether the write was acknowledged.
     private func put(_ name: ObjectName, bytes: Int) async -> Bool {
-        let body = PiecewiseBody(ByteBuffer(repeating: 7, count: bytes), self.simulator, pauseMicroseconds: 0)
-        let request = PutRequest(name: name, metadata: ObjectMetadata(), storageClass: .standard, condition: .none, announcedBytes: UInt64(bytes))
-        let result = await self.execute("put \(bytes) bytes to \(name)") { coordinator throws(ClusterError) in
+        let body = PiecewiseBody(
+            ByteBuffer(repeating: 7, count: bytes),
+            self.simulator,
+            pauseMicroseconds: 0
+        )
+        let request = PutRequest(
+            name: name,
+            metadata: ObjectMetadata(),
+            storageClass: .standard,
+            condition: .none,
+            announcedBytes: UInt64(bytes)
+        )
+        let result = await self.execute("put \(bytes) bytes to \(name)") {
+            coordinator throws(ClusterError) in
             _ = try await coordinator.put(request, body: body)
         }
         if case .success? = result { return true }
@@ -120,14 +140,19 @@ final class ExpiryClient: Sendable {
     }
 
     /// Runs an operation on any ready node; nil if there is none, or if it crashes.
-    private func execute(_ what: String, _ body: @escaping @Sendable (Coordinator) async throws(ClusterError) -> Void) async -> Result<Void, ClusterError>? {
+    private func execute(
+        _ what: String,
+        _ body: @escaping @Sendable (Coordinator) async throws(ClusterError) -> Void
+    ) async -> Result<Void, ClusterError>? {
         let ready = self.cluster.members.filter { $0.coordinator != nil && !$0.isRetired }
         guard !ready.isEmpty else { return nil }
         let member = self.simulator.draw { $0.pick(ready) }
         guard let coordinator = member.coordinator else { return nil }
         self.cluster.log.record("\(what) at \(member.name)")
         return await member.machine.perform {
-            do throws(ClusterError) { return .success(try await body(coordinator)) } catch { return .failure(error) }
+            do throws(ClusterError) { return .success(try await body(coordinator)) } catch {
+                return .failure(error)
+            }
         }
     }
 }

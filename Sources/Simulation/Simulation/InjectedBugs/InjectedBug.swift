@@ -28,8 +28,8 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
     case replacedPartDeletedEarly, borrowReleasedWhileOpen, sealIgnoresFreedParts
     case noRepair
 
- // Lifecycle rules.
- case expiryTrustsScan
+    // Lifecycle rules.
+    case expiryTrustsScan
     // Layout changes.
     case fenceIgnored, migrationBeforeSwitch, noRowMigration, jointQuorumOfNewSet
     case migrationIgnoresPromises, noContentMigration, contentNotReplicated, creationNotRepeated
@@ -89,7 +89,7 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
             .renameWithoutSecondRead, .writeBeforeRenameFinishes, .idempotencyKeyWithoutUser,
             .idempotencyKeyPerNode, .refusalIgnoresFirstTry, .firstTryCountsAsRetry,
             .progressNotCompared, .rowsIgnoreReserve, .creationNotRepeated, .sealIgnoresFreedParts,
-.expiryTrustsScan:
+            .expiryTrustsScan:
             true
         default: false
         }

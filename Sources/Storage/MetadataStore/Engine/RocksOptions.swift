@@ -130,7 +130,7 @@ import Runtime
         if let text = unsafe RocksStatus.take(&message) { throw RocksStatus.error(text) }
         let names = unsafe texts.map { unsafe $0.map { unsafe String(cString: $0) } }
         let places = ColumnFamily.allCases.compactMap {
-            names.firstIndex(of: "\($0.name)") 
+            names.firstIndex(of: "\($0.name)")
         }
         for place in 0..<count where !places.contains(place) {
             unsafe rocksdb_column_family_handle_destroy(handles[place])

@@ -3,7 +3,7 @@ import Testing
 
 @testable import S3Gateway
 
-/// Invalid policies: rejected when written, and evaluated safely if an older release stored them.
+/// Invalid policies: rejected when written, and evaluated safely if they are stored nevertheless.
 struct PolicyRefusalTests {
     private static let valid = """
         {"Version": "2012-10-17", "Id": "a", "Statement": [{"Sid": "b", "Effect": "Allow", \
@@ -106,22 +106,15 @@ struct PolicyRefusalTests {
         }
     }
 
-    /// A policy that an older release accepted, and whether a user may read and write with it.
+    /// A policy may be invalid if it was imported, or if a later release is stricter.
     @Test(
-        "An invalid stored policy allows nothing, and still denies",
+        "An invalid stored policy denies everything",
         arguments: [
-            (#""Effect": "Allow", "NotPrincipal": {"AWS": "222222222222"}"#, "", "silent silent"),
             (#""Effect": "Allow", "Principal": "*""#, "", "allowed silent"),
-            (#""Effect": "Allow", "Principal": "*", "Conditions": {}"#, "", "silent silent"),
-            (#""Effect": "Deny", "Principal": "*", "Conditions": {}"#, "", "denied silent"),
-            (#""Effect": "Allow", "Effect": "Deny", "Principal": "*""#, "", "denied silent"),
-            (#""Effect": "Deny", "Principal": "alice""#, "", "denied silent"),
-            (
-                #""Effect": "Deny", "Principal": "*", "Condition": {"Bool": {"aws:Region": "x"}}"#,
-                "", "denied silent"
-            ),
-            (#""Effect": "Allow", "Principal": "*""#, #", "Comment": "x""#, "silent silent"),
-            (#""Effect": "Deny", "Principal": "*""#, #", "Comment": "x""#, "denied silent"),
+            (#""Effect": "Allow", "NotPrincipal": {"AWS": "222222222222"}"#, "", "denied denied"),
+            (#""Effect": "Allow", "Principal": {"AWS": "alice-id"}"#, "", "denied denied"),
+            (#""Effect": "Deny", "Principal": "*", "Conditions": {}"#, "", "denied denied"),
+            (#""Effect": "Allow", "Principal": "*""#, #", "Comment": "x""#, "denied denied"),
             (#""Effect": "Deny", "Principal": "*""#, "no JSON", "denied denied"),
         ]
     )
@@ -144,25 +137,4 @@ struct PolicyRefusalTests {
         #expect(policy.isPublic == (decisions == "allowed silent"))
     }
 
-    @Test("A stored grant that is invalid in S3 but unambiguous stays in effect")
-    func grants() {
-        // The second action applies to the bucket; older releases accepted canonical ids under AWS.
-        let text = """
-            {"Statement": {"Effect": "Allow", "Principal": {"AWS": "alice-id"}, \
-            "Action": ["s3:GetObject", "s3:ListBucket"], "Resource": "arn:aws:s3:::photos/*"}}
-            """
-        #expect(throws: S3Error.self) {
-            try BucketPolicy(parsing: Array(text.utf8), bucket: "photos")
-        }
-        let policy = BucketPolicy(stored: Array(text.utf8), bucket: "photos")
-        for (id, decision) in [("alice-id", BucketPolicy.Decision.allowed), ("bob-id", .silent)] {
-            let request = BucketPolicy.DecisionRequest(
-                principal: .init(canonicalID: id, name: id, account: "111111111111"),
-                action: "s3:GetObject",
-                resource: "arn:aws:s3:::photos/cat.jpg",
-                context: PolicyContext()
-            )
-            #expect(policy.decision(on: request) == decision)
-        }
-    }
 }

@@ -11,6 +11,7 @@ struct ErrorElementsTests {
     private static func listed() throws -> [String: [String]] {
         let page = URL(filePath: #filePath).resolvingSymlinksInPath()
             .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
+            .deletingLastPathComponent().deletingLastPathComponent()
             .appending(path: "docs/reference/errors.md")
         var elements: [String: [String]] = [:]
         for line in try String(contentsOf: page, encoding: .utf8).split(separator: "\n") {

@@ -37,7 +37,7 @@ struct GrowthTests {
             cluster.nodes[0].machine.crash()
             let node = try await cluster.restarted(0).nodes[0]
             node.machine.environment.background.run {
-                await node.coordinator.maintenance.antiEntropy.run()
+                await node.composed.runner.run(node.coordinator.maintenance.antiEntropy)
             }
             await cluster.wait()
             let second = try #require(node.storage.rowsScrubbed)

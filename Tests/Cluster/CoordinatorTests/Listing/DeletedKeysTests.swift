@@ -125,14 +125,7 @@ struct DeletedKeysTests {
         [nil, "/"]
     )
     func failedDeletion(subject: Subject, delimiter: String?) throws {
-        try self.failedDeletion(subject, delimiter, format: .first)
-        try self.failedDeletion(subject, delimiter, format: .newest)
-    }
-
-    private func failedDeletion(_ subject: Subject, _ delimiter: String?, format: ClusterFormat)
-        throws
-    {
-        try TestCluster.run(format: format) { cluster in
+        try TestCluster.run { cluster in
             let name = object("d/x")
             cluster.isolate(1)
             var upload: UploadName?
@@ -144,12 +137,9 @@ struct DeletedKeysTests {
             cluster.network.restoreLinks()
             await cluster.wait()
             let now = HybridTime(microseconds: 1)
-            if let upload, upload.id.hasRegister {
+            if let upload {
                 let abort = UploadRegisterChange.abort(at: now)
                 try await Self.fail(abort, of: name, upload: upload.id, at: 0, in: cluster)
-            } else if let upload {
-                let abort = AbortUploadChange(upload.id, now: now)
-                try await Self.fail(abort, of: name, at: 0, in: cluster)
             } else {
                 let deletion = DeleteChange(.null, condition: .none, now: now)
                 try await Self.fail(deletion, of: name, at: 0, in: cluster)
@@ -216,45 +206,4 @@ struct DeletedKeysTests {
         }
     }
 
-    /// A node of release 0.1.0, as far as scans go.
-    private struct FormerNode: PeerHandler {
-        let node: StorageNode
-
-        func handle(_ request: PeerMessage, from sender: NodeID) async -> PeerMessage {
-            if case .scan(let scan)? = try? PeerRequest(request), scan.provesAbsence {
-                let failure = PeerFailure(.badRequest, "unknown tag")
-                return PeerReply.failure(failure).message(epoch: request.epoch)
-            }
-            return await self.node.handle(request, from: sender)
-        }
-    }
-
-    @Test("Nodes of the previous release take part in listings", arguments: [1, 2])
-    func formerNodes(count: Int) throws {
-        try TestCluster.run { cluster in
-            for node in cluster.nodes.suffix(count) {
-                _ = cluster.network.join(
-                    node.machine,
-                    as: node.storage.id,
-                    address: node.storage.settings.address,
-                    handler: FormerNode(node: node.storage)
-                )
-            }
-            for key in ["a/1", "a/2", "b/1"] {
-                try await cluster[0].put(object(key), content(10))
-            }
-            for key in ["a/1", "b/1"] { try await cluster[0].delete(object(key)) }
-            _ = try await cluster[0].createUpload(object("c/1"))
-            await cluster.wait()
-            let slash = Array("/".utf8)
-            let objects = try await cluster[0].list(ListRequest(bucket: photos, delimiter: slash))
-            #expect(objects.entries.count == 1 && objects.next == nil)
-            for delimiter in [nil, slash] {
-                let uploads = try await cluster[0].listUploads(
-                    ListUploadsRequest(bucket: photos, delimiter: delimiter)
-                )
-                #expect(uploads.entries.count == 1 && uploads.next == nil)
-            }
-        }
-    }
 }

@@ -161,7 +161,7 @@ struct CatchUpTests {
             }
             let again = try await cluster.restarted(2)
             let node = again.nodes[2]
-            node.machine.environment.background.run { await node.coordinator.runMaintenance() }
+            node.start()
             await again.wait(.seconds(120))
             #expect(await Self.areEqual(again))
         }

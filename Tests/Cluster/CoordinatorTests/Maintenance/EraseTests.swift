@@ -58,7 +58,7 @@ struct EraseTests {
                 try await cluster[0].delete(object("\(number)"))
             }
             let node = cluster.nodes[0]
-            node.machine.environment.background.run { await node.coordinator.runMaintenance() }
+            node.start()
             // Ten passes, and the rest of one interval.
             await cluster.wait(.seconds(500))
             let left = cluster.keys(at: 0).filter { if case .object = $0 { true } else { false } }

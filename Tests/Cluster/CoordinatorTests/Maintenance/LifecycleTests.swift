@@ -411,7 +411,7 @@ struct LifecycleTests {
         try Self.run { cluster in
             for node in cluster.nodes {
                 node.machine.environment.background.run {
-                    await node.coordinator.maintenance.lifecycle.run()
+                    await node.composed.runner.run([node.coordinator.maintenance.lifecycle.worker])
                 }
             }
             _ = try await Self.put(cluster, "a")

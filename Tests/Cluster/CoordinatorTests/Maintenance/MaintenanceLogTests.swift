@@ -15,7 +15,7 @@ struct MaintenanceLogTests {
     private static let body = content(10_000)
 
     private static func start(_ node: TestCluster.Node) {
-        node.machine.environment.background.run { await node.coordinator.runMaintenance() }
+        node.start()
     }
 
     /// Puts and overwrites objects through the first node, one every ten seconds.

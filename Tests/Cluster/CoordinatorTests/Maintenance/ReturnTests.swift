@@ -21,7 +21,7 @@ struct ReturnTests {
     private static func start(_ indices: some Sequence<Int>, of cluster: TestCluster) {
         for index in indices {
             let node = cluster.nodes[index]
-            node.machine.environment.background.run { await node.coordinator.runMaintenance() }
+            node.start()
         }
     }
 
@@ -67,12 +67,12 @@ struct ReturnTests {
             Self.start([0], of: cluster)
             let node = cluster.nodes[2]
             node.machine.environment.background.run {
-                await node.coordinator.maintenance.repair.run()
+                await node.composed.runner.run(node.coordinator.maintenance.repair.workers)
             }
             await cluster.wait(.seconds(25))
             #expect(Self.chunks(cluster)[2] < Self.objects)
             node.machine.environment.background.run {
-                await node.coordinator.maintenance.antiEntropy.run()
+                await node.composed.runner.run(node.coordinator.maintenance.antiEntropy)
             }
             await cluster.wait(.seconds(60))
             #expect(Self.chunks(cluster) == Array(repeating: Self.objects, count: 3))

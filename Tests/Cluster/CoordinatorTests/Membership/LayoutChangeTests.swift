@@ -161,7 +161,7 @@ struct LayoutChangeTests {
             #expect(joint.epoch == 5)
             cluster.network.restoreLinks()
             let back = cluster.nodes[3]
-            back.machine.environment.background.run { await back.coordinator.runMaintenance() }
+            back.start()
             await cluster.wait(.seconds(30))
             #expect(last.layouts.epoch == 5)
             for number in 0..<Self.count {
@@ -189,7 +189,7 @@ struct LayoutChangeTests {
             let new = cluster.nodes[4].storage
             let doomed = cluster.nodes[3]
             for node in cluster.nodes {
-                node.machine.environment.background.run { await node.coordinator.runMaintenance() }
+                node.start()
             }
             doomed.machine.environment.background.run {
                 _ = try? await doomed.coordinator.membership.changeLayout(.add(new.description))

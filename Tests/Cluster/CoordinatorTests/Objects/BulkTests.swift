@@ -74,16 +74,6 @@ struct BulkTests {
         }
     }
 
-    @Test("No batch is sent while a node of release 0.1.0 may be a member")
-    func oldFormat() throws {
-        try TestCluster.run(format: .first) { cluster in
-            for result in await cluster[0].delete(await Self.fill(cluster, count: 20, bytes: 10)) {
-                _ = try result.get()
-            }
-            #expect(cluster.nodes[0].ledger.counts["batch"] == nil)
-        }
-    }
-
     /// One node with 1,000 keys, and a second that has joined without any row so far.
     private static func joint(_ body: @escaping @Sendable (TestCluster) async throws -> Void) throws
     {

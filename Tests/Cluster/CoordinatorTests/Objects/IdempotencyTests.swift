@@ -28,7 +28,6 @@ struct IdempotencyTests {
             $0.metadata.forwardAfter = forwardAfter
         }
         try TestCluster.run(seed: seed, countsRoundTrips: countsRoundTrips, settings: settings) {
-            for node in $0.nodes { await node.coordinator.membership.negotiateFormat() }
             try await body($0)
         }
     }
@@ -230,55 +229,4 @@ struct IdempotencyTests {
         }
     }
 
-    @Test("A node adopts the format of another member while a third one is down")
-    func adoption() throws {
-        try TestCluster.run(format: .first) { cluster in
-            await cluster[0].membership.negotiateFormat()
-            cluster.nodes[2].machine.crash()
-            await cluster[1].membership.negotiateFormat()
-            let first = try await Self.put(cluster[0])
-            #expect(try await Self.put(cluster[1]) == first)
-        }
-    }
-
-    @Test("A node of release 0.1.0 is not added to the layout")
-    func oldNode() throws {
-        struct OldNode: PeerHandler {
-            func handle(_ request: PeerMessage, from node: NodeID) async -> PeerMessage {
-                PeerReply.failure(PeerFailure(.badRequest, "unknownTag")).message(epoch: 0)
-            }
-        }
-        try Self.run { cluster in
-            let machine = cluster.simulator.machine("n4")
-            let old = try await cluster.adding(machine).nodes[3].storage.description
-            _ = cluster.network.join(machine, as: old.id, address: old.address, handler: OldNode())
-            let error = await #expect(throws: ClusterError.self) {
-                try await cluster[0].membership.beginLayoutChange(.add(old), waiting: .seconds(5))
-            }
-            #expect(error?.detail == "node n4 runs an older release: upgrade it")
-            #expect(cluster[0].layout?.epoch == 1)
-        }
-    }
-
-    @Test("No request is recorded until all members have stated their format; that lasts")
-    func format() throws {
-        try TestCluster.run(format: .first) { cluster in
-            cluster.nodes[2].machine.crash()
-            let first = cluster.nodes[0]
-            first.machine.environment.background.run {
-                await first.coordinator.membership.negotiateFormat()
-            }
-            await cluster.wait(.seconds(60))
-            try await Self.put(cluster[0])
-            #expect(await code { try await Self.put(cluster[0]) } == .preconditionFailed)
-
-            var cluster = try await cluster.restarted(2)
-            await cluster.wait(.seconds(10))
-            for index in [0, 2] { cluster.nodes[index].machine.crash() }
-            cluster = try await cluster.restarted(0)
-            await cluster.wait(.seconds(10))
-            let stored = try await Self.put(cluster[0], name: object("other"))
-            #expect(try await Self.put(cluster[0], name: object("other")) == stored)
-        }
-    }
 }

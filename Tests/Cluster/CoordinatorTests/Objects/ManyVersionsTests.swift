@@ -68,11 +68,12 @@ struct ManyVersionsTests {
     }
 
     @Test(
-        "During an upgrade a key takes 999 versions, and can still be deleted",
+        "While none can be archived a key takes 999 versions, and can still be deleted",
         .enabled(if: Thoroughness.isFull)
     )
     func full() throws {
-        try TestCluster.run(format: .first) { cluster in
+        try TestCluster.run { cluster in
+            for node in cluster.nodes { node.coordinator.metadata.writer.compactor = nil }
             try await cluster[0].put(object("source"), content(10, seed: 9))
             try await Self.fill(cluster, versions: Limit.objectVersions - 1)
             let upload = try await cluster[0].createUpload(Self.name)
@@ -101,7 +102,8 @@ struct ManyVersionsTests {
         .enabled(if: Thoroughness.isFull)
     )
     func deleteAll() throws {
-        try TestCluster.run(format: .first) { cluster in
+        try TestCluster.run { cluster in
+            for node in cluster.nodes { node.coordinator.metadata.writer.compactor = nil }
             let names = try await Self.fill(cluster, versions: Limit.objectVersions)
             cluster.clearLedgers()
             let results = await cluster[0].delete(

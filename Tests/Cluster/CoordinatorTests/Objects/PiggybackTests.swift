@@ -30,14 +30,6 @@ struct PiggybackTests {
         }
     }
 
-    @Test("The message is not sent before all members read it")
-    func olderFormat() throws {
-        try TestCluster.run(format: .archives) { cluster in
-            let messages = try await Self.messages(cluster)
-            #expect(messages == [0, 3])
-        }
-    }
-
     @Test("A suspect replica that gets no chunk still gets the manifest")
     func suspect() throws {
         try TestCluster.run { cluster in

@@ -6,6 +6,7 @@ import Membership
 import MetadataClient
 import MetadataStore
 import NIOCore
+import Node
 import ObjectStore
 import Placement
 import Register
@@ -19,12 +20,21 @@ import Testing
 struct TestCluster: Sendable {
     struct Node: Sendable {
         let machine: SimulatedMachine
-        let storage: StorageNode
-        let coordinator: Coordinator
+        let composed: ClusterNode
         /// Requests of the coordinator.
         let ledger: Ledger
         /// Requests of the storage node to others, for pulls.
         let pulls: Ledger
+
+        var storage: StorageNode { self.composed.storage }
+        var coordinator: Coordinator { self.composed.coordinator }
+
+        /// Runs background jobs, by default all of a member, until the machine crashes.
+        func start(_ workers: [any Worker]? = nil) {
+            self.machine.environment.background.run {
+                await self.composed.runner.run(workers ?? self.composed.workers)
+            }
+        }
     }
 
     /// Latency of a message where round trips are counted: long enough for all other delays not
@@ -34,7 +44,8 @@ struct TestCluster: Sendable {
     let simulator: Simulator
     let network: SimulatedNetwork
     var nodes: [Node]
-    let settings: CoordinatorSettings
+    /// Those of the nodes that are started from now on.
+    var settings: CoordinatorSettings
     /// Records what the coordinators log; nil if nothing is recorded.
     let log: NodeLog?
 
@@ -43,7 +54,7 @@ struct TestCluster: Sendable {
         _ count: Int = 3,
         seed: UInt64 = 1,
         countsRoundTrips: Bool = false,
-        format: ClusterFormat = .newest,
+
         bugs: AcceptorBugs = [],
         log: NodeLog? = nil,
         settings change: @escaping @Sendable (inout CoordinatorSettings) -> Void = { _ in },
@@ -78,7 +89,6 @@ struct TestCluster: Sendable {
                 log
             )
             try await cluster.form()
-            for node in cluster.nodes { try await node.storage.raiseClusterFormat(to: format) }
             try await cluster[0].createBucket(photos)
             for node in cluster.nodes { _ = try await node.coordinator.bucket(photos) }
             cluster.clearLedgers()
@@ -97,7 +107,6 @@ struct TestCluster: Sendable {
             nil
         )
         try await cluster.form()
-        for node in cluster.nodes { try await node.storage.raiseClusterFormat(to: .newest) }
         return cluster
     }
 
@@ -137,6 +146,7 @@ struct TestCluster: Sendable {
             address: "\(machine.name):7332"
         )
         own.rows = rows
+        own.rows.newestFormat = settings.membership.newestFormat
         own.rows.detachedListBytes = settings.metadata.detachedListBytes
         // Little space is preallocated, so that a disk without space is full at once.
         own.chunks.preallocationBytes = 1 << 20
@@ -180,12 +190,9 @@ struct TestCluster: Sendable {
         )
         cluster.nodes.append(node)
         machine.environment.background.run {
-            try? await node.coordinator.membership.formCluster(
-                seeds: seeds,
-                own: node.storage.description,
-                connector: peers
-            ) { _ in preconditionFailure("There is a layout.") }
-            try? await node.coordinator.membership.waitForMembership()
+            try? await node.composed.join(seeds: seeds, connector: peers) { _ in
+                preconditionFailure("There is a layout.")
+            }
         }
         return cluster
     }
@@ -205,38 +212,22 @@ struct TestCluster: Sendable {
         )
         let time = machine.environment.time
         let (ledger, pulls) = (Ledger(time), Ledger(time))
-        storage.attach(
-            LoopbackNetwork(
-                own: storage.id,
-                handler: storage,
-                remote: CountingNetwork(remote: peers, ledger: pulls)
-            )
+        var overrides = ClusterNode.Overrides()
+        overrides.local = CountingStorage(node: storage, ledger: ledger)
+        overrides.coordinatorNetwork = LoopbackNetwork(
+            own: storage.id,
+            handler: CountingHandler(handler: storage, ledger: ledger),
+            remote: CountingNetwork(remote: peers, ledger: ledger)
         )
-        let coordinator = Coordinator(
-            network: LoopbackNetwork(
-                own: storage.id,
-                handler: CountingHandler(handler: storage, ledger: ledger),
-                remote: CountingNetwork(remote: peers, ledger: ledger)
-            ),
-            local: CountingStorage(node: storage, ledger: ledger),
-            layouts: storage.layouts,
+        let composed = ClusterNode(
+            storage: storage,
+            remote: CountingNetwork(remote: peers, ledger: pulls),
             environment: machine.environment,
-            ballots: BallotGenerator(
-                incarnation: storage.incarnation,
-                clock: machine.environment.time
-            ),
             settings: settings,
-            inFlightOperations: storage.inFlightOperations,
+            overrides: overrides,
             makeLogger: { log?.logger(of: machine.name, $0) ?? .disabled($0) }
         )
-        storage.serve(changes: coordinator.receiver)
-        return Node(
-            machine: machine,
-            storage: storage,
-            coordinator: coordinator,
-            ledger: ledger,
-            pulls: pulls
-        )
+        return Node(machine: machine, composed: composed, ledger: ledger, pulls: pulls)
     }
 
     private func form() async throws {

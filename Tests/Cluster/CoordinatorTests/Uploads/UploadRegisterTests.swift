@@ -38,15 +38,13 @@ struct UploadRegisterTests {
         return names
     }
 
-    // Each new id has the letter p.
     @Test(
-        "Uploads of both kinds are listed once each, in order",
+        "Uploads are listed once each, in order",
         arguments: [nil, "/", "p"],
         [1, 2, 3, 1_000]
     )
     func listing(delimiter: String?, limit: Int) throws {
-        try TestCluster.run(format: .first) { cluster in
-            try await cluster.nodes[0].storage.raiseClusterFormat(to: .newest)
+        try TestCluster.run { cluster in
             var uploads: [UploadName] = []
             for (node, keys) in [
                 ["a", "a", "a\0", "ab", "d/", "d/1", "e/1", "z"], ["a", "a", "b", "d/2", "f/1"],

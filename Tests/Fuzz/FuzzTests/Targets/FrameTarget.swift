@@ -171,7 +171,8 @@ enum FrameTarget {
     // MARK: Handshake
 
     private static func checkHandshake(_ bytes: [UInt8]) throws {
-        guard bytes.count >= HandshakeHello.byteCount + Handshake.proofBytes,
+        guard
+            bytes.count >= HandshakeHello.byteCount + NodeProgress.byteCount + Handshake.proofBytes,
             let secret = ClusterSecret("an unknown secret")
         else { return }
         var buffer = ByteBuffer(bytes: bytes)

@@ -42,7 +42,7 @@ enum RowTarget {
         Sort(LayoutRecord.self),
         Sort(AccessKeysRecord.self),
         Sort(VersionList.self) { try $0.versions.forEach(Self.checkVersion) },
-        Sort(UploadList.self),
+        Sort(QuotasRecord.self),
         Sort(LifecycleRules.self) { _ = LifecycleDocument.document($0) },
         Sort(ReplicaRow.self),
         Sort(PartitionFloors.self),
@@ -83,8 +83,8 @@ enum RowTarget {
         try record.versions.forEach(Self.checkVersion)
         let outline = try RecordOutline(of: record.encoded)
         try require(
-            try outline.hasUploads() || record.uploads.isEmpty,
-            "the outline lacks uploads: \(record)"
+            outline.versions == record.versions.count,
+            "the outline has other versions: \(record)"
         )
         let ballot = Ballot(round: 1 << 60, node: 1, incarnation: 1, sequence: 1)
         let value = RegisterValue(

@@ -1,0 +1,23 @@
+import NIOHTTP1
+import StoreModel
+import Testing
+
+@testable import S3Gateway
+
+struct OperationTableTests {
+    @Test("No two operations have the same route")
+    func routes() {
+        let routes = S3Operation.all.map(\.route).map {
+            "\($0.resource) \($0.method) \($0.subresource ?? "") \($0.variant)"
+        }
+        #expect(Set(routes).count == routes.count)
+    }
+
+    @Test("Each kind of document that a bucket stores has one type")
+    func documents() {
+        #expect(
+            BucketDocumentType.all.map(\.kind.rawValue).sorted()
+                == BucketDocument.Kind.allCases.map(\.rawValue).sorted()
+        )
+    }
+}
