@@ -14,7 +14,8 @@ package struct AdminServer: Service {
         package var token: AdminToken?
         /// Valid values of `Host`, besides IP addresses and `localhost`.
         package var hosts: [String]
-        /// Most open connections; a further one replaces the one that has been idle longest.
+        /// Maximum number of open connections; a further one replaces the one that has been idle
+        /// longest.
         package var connectionsMax = 256
         /// Longest time without a byte on a connection.
         package var idleTimeout: Duration = .seconds(60)

@@ -143,7 +143,7 @@ struct MetricLabels: Hashable, Comparable {
         self.pairs = dimensions.map { Pair(name: $0.0, value: $0.1) }.sorted { $0.name < $1.name }
     }
 
-    /// The same names, every value "other".
+    /// These labels with every value replaced by "other".
     var overflow: MetricLabels { MetricLabels(self.pairs.map { ($0.name, "other") }) }
 
     static func < (left: MetricLabels, right: MetricLabels) -> Bool {

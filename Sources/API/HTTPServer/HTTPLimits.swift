@@ -22,9 +22,11 @@ package struct HTTPLimits: Hashable, Sendable {
     package var drainBytes = 256 << 10
     /// How long input is discarded before closing, so that the client receives the response.
     package var lingerTimeout: Duration = .seconds(2)
-    /// Most open connections; a further one replaces the one that has been idle longest.
+    /// Maximum number of open connections; a further one replaces the one that has been idle
+    /// longest.
     package var connectionsMax = 1_024
-    /// Most open connections of one client address; nil for three quarters of ``connectionsMax``.
+    /// Maximum number of open connections of one client address; nil for three quarters of
+    /// ``connectionsMax``.
     package var connectionsPerClient: Int?
     /// Until the first byte of a connection opened while three quarters of ``connectionsMax`` are
     /// in use.

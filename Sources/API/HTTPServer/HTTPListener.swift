@@ -11,7 +11,7 @@ import ServiceLifecycle
 package struct HTTPListener: Sendable {
     typealias Socket = NIOAsyncChannel<HTTPConnection, Never>
 
-    /// Most connections that wait to be accepted.
+    /// Maximum number of connections that wait to be accepted.
     private static let backlog: Int32 = 256
 
     private let host: String

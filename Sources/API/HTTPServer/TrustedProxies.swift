@@ -14,7 +14,8 @@ package struct TrustedProxies: Hashable, Sendable {
         case proxyProtocol = "proxy-protocol"
     }
 
-    /// Most entries of a header that are read; the client behind more proxies is unknown.
+    /// Maximum number of entries of a header that are read; the client behind more proxies is
+    /// unknown.
     static let hopsMax = 16
 
     private let ranges: [AddressRange]

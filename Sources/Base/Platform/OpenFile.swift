@@ -7,7 +7,7 @@ import Synchronization
 ///
 /// Operations in flight keep the descriptor open when the file is closed meanwhile.
 final class OpenFile: DiskFile {
-    /// Most buffers that one system call writes.
+    /// Maximum number of buffers that one system call writes.
     static let buffersPerWrite = 64
 
     private let name: String

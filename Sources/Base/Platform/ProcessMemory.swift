@@ -14,7 +14,7 @@ package enum ProcessMemory {
 
     /// Sets how much free memory the allocator keeps.
     ///
-    /// Call it before threads are started. 
+    /// Call it before threads are started.
     ///
     /// - Returns: false if the allocator has no such setting.
     @discardableResult

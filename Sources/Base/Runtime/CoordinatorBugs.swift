@@ -177,7 +177,7 @@ package struct CoordinatorBugs: OptionSet, Hashable, Sendable {
     package static let tombstoneSettledByOneReplica = CoordinatorBugs(rawValue: 1 << 88)
     /// A listing takes any tombstones for agreement (L5).
     package static let differentTombstonesAreAgreement = CoordinatorBugs(rawValue: 1 << 89)
-    /// Any reply to a conditional read confirms the own row.
+    /// Any reply to a conditional read confirms the local row.
     package static let changedRowCountsAsUnchanged = CoordinatorBugs(rawValue: 1 << 90)
     /// A first try is taken for the retry of an earlier request with the same id (D2).
     package static let firstTryCountsAsRetry = CoordinatorBugs(rawValue: 1 << 91)

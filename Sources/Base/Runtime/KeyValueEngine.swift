@@ -81,7 +81,7 @@ extension RawSpan {
 package protocol KeyValueEngine: Sendable {
     func get(_ family: ColumnFamily, _ key: [UInt8]) async throws(EngineError) -> [UInt8]?
 
-    /// The same without blocking, from memory alone.
+    /// Looks up a key in memory only, without blocking.
     ///
     /// A failed engine returns ``RowLookup/wouldBlock``; ``get(_:_:)`` throws its error.
     func tryGet(_ family: ColumnFamily, _ key: [UInt8]) -> RowLookup

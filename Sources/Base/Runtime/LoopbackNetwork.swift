@@ -1,8 +1,8 @@
 package import StoreModel
 
-/// A network in which the own node can be called like any other.
+/// A network in which the local node can be called like any other.
 ///
-/// Calls to the own node go to its handler directly: no bytes are copied and no socket is used.
+/// Calls to the local node go to its handler directly: no bytes are copied and no socket is used.
 package struct LoopbackNetwork: Network {
     package let own: NodeID
     private let handler: any PeerHandler
@@ -23,7 +23,7 @@ package struct LoopbackNetwork: Network {
         return try await self.remote.call(node, request, within: timeout)
     }
 
-    /// - Precondition: `node` is not the own node, whose handler needs a task.
+    /// - Precondition: `node` is not the local node, whose handler needs a task.
     package func send(
         _ request: PeerMessage,
         to node: NodeID,

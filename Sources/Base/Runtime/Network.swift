@@ -27,14 +27,14 @@ package protocol Network: Sendable {
     /// Cancelling the calling task abandons the call. Requests may be lost, delayed, or executed
     /// without a reply; each reply belongs to its request.
     ///
-    /// - Precondition: `node` is not the own node.
+    /// - Precondition: `node` is not the local node.
     func call(
         _ node: NodeID,
         _ request: PeerMessage,
         within timeout: Duration
     ) async throws(NetworkError) -> PeerMessage
 
-    /// The same with a completion handler: it needs no task, and cannot be cancelled.
+    /// Sends `request` to `node` with a completion handler; needs no task and cannot be cancelled.
     ///
     /// `completion` is called once, on any thread, possibly before this returns. It must neither
     /// block nor use the network.
@@ -53,9 +53,9 @@ package protocol RollbackDetector: Sendable {
     /// The newest mark that another node has reported; nil if there is none.
     func progress(of node: NodeID) -> NodeProgress?
 
-    /// Checks the mark that another node remembers of the own node; nil if that has none.
+    /// Checks the mark that another node remembers of the local node; nil if that has none.
     ///
-    /// - Returns: false if the own directory lacks it. The connection must not be used then.
+    /// - Returns: false if the local directory lacks it. The connection must not be used then.
     func confirm(_ progress: NodeProgress?, rememberedBy node: NodeID) -> Bool
 }
 

@@ -4,8 +4,8 @@ package import StoreModel
 ///
 ///     content bytes u32 | blocks u8 | each: codec u8, stored bytes u32, CRC32C u32
 ///
-/// The same bytes are in messages and in volume records. The content of all blocks but the last
-/// is ``Limit/blockBytes`` long. Layout: docs/protocol/blocks.md, "Chunk header".
+/// Messages and volume records use this one encoding. The content of all blocks but the last is
+/// ``Limit/blockBytes`` long. Layout: docs/protocol/blocks.md, "Chunk header".
 package struct ChunkHeader: Hashable, Sendable, BinaryRecord {
     /// Longest binary form, in bytes.
     package static let byteCountMax = 5 + Limit.chunkBlocks * BlockEntry.byteCount

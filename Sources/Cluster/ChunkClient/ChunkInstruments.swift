@@ -19,7 +19,7 @@ package struct ChunkInstruments: Sendable {
     /// A chunk was sent to one replica.
     func sent(storedBytes: Int) { self.written.increment(by: storedBytes) }
 
-    /// One replica, maybe the own node, returned blocks.
+    /// One replica, maybe the local node, returned blocks.
     func received(storedBytes: Int) { self.fetched.increment(by: storedBytes) }
 
     /// Replicas pulled chunks from one another.

@@ -1,6 +1,6 @@
 package import StoreModel
 
-/// Where the chunks of a body go: their manifest, and their names in it from `first` on.
+/// Names the chunks of a body: they belong to `manifest` and are numbered from `first`.
 package struct ChunkPlace: Sendable {
     let manifest: ManifestID
     let storageClass: StorageClass

@@ -12,9 +12,9 @@ package import StoreModel
 /// exponential backoff, each time from another source first; completed chunks are kept.
 package struct ChunkPulls: Sendable {
     private enum Step: Sendable {
-        /// Two runs of the same shape.
+        /// Pulls the chunks of a source run into a target run with the same chunk size and length.
         case pull(SegmentRun, as: SegmentRun)
-        /// One chunk.
+        /// Composes one target chunk from pieces of other chunks.
         case compose([ChunkPiece], as: SegmentRun)
 
         var target: SegmentRun {
@@ -74,7 +74,7 @@ package struct ChunkPulls: Sendable {
         return runs
     }
 
-    /// Has the following chunks stored at another place: that of another part of the upload.
+    /// Directs the chunks that are added from now on to `place`, for another part of the upload.
     package mutating func move(to place: ChunkPlace) { self.place = place }
 
     private mutating func nextRun(chunkBytes: Int, length: UInt64) -> SegmentRun {
@@ -149,7 +149,7 @@ package struct ChunkPulls: Sendable {
         }
     }
 
-    /// Has one chunk stored, with retries.
+    /// Stores one chunk on its replicas, and retries transient failures with exponential backoff.
     private func store(
         _ index: Int,
         of step: Step
@@ -229,7 +229,7 @@ package struct ChunkPulls: Sendable {
         }
     }
 
-    /// A node tries few sources before it gives up: each attempt begins with another one.
+    /// Returns the source nodes, rotated by `attempt` because a replica tries only the first few.
     private func sources(
         of chunk: ChunkName,
         _ attempt: Int

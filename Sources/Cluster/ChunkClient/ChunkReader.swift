@@ -15,10 +15,10 @@ package protocol ChunkedContent: Sendable {
     func explain(_ error: ClusterError) async -> ClusterError
 }
 
-/// Reads a range step by step, one step ahead of its caller.
+/// Reads a byte range in steps, and prefetches the next step (read-ahead).
 ///
 /// At most two steps of ``ChunkSettings/readBlocks`` blocks are in memory: the one returned last
-/// and the next. For one caller, with one call at a time.
+/// and the next. Calls of ``next()`` must not overlap.
 package final class ChunkReader: BodyReader {
     private typealias Step = AsyncPromise<Result<ByteBuffer, ClusterError>>
 

@@ -10,7 +10,7 @@ import Wire
 extension ChunkReplicas {
     /// Reads some blocks of a chunk from the nearest intact copy.
     ///
-    /// The own node is read first, then the others in turn; a slow one is hedged with the next.
+    /// The local node is read first, then the others in turn; a slow one is hedged with the next.
     /// Copies missing on primary replicas are queued for repair; nodes queue their damaged ones.
     ///
     /// - Returns: the decoded content of the blocks.
@@ -124,7 +124,7 @@ extension ChunkReplicas {
             }
             guard slice.header.blocks == blocks else { throw .invalid(.invalid("blocks")) }
             self.instruments.received(storedBytes: slice.blocks.readableBytes)
-            // Nodes verify what they send: whatever the error, the bytes have changed in transit.
+            // Nodes verify blocks before sending them, so any error here means damage in transit.
             let content = await self.environment.threads.run { try? slice.content() }
             guard let content else { throw .invalid(.invalid("blocks damaged in transit")) }
             return .success(content)
@@ -134,7 +134,7 @@ extension ChunkReplicas {
         }
     }
 
-    /// Queues copies that primary replicas lack, now that an intact one is known to exist.
+    /// Queues repairs for primary replicas that lack the chunk, after a read found an intact copy.
     private func queueRepair(
         of chunk: ChunkName,
         missingAt nodes: [NodeID],

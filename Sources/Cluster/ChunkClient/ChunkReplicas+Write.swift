@@ -17,11 +17,11 @@ package enum ChunkTransfer: Sendable {
     case composeChunk(ComposeRequest)
 }
 
-/// Observes the replicas of one chunk, also after enough of them have it.
+/// Callbacks that report the writes of one chunk, including those that end after the quorum.
 struct ChunkObserver: Sendable {
-    /// A node has the chunk durably; the number is the stored bytes that it got from other nodes.
+    /// Called when a node has the chunk durably, with the stored bytes it fetched from other nodes.
     var stored: @Sendable (NodeID, UInt64) -> Void = { _, _ in }
-    /// No node is storing the chunk any more; called once, whatever happens.
+    /// Called exactly once, when all writes of the chunk have succeeded or failed.
     var finished: @Sendable () -> Void = {}
 }
 
@@ -34,7 +34,7 @@ extension ChunkReplicas {
         package var digest: [UInt8]?
         /// The nodes that have accepted a ``ManifestCreation``.
         package var acceptors: [NodeID] = []
-        /// Whether a primary replica was sent nothing.
+        /// Whether the chunk was not sent to one of its primary replicas.
         package var hasSkippedPrimary = false
     }
 
@@ -62,7 +62,7 @@ extension ChunkReplicas {
         _ observer: ChunkObserver
     ) async throws(ClusterError) -> Stored {
         let writes = WaitGroup(observer.finished)
-        // Until then further nodes may get the chunk.
+        // Keep the group open until this call returns, since it may start further writes.
         defer { writes.leave() }
         let layout = try self.layout(for: chunk)
         // Leaving nodes get no new chunks.
@@ -73,7 +73,7 @@ extension ChunkReplicas {
         #else
         let needed = min(storageClass.writeQuorum, copies)
         #endif
-        // Suspect nodes come last, and get nothing at first if the others are enough.
+        // Suspect nodes come last, and are skipped at first if the others form a write quorum.
         let (trusted, suspects) = self.health.split(candidates, asking: copies)
         var write = ChunkWrite(
             replicas: self,
@@ -88,8 +88,9 @@ extension ChunkReplicas {
         return try await write.run(first: max(needed, min(copies, trusted.count)))
     }
 
-    /// Ensures that enough replicas by the current layout have chunks that are stored already: each
-    /// verifies its copy, or pulls the chunk.
+    /// Ensures that already stored chunks have a write quorum under the current layout.
+    ///
+    /// Each replica verifies its copy, or pulls the chunk.
     ///
     /// - Throws: as ``store(_:as:_:)``; `cancelled` in a cancelled task.
     package func ensureReplicated(
@@ -118,7 +119,7 @@ extension ChunkReplicas {
         }
     }
 
-    /// Has one node store a chunk.
+    /// Sends one node the request to store a chunk.
     fileprivate func send(
         _ transfer: ChunkTransfer,
         of chunk: ChunkName,
@@ -164,8 +165,9 @@ extension ChunkReplicas {
 private struct ChunkWrite {
     typealias Event = ChunkReplicas.Event<ChunkReplicas.Stored>
 
-    /// Hedge delays after which further nodes get the chunk although none has replied: all may be
-    /// busy, and each handoff node adds work.
+    /// Number of hedge delays to wait before hedging if no node has replied yet.
+    ///
+    /// All nodes may be busy in that case, and each handoff node adds load.
     private static let delaysWithoutReply = 4
 
     let replicas: ChunkReplicas

@@ -11,7 +11,8 @@ package import StoreModel
 /// Both hedge requests: if a node is slow, another one gets the request as well
 /// (``HedgingPolicy``). Source: docs/protocol/content.md, "Repair".
 package final class ChunkReplicas: Sendable {
-    /// Layouts under which one request is sent: a quick change has two in a row.
+    /// Maximum number of layouts under which one request is tried; a quick layout change produces
+    /// two new layouts in a row.
     package static let layoutsMax = 4
 
     let caller: PeerCaller
@@ -76,7 +77,7 @@ package final class ChunkReplicas: Sendable {
 
     // MARK: - Requests
 
-    /// Sends a request to a node, and repeats it if the own layout was outdated.
+    /// Sends a request to a node, and repeats it if the local layout was outdated.
     ///
     /// Names of chunks do not depend on the layout, so the request stays valid.
     func request<Value: Sendable>(
@@ -127,7 +128,7 @@ package final class ChunkReplicas: Sendable {
         }
     }
 
-    /// Suspects the nodes that were slower than one that got the request later.
+    /// Marks the replying node as trusted, and pending nodes that were asked earlier as suspect.
     func record(_ reply: HedgingPolicy.Reply) {
         self.health.trust(reply.node)
         for node in reply.slower { self.health.suspect(node) }

@@ -16,8 +16,9 @@ package struct ChunkSettings: Sendable {
     package var pullRetryDelay: Duration = .milliseconds(500)
     /// Memory for the content of all uploads in flight, in bytes: 16 chunks.
     package var uploadBytes = 64 << 20
-    /// Bodies longer than this, in bytes, get their manifest with the first chunk (64 MiB): chunks
-    /// of an upload that takes hours need an owner.
+    /// Size above which a body's manifest is created before the body ends, in bytes (64 MiB).
+    ///
+    /// The chunks of an upload that takes hours need a manifest that owns them.
     package var openManifestBytes: UInt64 = 64 << 20
     /// Bodies up to this length, in bytes, travel in one message with their manifest (256 KiB).
     package var piggybackBytes = 256 << 10

@@ -22,7 +22,7 @@ package final class ChunkWrites: Sendable {
 
     func end() { self.stragglers.leave() }
 
-    /// All chunks, once no node is writing any of them.
+    /// Waits until all writes have ended, and returns the names of all chunks.
     ///
     /// - Precondition: no further write begins; called once.
     package func finished() async -> [ChunkName] {

@@ -26,13 +26,14 @@ package struct UploadedContent<Receipt: Sendable>: Sendable {
 /// gathered. All uploads of a coordinator share ``ChunkReplicas/uploads`` (backpressure): no body
 /// is read faster than the replicas store it.
 package struct ContentUpload<Receipt: Sendable>: Sendable {
-    /// Longest chunk, in bytes, that is encoded on the calling thread: that takes 7 us if it does
-    /// not compress and 130 us for text, a change of threads up to 80 us.
+    /// Maximum size of a chunk that is encoded on the calling thread, in bytes.
+    ///
+    /// Encoding takes 7 us if incompressible and 130 us for text; a thread hop takes up to 80 us.
     private static var encodedInlineBytes: Int { 64 << 10 }
 
-    /// How long a chunk waits for memory if others of its body are stored.
+    /// How long each chunk after the first of a body waits for memory.
     ///
-    /// Longer than the first one, whose upload is cheap to repeat, and no longer than clients wait.
+    /// This stays within client timeouts. The first chunk waits less, as a retry is then cheap.
     private static var memoryTimeout: Duration { .seconds(60) }
 
     private let replicas: ChunkReplicas
@@ -43,9 +44,9 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
     private let bytesMax: UInt64
     /// Creates the manifest before the body has ended, for long bodies.
     private let open: @Sendable () async throws(ClusterError) -> Void
-    /// The creation of the manifest of a short body; nil if it needs messages of its own.
+    /// Builds the manifest creation to piggyback on a short body's chunk; nil if impossible.
     private let creation: @Sendable ([SegmentRun]) -> ManifestCreation?
-    /// Gives the manifest its segments, while the last chunks are being stored.
+    /// Creates or seals the manifest with its segments, while the last chunks are being stored.
     private let finish:
         @Sendable ([SegmentRun], ManifestProgress) async throws(ClusterError) -> Receipt
     /// Records each chunk that nodes are storing.

@@ -36,8 +36,7 @@ package final class CopyProgress: Sendable {
 
     // MARK: - Recording
 
-    /// Records how the copy is made and what it has to do, and resets what an earlier plan has
-    /// done.
+    /// Records the copy's mode and total work, and resets the progress of any earlier attempt.
     package func plan(_ mode: CopyRequest.Mode, chunks: Int, bytes: UInt64) {
         self.state.withLock { state in
             state.report.mode = mode

@@ -5,7 +5,7 @@ package import StoreModel
 /// Source: docs/protocol/content.md, "One message for chunk and manifest".
 package struct ManifestCreation: Sendable {
     package let value: RegisterValue
-    /// Of the layout under which replicas may accept it.
+    /// The epoch of the layout under which replicas may accept the value.
     package let epoch: UInt64
 
     package init(_ value: RegisterValue, under epoch: UInt64) {
@@ -14,7 +14,7 @@ package struct ManifestCreation: Sendable {
     }
 }
 
-/// How far the manifest of a body is when its segments are known.
+/// The state of a body's manifest at the time when the body's segments are known.
 package enum ManifestProgress: Sendable {
     case absent
     /// It was created without segments.

@@ -40,15 +40,15 @@ package final class RepairQueue: Sendable {
         var known: Set<Copy> = []
         var repaired = 0
         var givenUp = 0
-        /// Copies that writes have left out were dropped from the queue.
+        /// Whether the queue has dropped a repair for a replica that a write missed.
         var isIncomplete = false
     }
 
-    /// Entries at once; further copies are left to repair rounds.
+    /// Maximum number of entries; further copies are left to the periodic repair rounds.
     package static let entriesMax = 4_096
     /// Attempts for one copy, with pauses of 2, 4, 8, 16 and 32 s.
     static let attemptsMax = 6
-    /// Delay before a copy is repaired that a write has left out: the write may still be in flight.
+    /// Delay before repairing a replica that a write missed, as the write may still be in flight.
     private static let writeDelay = Duration.seconds(1)
 
     private let time: any TimeSource
@@ -79,7 +79,7 @@ package final class RepairQueue: Sendable {
         }
     }
 
-    /// Whether copies that writes have left out were dropped from the queue since the last call.
+    /// Whether a repair for a replica that a write missed was dropped since the last call.
     package func takeIncomplete() -> Bool {
         self.state.withLock { state in
             defer { state.isIncomplete = false }
@@ -118,7 +118,7 @@ package final class RepairQueue: Sendable {
         let now = self.time.now
         return self.state.withLock { state in
             if isRepaired { state.repaired += 1 }
-            // Removed in the meantime.
+            // The entry was removed while its repair was running.
             guard state.known.contains(entry.copy) else { return false }
             guard retry, entry.attempts + 1 < Self.attemptsMax else {
                 if retry {

@@ -11,7 +11,7 @@ import Synchronization
 /// answered nothing for one hedge delay, and then no ping for ``pingTimeout``. The node is suspect
 /// from then on, and gets few chunks.
 final class StragglerWrites: Sendable {
-    /// The ping arrives after everything that is on its way to the node.
+    /// Timeout of the ping, which has to wait behind all data already sent to the node.
     private static let pingTimeout = Duration.seconds(1)
 
     private let caller: PeerCaller
@@ -44,7 +44,7 @@ final class StragglerWrites: Sendable {
             return doubtful[node]?.count == 1
         }
         guard isFirst else { return }
-        // Decides about the writes of other requests, too.
+        // The ping serves the writes of other requests too, so it runs without a request context.
         RequestContext.$current.withValue(nil) {
             _ = self.environment.background.run { await self.ping(node) }
         }

@@ -29,7 +29,7 @@ package final class Coordinator: Sendable {
     package let receiver: ChangeReceiver
     let operations: ClientOperations
 
-    /// Composes a coordinator for the own node of `network`.
+    /// Composes a coordinator for the local node of `network`.
     ///
     /// `local` is that node, whose rows are accessed directly. `inFlightOperations` is where it
     /// answers from when another one requests what is in flight here. `makeLogger` creates the

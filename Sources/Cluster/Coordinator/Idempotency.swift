@@ -8,11 +8,13 @@ import Register
 import Runtime
 import StoreModel
 
-/// Idempotent writes: derives the keys of requests, and finds first tries outside of changes.
+/// Makes writes idempotent: derives the idempotency key of a request, and looks up its first try if
+/// a retry is refused before it reaches the register.
 ///
-/// The changes themselves compare and record the keys. Source: docs/protocol/idempotency.md.
+/// Otherwise the register changes compare and record the idempotency keys. Source:
+/// docs/protocol/idempotency.md.
 final class Idempotency: Sendable {
-    /// The raw values are part of the keys, and labels of the metric.
+    /// An idempotent operation; its raw value is hashed into the key and used as a metric label.
     enum Operation: String {
         case put = "PutObject"
         case copy = "CopyObject"
@@ -26,7 +28,7 @@ final class Idempotency: Sendable {
     struct FirstTry {
         let request: RecentRequest
         let location: ObjectLocation
-        /// The version of its answer.
+        /// The version that the response to this try reported.
         let version: Version
     }
 
@@ -38,7 +40,9 @@ final class Idempotency: Sendable {
         self.local = local
     }
 
-    /// This try of a request; `parameters` writes what distinguishes it from others with its token.
+    /// Derives the idempotency key for this try of a request.
+    ///
+    /// `parameters` encodes what distinguishes the request from others with the same token.
     ///
     /// - Returns: nil without a token.
     func attempt(
@@ -75,11 +79,12 @@ final class Idempotency: Sendable {
         return Self.word(Digest.sha256(of: writer.bytes)[0..<8])
     }
 
-    /// Searches the first try of a request that was refused before its change was evaluated.
+    /// Looks up the first try of a request that was refused before its change was evaluated.
     ///
-    /// The first try, or a later write, may be the very reason: the source of a rename is gone.
+    /// The first try, or a later write, may have caused the refusal: for example, a retried rename
+    /// finds that its source is gone.
     ///
-    /// - Throws: `refusal` if there is none; the error of the read if that is not known.
+    /// - Throws: `refusal` if no earlier try has taken effect; the lookup's error if that fails.
     func firstTry(
         of attempt: RequestTry?,
         at name: ObjectName,
@@ -127,7 +132,7 @@ extension ByteWriter {
 }
 
 extension Version {
-    /// The version in the answer of a first try, which may be deleted by now.
+    /// Reconstructs the version that a first try reported, which may have been deleted since.
     ///
     /// Size, metadata and checksums are those of `other` if it has the same ETag, otherwise empty.
     init(answering first: RecentRequest, like other: Version?) {
@@ -148,7 +153,7 @@ extension Version {
 }
 
 extension ClusterError.Code {
-    /// Whether the error is final for clients, and may follow an earlier try that succeeded.
+    /// Whether clients do not retry this error, although an earlier try may have succeeded.
     fileprivate var dependsOnObjects: Bool {
         switch self {
         case .objectNotFound, .versionNotFound, .versionIsMarker, .sourceBucketNotFound,

@@ -28,7 +28,7 @@ package final class Maintenance: Sendable {
     package let uploads: UploadCleaner
     private let context: MaintenanceContext
 
-    /// `local` is the own node; `logger` writes nothing by default.
+    /// `local` is the local node; `logger` writes nothing by default.
     package init(
         manifests: ManifestStore,
         local: any LocalStorage,

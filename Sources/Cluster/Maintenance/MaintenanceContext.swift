@@ -10,7 +10,7 @@ import StoreModel
 /// What all parts of ``Maintenance`` share.
 struct MaintenanceContext: Sendable {
     let manifests: ManifestStore
-    /// The rows and chunks of the own node.
+    /// The rows and chunks of the local node.
     let local: any LocalStorage
     let settings: MaintenanceSettings
     let logger: Logger
@@ -34,7 +34,7 @@ extension MaintenancePart {
     /// Longest wait for another node to store, send or pull one chunk.
     var chunkTimeout: Duration { self.context.manifests.chunks.settings.chunkTimeout }
 
-    /// A page of the own node's rows; nil if it cannot read them now.
+    /// A page of the local node's rows; nil if it cannot read them now.
     func ownRows(_ scan: ScanRequest) async -> ScanPage? {
         await self.logger.attempt("read own rows") { try await self.local.scan(scan) }
     }

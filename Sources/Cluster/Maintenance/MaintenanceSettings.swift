@@ -17,7 +17,7 @@ package struct MaintenanceSettings: Sendable {
     package var compaction = CompactionThresholds()
     /// Pause between two comparisons of new tombstones, and their least age.
     package var settlingInterval: Duration = .seconds(1)
-    /// Pause between two comparisons of the own rows with those of other replicas.
+    /// Pause between two comparisons of the local rows with those of other replicas.
     package var antiEntropyInterval: Duration = .seconds(3_600)
     /// Pause between two searches of all own rows for damage.
     package var scrubInterval: Duration = .seconds(86_400)

@@ -55,7 +55,7 @@ package struct ManifestReference: Sendable {
 
     /// The content of a version with this reference.
     ///
-    /// Of many segments the version has the digest only (``VersionContent``).
+    /// If there are many segments, the version stores only their digest (``VersionContent``).
     package func content(_ segments: [SegmentRun]) -> VersionContent {
         .manifest(
             self.manifest,

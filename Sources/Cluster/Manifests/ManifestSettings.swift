@@ -6,7 +6,7 @@ package import Runtime
 
 /// Bounds of manifests, with defaults for production.
 package struct ManifestSettings: Sendable {
-    /// References of versions to one manifest; further ones go to a child.
+    /// Maximum number of versions that reference one manifest; further ones reference a child.
     ///
     /// Only tests and the simulation lower it.
     package var versionReferences = Limit.versionReferences

@@ -8,18 +8,18 @@ package import StoreModel
 
 /// Children of full manifests.
 ///
-/// A manifest has a limited number of references. A child has the same segments and room for more;
-/// it references its parent as long as it is referenced. Source: docs/protocol/content.md,
-/// "Children".
+/// A manifest holds a limited number of references. A child has the same segments and accepts
+/// further references; it references its parent as long as it is referenced itself. Source:
+/// docs/protocol/content.md, "Children".
 extension ManifestStore {
-    /// Levels of children that are searched, at most.
+    /// Maximum depth of the search for a child manifest that is not full.
     ///
-    /// Each level has room for 32 times as many copies.
+    /// Each level holds 32 times as many references as the level above it.
     private static let levelsMax = 8
 
     /// References content: its manifest, or a child if that is full.
     ///
-    /// - Returns: the reference; nil if the content is gone, or is not what it was.
+    /// - Returns: the reference; nil if the content is gone, or the manifest has other segments.
     /// - Throws: `busy` if all levels are full.
     package func addReference(
         to content: SharedContent,
@@ -52,7 +52,7 @@ extension ManifestStore {
     package enum ChildOutcome: Sendable {
         case added(ManifestReference)
         case gone
-        /// The parent has no room for another child, and this one, the newest, is full.
+        /// The parent cannot take another child, and `child`, its newest one, is full.
         case full(child: ManifestID)
     }
 
@@ -89,8 +89,8 @@ extension ManifestStore {
     /// Creates a child with its first reference, and adds the child's reference to the parent at
     /// the same time.
     ///
-    /// Either may fail or arrive late: no version names a child without a reference to its parent,
-    /// and the reference of a child that does not exist is an orphan.
+    /// Either step may safely fail or arrive late. No version names a child until both have
+    /// succeeded, and a reference whose child does not exist is removed as an orphan.
     package func createChild(
         of parent: ManifestID,
         _ content: SharedContent,
@@ -137,7 +137,7 @@ extension ManifestStore {
 
     /// All segments of content; nil if it is gone.
     ///
-    /// Versions do not have long lists (``VersionContent``).
+    /// A version omits a long segment list (``VersionContent``), which is then read from `parent`.
     private func segments(
         of content: SharedContent,
         at parent: ManifestID

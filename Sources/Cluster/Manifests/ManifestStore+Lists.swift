@@ -5,9 +5,9 @@ import Placement
 import Register
 package import StoreModel
 
-/// Lists that versions do not have themselves: long lists of segments, and parts.
+/// Reads the lists that only the manifest stores, not the version: long segment lists, and parts.
 extension ManifestStore {
-    /// The segments of a version with a manifest; they have exactly its size.
+    /// Returns the segments of a version with a manifest, and checks that they add up to its size.
     ///
     /// - Throws: `dataUnavailable` if no replica returns the list, and `internalError` if the list
     ///   has another length than the version.

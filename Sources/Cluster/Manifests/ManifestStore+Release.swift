@@ -9,15 +9,15 @@ import Runtime
 package import StoreModel
 
 extension ManifestStore {
-    /// Attempts to release a reference with evidence: a late retry may raise its ceiling once.
+    /// Maximum attempts to release an abandoned reference; a late retry may raise its ceiling once.
     private static let releasesMax = 2
     /// Borrowed manifests that one deletion releases at the same time.
     private static let parallelBorrows = 16
 
     /// Releases a reference; the last one deletes the manifest (rule R6).
     ///
-    /// `sparesConfirmed`: see ``ReleaseChange``. With `leavesChunks` those of a deleted manifest
-    /// are left to garbage collection, unless it borrows from others.
+    /// For `sparesConfirmed` see ``ReleaseChange``. With `leavesChunks`, the chunks of a deleted
+    /// manifest are left to garbage collection, unless the manifest borrows from others.
     ///
     /// - Returns: nil if the reference is gone; its ceiling if it stays, because that is not below
     ///   the fence.
@@ -132,7 +132,7 @@ extension ManifestStore {
         await self.abandon(reference, generation: target.bucket.generation)
     }
 
-    /// The same, for an operation on a bucket of this generation.
+    /// Releases the reference of an operation that had no effect, given its bucket's generation.
     package func abandon(_ reference: ManifestReference, generation: UInt64) async {
         guard let (key, entry) = reference.owner.entry else { return }
         await self.environment.failpoint(.discard)
@@ -140,8 +140,8 @@ extension ManifestStore {
         for _ in 0..<Self.releasesMax {
             let kept = await self.bestEffort("release reference", reference.manifest) {
                 () throws(ClusterError) -> Ballot? in
-                // Evidence (rule R4): a value chosen at a ballot above the ceiling that does not
-                // name the manifest.
+                // A release needs evidence (rule R4): a value that is chosen at a ballot above the
+                // ceiling and does not name the manifest.
                 let state = try await self.recommit(key, generation, above: above)
                 let isNamed = try decoding {
                     try state.value.names(reference.manifest, entry: entry)

@@ -18,8 +18,8 @@ extension ManifestStore {
     /// Adds a temporary reference to content that is about to be copied, so that it stays when its
     /// version is deleted.
     ///
-    /// The ceiling is a ballot of this node: by it orphan searches find the node that knows whether
-    /// the copy is in flight.
+    /// The ceiling is a ballot of this node, so orphan searches can tell which node to ask whether
+    /// the copy is still in flight.
     ///
     /// - Returns: nil if the content is gone; otherwise the caller releases it: ``release(_:)``.
     package func protect(_ content: SharedContent, for target: ObjectLocation)
@@ -55,7 +55,7 @@ extension ManifestStore {
         self.end([.version(temporary.versionID)])
         let reference = temporary.reference
         self.environment.background.run {
-            // No version has this id, so any ballot above the ceiling is evidence.
+            // No version will ever have this id, so any ballot above the ceiling is a valid fence.
             let fence = self.metadata.ballots.ballot(above: reference.ceiling, for: temporary.key)
             await self.bestEffort("release temporary reference", reference.manifest) {
                 () throws(ClusterError) in

@@ -25,7 +25,7 @@ extension ManifestStore {
         )
     }
 
-    /// Has orphan searches skip operations, until ``end(_:)``.
+    /// Registers operations as in flight, so that orphan searches skip them until ``end(_:)``.
     package func begin(_ operations: [InFlightOperation]) {
         for operation in operations { self.inFlightOperations.begin(operation) }
     }
@@ -106,17 +106,17 @@ extension ManifestStore {
     /// Layout changes during one upload, at most.
     private static let layoutChangesMax = 20
 
-    /// Ensures that chunks are replicated although the layout has changed while they were stored:
-    /// nodes whose copies counted may have left since.
+    /// Restores the write quorum of chunks if the layout changed while they were being stored,
+    /// since nodes that counted toward the quorum may have left.
     ///
-    /// Call it once the chunks are durable and what lists them is chosen. Sends no message unless
-    /// the layout has changed. Source: docs/protocol/layout.md, "Migrating content".
+    /// Call it once the chunks are durable and the record that lists them is chosen. It sends no
+    /// message unless the layout has changed. Source: docs/protocol/layout.md, "Migrating content".
     ///
     /// - Parameters:
     ///   - segments: runs of the operation's own manifest.
     ///   - storageClass: that of the manifest.
     ///   - epoch: that of the layout before the first chunk was stored.
-    /// - Returns: the epoch of the layout by which enough nodes have the chunks.
+    /// - Returns: the epoch of the layout under which enough nodes have the chunks.
     /// - Throws: as a write of chunks; `busy` if the layout keeps changing.
     @discardableResult
     package func ensureReplicated(
@@ -140,9 +140,9 @@ extension ManifestStore {
 
     /// Deletes what a failed operation has stored under a manifest that no version will name.
     ///
-    /// In the background, once `stragglers` returns: only the orphan search would find chunks that
-    /// arrive later. If the manifest exists, its reference is released; otherwise its creation is
-    /// prevented first (rule R7).
+    /// The cleanup runs in the background after `stragglers` returns, because only the orphan
+    /// search would find chunks that arrive later. If the manifest exists, its reference is
+    /// released; otherwise its creation is prevented first (rule R7).
     package func discard(
         _ writer: ManifestWriter,
         after stragglers: @escaping @Sendable () async -> Void = {}

@@ -71,9 +71,9 @@ package final class ManifestStore: Sendable {
 extension ManifestStore {
     /// Creates a manifest with its first reference.
     ///
-    /// Only the accept at the creation ballot creates. If its outcome is unknown,
-    /// ``preventCreation(_:)`` decides: it completes a creation that a minority has, or prevents
-    /// it.
+    /// Only an accept at the creation ballot can create a manifest. If its outcome is unknown,
+    /// ``preventCreation(_:)`` either completes a creation that a minority has accepted, or
+    /// prevents it.
     ///
     /// - Throws: `quorumUnavailable` or `busy`: the manifest cannot be used.
     package func create(_ manifest: ManifestID, _ record: ManifestRecord) async throws(ClusterError)
@@ -212,7 +212,7 @@ extension ManifestStore {
         return try await self.change(manifest, change).outcome
     }
 
-    /// Records references whose owners were found in a chosen record.
+    /// Marks references as confirmed, after their owners were found in a chosen record.
     package func confirm(_ manifest: ManifestID, _ owners: [ReferenceOwner])
         async throws(ClusterError)
     {

@@ -12,7 +12,7 @@ package struct ManifestWriter: Sendable {
     /// The new version.
     package let versionID: VersionID
 
-    /// The names by which other nodes know the operation.
+    /// The ids under which orphan searches ask whether the operation is still in flight.
     package var inFlightOperations: [InFlightOperation] {
         [.version(self.versionID), .manifest(self.manifest)]
     }

@@ -5,19 +5,19 @@ package struct ReferenceRequest: Sendable {
     package let reference: Reference
     /// Where a child manifest is created if the existing ones are full.
     let partition: PartitionID
-    /// Of the version's bucket; 0 for an upload.
+    /// The generation of the version's bucket; 0 for an upload.
     package let generation: UInt64
 
     package var ceiling: Ballot { self.reference.ceiling }
 
-    /// For a version in the register `key`.
+    /// Requests a reference for a version in the register `key`.
     package init(key: RegisterKey, versionID: VersionID, ceiling: Ballot, generation: UInt64) {
         self.reference = Reference(owner: .version(key, versionID), ceiling: ceiling)
         self.partition = key.partition
         self.generation = generation
     }
 
-    /// For the parts of an upload, which all belong to this manifest.
+    /// Requests a reference for the parts of an upload, which all belong to `manifest`.
     package init(upload manifest: ManifestID) {
         self.reference = Reference(owner: .manifest(manifest), ceiling: Reference.uploadCeiling)
         self.partition = manifest.partition

@@ -9,9 +9,9 @@ struct ManifestLists: Sendable {
     let parts: PartList?
 }
 
-/// Cache of what manifests list and versions do not: segments if there are many, and parts.
+/// Caches the lists that only manifests store, not versions: long segment lists, and parts.
 ///
-/// A list never changes, so one with the right digest is the right one.
+/// Lists are immutable and identified by their digest, so entries need no invalidation.
 final class SegmentListCache: Sendable {
     private struct Name: Hashable {
         let manifest: ManifestID
@@ -20,7 +20,7 @@ final class SegmentListCache: Sendable {
 
     private static let listsMax = 16_384
 
-    /// Runs and parts of all lists, 26 to 90 bytes each: some 8 MiB.
+    /// Maximum total of cached runs and parts: about 8 MiB, at 26 to 90 bytes each.
     private static let entriesMax = 8 << 20 / 40
 
     private let cache = Mutex(

@@ -1,6 +1,6 @@
 package import StoreModel
 
-/// Content that has a manifest, as a version that names it describes it.
+/// Describes content that is stored under a manifest, using the fields of a version that names it.
 package struct SharedContent: Sendable {
     package let manifest: ManifestID
     package let storageClass: StorageClass

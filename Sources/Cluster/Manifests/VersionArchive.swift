@@ -14,7 +14,7 @@ import Synchronization
 /// Pages never change, so a result is that of the instant at which the record was read, and cached
 /// pages need no invalidation. Source: docs/protocol/archive.md.
 package final class VersionArchive: Sendable {
-    /// Records of one operation whose pages a compaction may replace before they are used.
+    /// Maximum attempts of one operation; it retries if a compaction replaces the pages it needs.
     private static let attemptsMax = 10
     /// Times that a search is repeated with further pages: usually once for each level.
     private static let searchesMax = 1_000
@@ -61,7 +61,7 @@ package final class VersionArchive: Sendable {
         _ terms: WriteTerms,
         making make: (BucketRecord) -> Change
     ) async throws(ClusterError) -> Change.Outcome {
-        // No ceiling lies above it, so a trial reaches all the pages that the change needs.
+        // No ceiling exceeds this ballot, so a dry run with it visits all pages the change needs.
         let highest = Ballot(round: Ballot.highestRound, node: .max, incarnation: 0, sequence: 0)
         var (pages, bucket) = (PageSet(), target.bucket)
         for _ in 0..<Self.attemptsMax {
@@ -77,7 +77,7 @@ package final class VersionArchive: Sendable {
             let change = make(bucket)
             do throws(ClusterError) {
                 pages = try await self.withPages(of: target.key) { pages in
-                    // The change itself reports errors.
+                    // The dry run ignores errors, because the real change reports them.
                     _ = try? change.apply(to: value, ballot: highest, pages: &pages)
                     return pages
                 }

@@ -7,11 +7,11 @@ import Runtime
 import StoreModel
 import Synchronization
 
-/// Measures the clock skew of the own node against the other members.
+/// Measures the clock skew of the local node against the other members.
 ///
 /// Correctness does not depend on clocks, but signatures do: a node whose clock is 15 minutes off
 /// refuses every client. Each member's clock is read over one round trip, and then extrapolated by
-/// the own monotonic clock, so that a member which is down still counts.
+/// the local monotonic clock, so that a member which is down still counts.
 /// Source: Cristian, "Probabilistic clock synchronization", 1989.
 package final class ClockMonitor: Sendable {
     package static let interval = Duration.seconds(5)
@@ -78,7 +78,7 @@ package final class ClockMonitor: Sendable {
         let microseconds = await self.logger.attempt("read the clock of \(node.short)") {
             try await self.metadata.caller.clock(of: node, within: Self.timeout)
         }
-        // The own process may have been paused.
+        // The local process may have been paused.
         let roundTrip = self.time.now.elapsed(since: sent)
         guard let microseconds, roundTrip <= Self.timeout else { return nil }
         return Reading(seconds: Double(microseconds) / 1e6, at: sent.advanced(by: roundTrip / 2))

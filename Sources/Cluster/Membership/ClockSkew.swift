@@ -1,4 +1,4 @@
-/// How far the own wall clock is from the median of all members' clocks.
+/// How far the local wall clock is from the median of all members' clocks.
 ///
 /// So a minority of wrong clocks affects only its own nodes. A skew is excessive only while a node
 /// near the median is up: clocks alone do not make a whole cluster unready.
@@ -17,7 +17,7 @@ package struct ClockSkew: Hashable, Sendable {
     /// Skew above which a node is not ready, in seconds: a third of what signatures tolerate.
     static let excessiveSeconds = 300.0
 
-    /// Positive if the own clock is ahead.
+    /// Positive if the local clock is ahead.
     package let seconds: Double
     /// From the earliest of all clocks to the latest.
     package let spreadSeconds: Double
@@ -25,7 +25,7 @@ package struct ClockSkew: Hashable, Sendable {
 
     package var wholeSeconds: Int64 { Int64(self.seconds.rounded()) }
 
-    /// `up` and `down`: seconds by which the own clock is ahead of those of other members, which
+    /// `up` and `down`: seconds by which the local clock is ahead of those of other members, which
     /// have just responded or not.
     ///
     /// The level of `last` ends only a tenth below its bound, so that it does not flap.

@@ -45,7 +45,7 @@ package final class LayoutChangeLog: Sendable {
         self.time = time
     }
 
-    /// Records the layout of the own node; logs a line if it is newer than the last one.
+    /// Records the layout of the local node; logs a line if it is newer than the last one.
     package func record(_ layout: Layout) {
         let now = self.time.now
         let previous: State? = self.state.withLock { state in

@@ -81,7 +81,7 @@ extension Membership {
         return changed.outcome
     }
 
-    /// Waits until enough other members have recorded the incarnation of the own node.
+    /// Waits until enough other members have recorded the incarnation of the local node.
     ///
     /// Before that the incarnation may be an earlier one, and ballots with it would not be unique.
     private func waitUntilConfirmed(_ seeds: [String], _ connector: any SeedConnector)

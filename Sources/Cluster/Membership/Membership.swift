@@ -20,7 +20,7 @@ package final class Membership: Sendable {
     let environment: Environment
     let metadata: MetadataClient
     let chunks: ChunkReplicas
-    /// The rows and the layout of the own node.
+    /// The rows and the layout of the local node.
     let local: any LocalStorage
     let repair: ChunkRepair
     let antiEntropy: AntiEntropy
@@ -29,7 +29,7 @@ package final class Membership: Sendable {
     let log: LayoutChangeLog
     package let clocks: ClockMonitor
 
-    /// `local` is the own node; `logger` writes nothing by default.
+    /// `local` is the local node; `logger` writes nothing by default.
     package init(
         manifests: ManifestStore,
         local: any LocalStorage,
@@ -60,7 +60,7 @@ package final class Membership: Sendable {
         ]
     }
 
-    /// Pause between two checks of the own node's layout.
+    /// Pause between two checks of the local node's layout.
     static let formationPause = Duration.milliseconds(250)
 
     /// Whether the present layout includes this node.
@@ -88,7 +88,7 @@ package final class Membership: Sendable {
         throw ClusterError(.notReady, "join the cluster")
     }
 
-    /// Switches the own node to a newer layout, durably, and sends it to the other members.
+    /// Switches the local node to a newer layout, durably, and sends it to the other members.
     func adopt(_ layout: LayoutRecord) async {
         let previous = self.metadata.layouts.layout?.members ?? []
         do throws(PeerCallError) { try await self.local.adopt(layout) } catch {
@@ -114,7 +114,7 @@ package final class Membership: Sendable {
         }
     }
 
-    /// Logs the own node's layout if it is new.
+    /// Logs the local node's layout if it is new.
     func recordLayout() {
         if let layout = self.metadata.layouts.layout { self.log.record(layout) }
     }

@@ -94,7 +94,7 @@ package final class MetadataClient: Sendable {
         } catch { throw ClusterError(error) }
     }
 
-    /// The same, with the register's own error.
+    /// Reads one register like ``read(_:generation:)``, but throws `RegisterError`.
     func readRegister(
         _ key: RegisterKey,
         generation: UInt64

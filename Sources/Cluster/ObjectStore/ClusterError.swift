@@ -115,10 +115,10 @@ package struct ClusterError: Error, Sendable, CustomStringConvertible {
         }
     }
 
-    /// The same error for an operation that fails after its change was chosen.
+    /// This error as reported by an operation that fails after its change was chosen.
     ///
-    /// `outcomeUnknown` in place of codes that say that nothing was written. If the upload or the
-    /// bucket is deleted, so is what was written.
+    /// `outcomeUnknown` replaces codes that say that nothing was written. `uploadNotFound` and
+    /// `bucketNotFound` stay, because what was written is deleted with the upload or the bucket.
     package var afterWrite: ClusterError {
         switch self.code {
         case .uploadNotFound, .bucketNotFound, .outcomeUnknown, .internalError: self

@@ -28,7 +28,7 @@ package struct SalvageLoss: Hashable, Sendable {
     package enum Reason: Hashable, Sendable {
         /// No directory has an intact copy of a chunk of this version.
         case content(VersionName)
-        /// The same for the null version, but an earlier one takes its place.
+        /// The null version's content is lost, and an earlier null version takes its place.
         case replacedByOlder(HybridTime)
         /// The record of the key is damaged in all directories.
         case record

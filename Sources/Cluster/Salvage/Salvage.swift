@@ -104,7 +104,7 @@ package struct Salvage: Sendable {
         return SalvagedBody(version.segments, inline: inline, in: self)
     }
 
-    /// The same for some chunks.
+    /// The content of a run of chunks; it throws ``MissingContent`` at a chunk with no intact copy.
     func body(of run: SegmentRun) -> any BodySource { SalvagedBody([run], inline: [], in: self) }
 
     /// The records of a manifest in all directories, newest first.

@@ -18,7 +18,7 @@ extension RegisterValue? {
 }
 
 extension ChangeDecision {
-    /// The same decision; a write also records the request, if any, and removes expired ones.
+    /// Returns this decision; a write also records `request`, if any, and removes expired requests.
     func recording(
         _ request: RecentRequest?,
         after value: RegisterValue?,

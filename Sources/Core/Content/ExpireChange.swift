@@ -7,7 +7,7 @@ package import StoreModel
 /// The rules are evaluated on the record that the change finds, not on an earlier read: newer
 /// writes have their own age. Idempotent. Source: docs/protocol/content.md, "Lifecycle rules".
 package struct ExpireChange: PagedChange {
-    /// Most versions removed by one change: the garbage list keeps room for clients.
+    /// Maximum number of versions removed by one change: the garbage list keeps room for clients.
     package static let entriesMax = 200
 
     /// The number of removed or hidden entries.

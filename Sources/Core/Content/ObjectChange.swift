@@ -19,7 +19,7 @@ package struct PutChange: RegisterChange {
         package enum Kind: Hashable, Sendable {
             /// With other content it is another request.
             case put
-            /// The same request even if its source has changed between two tries.
+            /// A copy, whose retry counts as the same request even if the source has changed.
             case copy(source: VersionName?)
         }
 
@@ -202,8 +202,8 @@ extension ObjectRecord {
         self.decision(self.body, outcome)
     }
 
-    /// The same for a change that makes the record longer: if it would exceed `bytesMax`, nothing
-    /// is written and the outcome is `refusal`.
+    /// The decision to write a record that has grown; if it would exceed `bytesMax`, nothing is
+    /// written and the outcome is `refusal`.
     func decision<Outcome>(
         _ outcome: Outcome,
         orIfTooLong refusal: Outcome,

@@ -98,7 +98,7 @@ package final class Layout: Hashable, Sendable {
             || self.record.old?[partition].contains(index) == true
     }
 
-    /// The same for a node's id.
+    /// Whether the node with this id is a replica of a partition, in the old or new replica set.
     func hasReplica(_ node: NodeID, of partition: PartitionID) -> Bool {
         let isNode = { (index: UInt16) in self.record.nodes[Int(index)].id == node }
         return self.record.sets[partition].contains(where: isNode)

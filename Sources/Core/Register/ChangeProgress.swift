@@ -12,7 +12,7 @@ import StoreModel
 ///
 /// Source: docs/protocol/registers.md, "Changes".
 struct ChangeProgress<Change: RegisterChange> {
-    /// Most accepts of one operation that are remembered; no further one is sent.
+    /// Maximum number of accepts of one operation that are remembered; no further one is sent.
     static var attemptsMax: Int { 1_000 }
 
     /// An accept that was sent with the operation's effect.

@@ -7,7 +7,7 @@ package import StoreModel
 /// together, one after the other, or not at all. Only their proposer knows the outcome of each.
 /// Source: docs/protocol/registers.md, "Combined changes".
 package struct CombinedChange: RegisterChange {
-    /// Most changes in one proposal.
+    /// Maximum number of changes in one proposal.
     ///
     /// Each usually decodes and encodes a few kilobytes.
     package static let countMax = Limit.recentRequests
@@ -35,7 +35,7 @@ package struct CombinedChange: RegisterChange {
         self.changes = changes
     }
 
-    /// The same without some of the changes; the others keep their indices in the outcome.
+    /// Returns a copy without the given changes; the others keep their indices in the outcome.
     package func without(_ indices: Set<Int>) -> CombinedChange {
         assert(
             indices.allSatisfy { self.changes.indices.contains($0) },

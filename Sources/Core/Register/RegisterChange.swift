@@ -37,7 +37,7 @@ package enum ChangeDecision<Outcome: Sendable>: Sendable {
     /// Try again above this ballot, for example the ceiling of a reference that the change drops.
     case retry(above: Ballot)
 
-    /// The same decision with another outcome.
+    /// Returns this decision with its outcome transformed.
     package func map<Other>(_ transform: (Outcome) -> Other) -> ChangeDecision<Other> {
         switch self {
         case .write(let body, let hasGarbage, let nextAbove, let requests, let outcome):
@@ -149,7 +149,7 @@ package struct PreparedBallot: Hashable, Sendable {
         self.group = group
     }
 
-    /// The same for a later operation: not fresh any more.
+    /// This ballot marked as not fresh, for use by a later operation.
     package var asCached: PreparedBallot {
         PreparedBallot(
             ballot: self.ballot,

@@ -265,8 +265,8 @@ extension RegisterProposer {
         return nil
     }
 
-    /// Most reads after a lost accept, until the other proposers have committed a value: within a
-    /// third of a second if reads are quick.
+    /// Maximum number of reads after a lost accept, until the other proposers have committed a
+    /// value: within a third of a second if reads are quick.
     private static var resolvingReadsMax: Int { 48 }
 
     /// Reads in a row without a new ballot after which the operation continues.

@@ -4,10 +4,10 @@ extension RegisterProposer {
     /// Timeout for further replies after a majority has replied to a read with different ballots.
     static var readStragglerTimeout: Duration { .milliseconds(3) }
 
-    /// The same for repeated reads, which need the remaining replicas.
+    /// Timeout for further replies in a repeated read, which needs the remaining replicas.
     private static var rereadStragglerTimeout: Duration { .milliseconds(100) }
 
-    /// Most attempts of a read before it recommits, as long as they find new ballots.
+    /// Maximum number of attempts of a read before it recommits, as long as they find new ballots.
     private static var readAttemptsMax: Int { 12 }
 
     /// How long a read may continue without a majority, unless its first round takes longer.

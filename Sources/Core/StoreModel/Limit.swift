@@ -11,7 +11,7 @@ package enum Limit {
     /// Size of a block, the unit of compression and checksums in a chunk, in bytes of content (128
     /// KiB).
     package static let blockBytes = 128 << 10
-    /// Most blocks in one chunk: ``chunkBytes`` ÷ ``blockBytes`` = 32.
+    /// Maximum number of blocks in one chunk: ``chunkBytes`` ÷ ``blockBytes`` = 32.
     package static let chunkBlocks = chunkBytes / blockBytes
     /// Largest content stored inline in a version, in bytes (16 KiB).
     package static let inlineBytes = 16 << 10

@@ -41,7 +41,7 @@ package struct ChunkPiece: Hashable, Sendable, BinaryRecord {
 ///         source chunk name | first byte u32 | byte behind the last u32
 ///         | sources: u32 count, node ids
 package struct ComposeRequest: Hashable, Sendable, BinaryRecord {
-    /// Most pieces of one chunk.
+    /// Maximum number of pieces of one chunk.
     package static let piecesMax = 64
 
     package let target: ChunkName

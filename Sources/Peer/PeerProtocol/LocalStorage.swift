@@ -1,7 +1,7 @@
 package import Register
 package import StoreModel
 
-/// Direct access to the rows and chunks of the own node, for maintenance and for its registers.
+/// Direct access to the rows and chunks of the local node, for maintenance and for its registers.
 ///
 /// Garbage collection, repair, anti-entropy and layout change recovery read local rows and chunks
 /// all the time. Here no message is encoded or decoded; everything else is as for a request of
@@ -11,7 +11,7 @@ package import StoreModel
 /// ``perform(_:under:)`` executes all requests, so that tests can wrap a node. Callers use the
 /// typed functions below.
 package protocol LocalStorage: Sendable {
-    /// The own node.
+    /// The local node.
     var id: NodeID { get }
 
     /// The format that all members are known to read; never decreases, also across restarts.
@@ -20,7 +20,7 @@ package protocol LocalStorage: Sendable {
     /// When all rows were last read for damage; nil after a crash, until they are.
     var rowsScrubbed: HybridTime? { get }
 
-    /// The least generation of a bucket that the own node accepts; 0 without a fence.
+    /// The least generation of a bucket that the local node accepts; 0 without a fence.
     func fence(of bucket: BucketID) -> UInt64
 
     /// Whether the disks of a replica set allow new data, by the heartbeats of its nodes.
@@ -39,7 +39,7 @@ package protocol LocalStorage: Sendable {
     /// - Returns: the number of rows that still had these ballots.
     func settle(_ tombstones: [RowBallot], under epoch: UInt64) async throws(PeerCallError) -> Int
 
-    /// Executes one request on the own node.
+    /// Executes one request on the local node.
     ///
     /// - Parameters:
     ///   - request: What to do, as another node would request it.
@@ -72,7 +72,7 @@ extension LocalStorage {
         }
     }
 
-    /// Executes a register request on the own replica.
+    /// Executes a register request on the local replica.
     package func register(
         _ key: RegisterKey,
         _ request: RegisterRequest,
@@ -92,7 +92,7 @@ extension LocalStorage {
         }
     }
 
-    /// One page of rows with the ballots that the own replica has accepted.
+    /// One page of rows with the ballots that the local replica has accepted.
     package func ballots(_ request: BallotRequest) async throws(PeerCallError) -> BallotPage {
         try await self.reply(to: .ballots(request)) { reply in
             if case .ballots(let page) = reply { page } else { nil }

@@ -9,7 +9,7 @@ package import StoreModel
 package struct HeldRowsRequest: Hashable, Sendable, BinaryRecord {
     /// Rows of one request.
     package static let keysMax = 1_000
-    /// Most bytes of one reply, and of the rows of one ``InstallRequest``, but for the last row.
+    /// Maximum bytes of one reply, and of the rows of one ``InstallRequest``, but for the last row.
     package static let pageBytes = 2 << 20
 
     package let partition: PartitionID

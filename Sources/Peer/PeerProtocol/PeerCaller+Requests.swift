@@ -84,7 +84,7 @@ extension PeerCaller {
         try await self.execute(.pushLayout(layout), node, nil, timeout)
     }
 
-    /// Announces the start of the own node, which says that it comes after `previous`.
+    /// Announces the start of the local node, which says that it comes after `previous`.
     ///
     /// - Returns: nil if the node has recorded it; otherwise the newest start that it has seen.
     package func announce(
@@ -136,7 +136,7 @@ extension PeerCaller {
         }
     }
 
-    /// Forwards a change of a register to the node, which proposes it in the own node's place.
+    /// Forwards a change of a register to the node, which proposes it in the local node's place.
     package func change(
         _ request: ChangeRequest,
         on node: NodeID,
@@ -386,7 +386,7 @@ extension PeerCaller {
         }
     }
 
-    /// Has the own node read and verify its next chunks; other nodes refuse it.
+    /// Has the local node read and verify its next chunks; other nodes refuse it.
     package func scrubChunks(
         _ request: ScrubRequest,
         within timeout: Duration

@@ -8,7 +8,7 @@ package enum PeerCallError: Error, Hashable, Sendable {
     case failure(PeerFailure)
     /// The reply breaks the protocol.
     case invalid(RecordError)
-    /// The own node had the older layout.
+    /// The local node had the older layout.
     ///
     /// It has adopted the newer one: retry with a new ballot.
     case staleLayout
@@ -51,12 +51,12 @@ package final class PeerCaller: Sendable {
     ///
     /// A node with an older layout gets the own one first, and then the request once more.
     /// `timeout` applies to each message. With an `epoch` the node executes the request only if its
-    /// layout has that epoch, whatever the own node's is by then.
+    /// layout has that epoch, whatever the local node's is by then.
     ///
     /// - Parameters:
     ///   - request: The request.
-    ///   - node: The receiver, which may be the own node.
-    ///   - epoch: Nil stands for the own node's layout.
+    ///   - node: The receiver, which may be the local node.
+    ///   - epoch: Nil stands for the local node's layout.
     ///   - timeout: Longest wait for each reply.
     ///   - first: The result of the first message, if that has been sent already.
     ///   - value: The content of a reply of the right kind; nil for any other.
@@ -110,11 +110,11 @@ package final class PeerCaller: Sendable {
         }
     }
 
-    /// Makes the own node adopt a newer layout: durable first, then in force.
+    /// Makes the local node adopt a newer layout: durable first, then in force.
     private func adopt(_ layout: LayoutRecord, within timeout: Duration) async {
         guard layout.epoch > self.layouts.epoch else { return }
         let push = PeerRequest.pushLayout(layout).message(epoch: layout.epoch)
-        // If it fails, the next request finds the own layout outdated again.
+        // If it fails, the next request finds the local layout outdated again.
         _ = try? await self.network.call(self.own, push, within: timeout)
     }
 }

@@ -45,7 +45,7 @@ package enum PeerRequest: Sendable {
     case listChunks(after: ChunkName?, limit: Int)
     /// Deletes copies; from other nodes only those of parts are accepted.
     case dropCopies([ChunkName])
-    /// Accepted from the own node only.
+    /// Accepted from the local node only.
     case scrubChunks(ScrubRequest)
     case heldRows(HeldRowsRequest)
     case install(InstallRequest)
@@ -64,7 +64,7 @@ package enum PeerRequest: Sendable {
     /// A request of an operator that another node relays; answered in any epoch and state.
     case admin([UInt8])
 
-    /// Most buckets of a request for sizes: the reply has up to 1.8 MB.
+    /// Maximum number of buckets of a request for sizes: the reply has up to 1.8 MB.
     package static let usageBucketsMax = 128
     /// Longest request of an operator, and longest reply to it, in bytes.
     package static let adminBytesMax = 4 << 20

@@ -13,7 +13,7 @@ package struct PullRequest: Hashable, Sendable, BinaryRecord {
     /// The kind of the message has it.
     package var isShort = false
 
-    /// Most bytes of content in a short chunk.
+    /// Maximum bytes of content in a short chunk.
     package static let shortBytes = 256 << 10
 
     package init(source: ChunkName, target: ChunkName, sources: [NodeID]) {

@@ -16,7 +16,7 @@ import Wire
 ///
 /// Source: docs/protocol/messages.md, "Batches".
 package final class RequestBatcher: Sendable {
-    /// Most requests in one batch.
+    /// Maximum number of requests in one batch.
     package static let requestsMax = 128
     /// Longest request in a batch, in bytes: a batch has 4 MiB at most.
     static let requestBytesMax = 32 << 10

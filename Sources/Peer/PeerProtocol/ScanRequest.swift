@@ -67,7 +67,7 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
             }
         }
 
-        /// The same with prefixes and delimiters that fit into a message.
+        /// This subject with its prefix and delimiter shortened to fit into a message.
         fileprivate var bounded: Subject {
             switch self {
             case .objects(let bucket, let prefix, let delimiter):

@@ -100,7 +100,7 @@ struct Handshake {
     private var key: AuthenticationKey
     /// A listener accepts a proof with this key, too, and then proves itself with it.
     var secondKey: AuthenticationKey?
-    /// Without one the own end remembers nothing, and accepts every mark.
+    /// Without one the local end remembers nothing, and accepts every mark.
     var detector: (any RollbackDetector)?
     private let ownHello: HandshakeHello
     private var state = State.hello
@@ -175,7 +175,7 @@ struct Handshake {
         }
     }
 
-    /// The own end's last message: its mark of the other end, and a proof that covers it.
+    /// The local end's last message: its mark of the other end, and a proof that covers it.
     private func ownProof(to hello: HandshakeHello) -> [UInt8] {
         let mark =
             self.detector?.progress(of: hello.node)?.encoded

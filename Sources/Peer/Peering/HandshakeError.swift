@@ -21,7 +21,7 @@ enum HandshakeError: Error, Hashable, Sendable {
     /// Another node answers than the one that was dialed.
     case unexpectedNode(NodeID)
     case tooManyConnections
-    /// The other end remembers writes that the own data directory lacks.
+    /// The other end remembers writes that the local data directory lacks.
     case rolledBack
 }
 

@@ -9,7 +9,7 @@ import Wire
 package struct PeeringSettings: Sendable {
     /// Shared by all copies of the settings.
     package let secrets: SecretRing
-    /// The id of the own node.
+    /// The id of the local node.
     package var own: NodeID
     /// Where the peer port listens; port 0 takes any free one.
     package var listen: PeerAddress
@@ -43,7 +43,7 @@ package struct PeeringSettings: Sendable {
     /// Requests whose replies take longer are logged, at the level `debug`.
     package var slowRequest: Duration = .seconds(1)
 
-    /// Most connections to one node: each of so many event loops has one of its own.
+    /// Maximum number of connections to one node: each of so many event loops has one of its own.
     package var connectionsPerPeer = 4
     /// Calls to one node that may be queued or in flight at once, for each of the connections.
     package var callsPerPeer = 1_024

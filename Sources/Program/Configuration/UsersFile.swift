@@ -32,7 +32,7 @@ package struct UsersFile: Hashable, Sendable {
         package var secretKey: Secret
     }
 
-    /// Most users in a file.
+    /// Maximum number of users in a file.
     static let usersMax = 10_000
 
     package private(set) var users: [User] = []

@@ -33,14 +33,14 @@ package struct BenchWorkload: Hashable, Sendable, CustomStringConvertible {
         package let weight: Int
     }
 
-    /// Most clients; each has a thread.
+    /// Maximum number of clients; each has a thread.
     package static let clientsMax = 1_024
 
     package let operation: Operation
     /// Bytes of an object or part; keys for lists.
     package let size: UInt64
     package let clients: Int
-    /// Most operations, or the parts of an upload; nil: the limit of the run.
+    /// Maximum number of operations, or the parts of an upload; nil: the limit of the run.
     package let count: Int?
     /// Empty unless this is a mix.
     package let shares: [Share]

@@ -10,7 +10,7 @@ package final class LoadRun {
     /// Larger objects are deleted after their run, to bound the disk space.
     static let keptBytesMax: UInt64 = 1 << 20
 
-    /// Most pages of keys that are deleted at the end.
+    /// Maximum number of pages of keys that are deleted at the end.
     private static let emptyingPagesMax = 10_000
 
     let settings: LoadSettings

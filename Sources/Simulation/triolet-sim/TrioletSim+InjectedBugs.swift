@@ -92,7 +92,7 @@ extension TrioletSim {
             + found.violation.kind.rawValue
     }
 
-    /// The same as a row of a Markdown table.
+    /// Formats the result for one bug as a row of a Markdown table.
     private func row(_ bug: InjectedBug, _ found: Detection?, _ other: Violation?) -> String {
         guard let found else { return "| \(bug.summary) | | **not detected** | |" }
         let result = other == nil ? self.count(found) : "**also fails without it**"

@@ -5,7 +5,7 @@ import Wire
 /// The chunk index in the engine: places of chunks, checkpoints of volumes, tombstones of records.
 ///
 /// The engine keeps batches in order: a durable batch makes all earlier ones durable. So a
-/// checkpoint makes the index rows before it durable, and a drop the rows of its chunks.
+/// checkpoint or a drop, which are durable, also make all earlier index rows durable.
 struct ChunkIndex: Sendable {
     enum Found: Hashable, Sendable {
         case absent

@@ -45,7 +45,7 @@ extension ChunkStore {
             try await self.index.insert(record.name, row, with: record.attachment)
             return self.count(row, in: volume)
         }
-        // A drop may have taken the old record meanwhile: each is erased once.
+        // A concurrent drop may have erased the old record, which must not be erased twice.
         try await self.dropping.run { () async throws(ChunkStoreError) in
             let isThere = try await self.row(record.name) == old
             guard isThere || !isMove else { return try await self.discard(row, in: volume) }
@@ -128,7 +128,7 @@ extension ChunkStore {
         try await self.index.checkpoint([volume.number: VolumeRow(volume, checkpoint: checkpoint)])
     }
 
-    /// Allocates space for a record, in a volume that the caller must leave.
+    /// Allocates space for a record; the caller must leave the returned volume's ``Volume/users``.
     private func allocate(for record: PendingRecord) async throws(ChunkStoreError) -> Volume {
         let bytes = UInt64(record.shape.recordBytes)
         precondition(bytes + UInt64(VolumeHeader.byteCount) <= self.settings.volumeBytes)
@@ -161,7 +161,7 @@ extension ChunkStore {
             self.settings.volumeBytes
         )
         let space = try await self.space()
-        // Rows need free space, too, and cannot use what a volume has taken ahead.
+        // The metadata rows need free space too, and cannot use what a volume has preallocated.
         let hasPlenty = space.freeBytes >= self.settings.reserveBytes + 2 * (ahead - present)
         let size = hasPlenty ? ahead : needed
         try self.checkSpace(space, for: size - present)

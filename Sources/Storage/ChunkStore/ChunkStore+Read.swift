@@ -6,13 +6,12 @@ package import Wire
 
 /// Verified reads: no byte is returned that is not as it was written.
 extension ChunkStore {
-    /// Smaller chunks are verified on the caller's thread: 256 KiB take 40 us, as long as moving to
-    /// a worker.
+    /// Maximum bytes verified on the caller's thread; 256 KiB take 40 us, as long as a thread hop.
     private static let inlineBytes = 256 << 10
-    /// Shorter reads and writes always stay in the page cache: reading them again costs the disk's
-    /// latency, not its bandwidth.
+    /// Size below which reads and writes always stay in the page cache, because the cost of reading
+    /// them again is disk latency, not bandwidth.
     private static let passingBytes = 1 << 20
-    /// Index look-ups of one read whose record is gone by the time it is read.
+    /// Maximum index lookups per read; a read retries if its record is moved or dropped meanwhile.
     private static let readAttempts = 3
 
     /// Reads some blocks, each verified; nil reads all.
@@ -35,7 +34,7 @@ extension ChunkStore {
                 throw .noSuchBlocks(blocks)
             }
             if let slice = await self.slice(row, blocks, cache) { return slice }
-            // Damaged, or dropped or replaced since the look-up: the next one decides.
+            // The record is damaged, or was just dropped or replaced; the next lookup tells which.
         }
         self.state.withLock { $0.statistics.damagedReads += 1 }
         self.reportDamage(name, seen)

@@ -6,11 +6,11 @@ package import Wire
 
 /// The chunks of one node, in append-only volume files.
 ///
-/// The volumes are the truth: a record is written and synced, then inserted into the index, then
-/// acknowledged. The index is not synced; after a crash, recovery completes it from the ends of the
-/// volumes. Drops punch holes, so that freeing space copies no live chunk, but for compaction of
-/// volumes that are nearly empty.
-/// Source: docs/format/volumes.md; docs/decisions/0004-volumes.md.
+/// The volumes are the source of truth: a record is written and synced, then inserted into the
+/// index, then acknowledged. The index is not synced; after a crash, recovery completes it from the
+/// ends of the volumes. Drops free space by punching holes, so live chunks are copied only when a
+/// nearly empty volume is compacted. Source: docs/format/volumes.md;
+/// docs/decisions/0004-volumes.md.
 package final class ChunkStore: Sendable {
     struct State {
         var volumes: [UInt32: Volume] = [:]
@@ -39,13 +39,13 @@ package final class ChunkStore: Sendable {
     let onSync: @Sendable (Int) -> Void
     /// Serializes allocation, and changes of the set of volumes.
     let allocation = AsyncMutex()
-    /// Serializes drops: each record is counted and punched once.
+    /// Allows one drop at a time, so that each record is counted and hole-punched only once.
     let dropping = AsyncMutex()
     /// Drops that wait for ``dropping``; at most one for each request in flight.
     let drops = Mutex<[ManifestDrop]>([])
     /// Serializes compaction.
     let compacting = AsyncMutex()
-    /// Serializes scrubs: there is one mark.
+    /// Allows one scrub at a time, because all scrubs advance the same stored position.
     let scrubbing = AsyncMutex()
     let state: Mutex<State>
 
@@ -71,7 +71,7 @@ package final class ChunkStore: Sendable {
         self.state = Mutex(state)
     }
 
-    /// Numbers since opening.
+    /// Statistics of the store; its event counters start at zero when the store is opened.
     package var statistics: ChunkStatistics {
         self.state.withLock { state in
             var statistics = state.statistics
@@ -88,8 +88,8 @@ package final class ChunkStore: Sendable {
     /// damaged copy. A write that overlaps a drop of its manifest may outlive it: drop again.
     /// `cache` applies to chunks of 1 MiB and more only.
     ///
-    /// - Returns: whether the attachment is durable, too. Otherwise its rows are not committed: the
-    ///   chunk exists already, or one of the two is too long.
+    /// - Returns: whether the attachment is durable too. If false, its rows were not committed,
+    ///   because the chunk already existed, or the chunk or the attachment is too long.
     @discardableResult
     package func write(
         _ name: ChunkName,

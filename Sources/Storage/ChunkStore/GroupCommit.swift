@@ -6,14 +6,14 @@ import Synchronization
 /// One sync runs at a time; writers that arrive meanwhile share the next. They may leave their
 /// records to the group's leader, which writes them in one call (write coalescing).
 ///
-/// A failed sync is final, and fails all later ones: the system may drop what it could not write
-/// and report success the next time.
+/// A failed sync is final and fails all later ones, because the kernel may drop the pages that it
+/// could not write and report success the next time.
 final class GroupCommit: Sendable {
     /// Writes the records of a group.
     typealias Write = ([PendingRecord]) async -> DiskError?
 
     enum Failure: Error {
-        /// Any part of the caller's bytes may be in the file, which stays usable.
+        /// The write failed and may have been partial; the file stays usable.
         case write(DiskError)
         case sync(DiskError)
     }
@@ -45,7 +45,7 @@ final class GroupCommit: Sendable {
         self.onSync = onSync
     }
 
-    /// Syncs made.
+    /// The number of syncs started so far.
     var count: Int { self.state.withLock { $0.count } }
 
     /// Returns once `record`, and everything that the caller has written before, is durable.
@@ -105,8 +105,8 @@ final class GroupCommit: Sendable {
 
     /// Ends a sync.
     ///
-    /// - Returns: the next leader, the first of the writers that came later; after a failure all
-    ///   of these as lost.
+    /// - Returns: the first waiting writer as the next leader; after a failure no leader, and all
+    ///   waiting writers as `lost`.
     private func finish(_ failure: DiskError?) -> (next: Waiter?, lost: [Waiter]) {
         self.state.withLock { state in
             if let failure {

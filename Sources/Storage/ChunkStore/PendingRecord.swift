@@ -5,14 +5,14 @@ import Wire
 
 /// A record that is being written: it has space in a volume, and gets its offset at the write.
 final class PendingRecord: Sendable {
-    /// Longest chunk (256 KiB) that the leader of its group commit writes, with the others.
+    /// Maximum size of a chunk that the group commit leader writes along with others (256 KiB).
     ///
     /// Longer ones are written in parallel, and during the sync of earlier ones.
     private static let coalescedBytesMax = 256 << 10
 
     let name: ChunkName
     let chunk: StoredChunk
-    /// Nil also if the given one does not fit into a record of this chunk.
+    /// The attachment; nil if none was given, or if it or the chunk is too long.
     let attachment: RecordAttachment?
     let shape: RecordShape
     /// Nil until ``Volume/write(_:_:)``.

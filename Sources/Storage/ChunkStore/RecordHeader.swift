@@ -9,8 +9,8 @@ import Wire
 ///     | chunk name (28 bytes) | chunk header | in version 2: length u16, attachment
 ///     | CRC32C u32 of all before
 ///
-/// Nonce and offset bind a record to its place: neither content chosen by a client nor remains of
-/// an earlier file pass for one. Format: docs/format/volumes.md, "Records".
+/// Nonce and offset bind a record to its position, so that neither client content nor remains of an
+/// earlier file can be mistaken for a record. Format: docs/format/volumes.md, "Records".
 struct RecordHeader: Hashable, Sendable {
     static let magic: UInt32 = 0x5452_4C52  // "TRLR"
     /// Bytes without chunk header and attachment.
@@ -72,7 +72,7 @@ struct RecordHeader: Hashable, Sendable {
             let bytes = try await file.read(Int(min(end, size) - offset), at: offset)
             return try? Self(Array(bytes.readableBytesView), nonce: nonce, offset: offset)
         }
-        // The next page only if it is needed: it may be unreadable.
+        // Read the next page only if the header extends into it, since it may be unreadable.
         let pageEnd = RecordShape.wholePages(offset + 1)
         var found = try await header(upTo: pageEnd)
         if found == nil { found = try await header(upTo: offset + UInt64(RecordShape.pageBytes)) }

@@ -34,7 +34,7 @@ struct RecordShape: Hashable, Sendable {
         self.isPacked ? Self.rounded(self.usedBytes, upTo: Self.sectorBytes) : self.recordBytes
     }
 
-    /// The space that the record counts as, in bytes: the whole pages that it needs alone.
+    /// The space accounted to the record, in bytes: its size rounded up to whole pages.
     var recordBytes: Int { Self.wholePages(self.usedBytes) }
 
     /// Bytes of header and blocks.

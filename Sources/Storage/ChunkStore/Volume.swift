@@ -55,7 +55,7 @@ final class Volume: Sendable {
 
     var file: any DiskFile { self.sync.file }
     var end: UInt64 { self.state.withLock { $0.end } }
-    /// The end once all pending records are written, at most.
+    /// An upper bound of the end offset once all pending records are written.
     var reservedEnd: UInt64 { self.state.withLock { $0.end + $0.reserved } }
     var preallocated: UInt64 { self.state.withLock { $0.preallocated } }
 
@@ -141,7 +141,7 @@ final class Volume: Sendable {
         } catch { return error }
     }
 
-    /// The record's index row is committed, or the write has failed.
+    /// Ends a record's reservation, after its index row is committed or its write has failed.
     func release(_ record: PendingRecord) {
         let offset = record.offset.withLock { $0 }
         self.state.withLock { state in

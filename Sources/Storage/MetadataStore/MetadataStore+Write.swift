@@ -59,7 +59,7 @@ extension MetadataStore {
         return true
     }
 
-    /// Rows that are locked together while their tombstones are settled.
+    /// Maximum number of rows that are locked at once while their tombstones are settled.
     private static let settledAtOnce = 64
 
     /// Hides tombstones that are chosen from scans (rule L3), unless the layout has changed.

@@ -37,7 +37,7 @@ package final class MetadataStore: Sendable {
     let promises: PromiseMemory
     let settings: RowSettings
     private let logger: Logger
-    /// Damaged rows up to which each one is logged.
+    /// Maximum number of known damaged rows that are logged individually.
     private static let loggedDamage = 10
 
     init(
@@ -70,8 +70,8 @@ package final class MetadataStore: Sendable {
 
     /// Executes a request as an acceptor of the register, by the rules of ``AcceptorRow``.
     ///
-    /// On return a value is durable, and no restart takes a promise back. A read needs no sync, nor
-    /// does most of the promises of objects. Every request but a repair of a damaged row gets
+    /// On return an accepted value is durable, and a promise survives any restart. Reads and most
+    /// prepares of objects need no sync. If the row is damaged, every request except a repair gets
     /// ``RegisterReply/corrupt``.
     ///
     /// - Throws: ``MetadataError``; after ``MetadataError/failed(_:)`` the change may have
@@ -86,7 +86,7 @@ package final class MetadataStore: Sendable {
         return reply
     }
 
-    /// Executes a request under one layout, if the node acts under it until the reply is durable.
+    /// Executes a request as an acceptor, provided that the node's layout has the sender's epoch.
     ///
     /// The epoch is compared while the row is locked, so that no request of an older layout writes
     /// after ``store(_:joining:)`` has returned.
@@ -154,7 +154,7 @@ package final class MetadataStore: Sendable {
         guard self.hasDetachedList(of: row, before: before, sent: detachedList) else {
             return .detachedListMissing
         }
-        // Before the promise is written: a damaged row makes none.
+        // Check for damage before writing the promise, because a damaged row must not promise.
         guard let shown = try await self.whole(reply, of: key, before) else {
             return self.reportedCorrupt(key.row)
         }
@@ -192,7 +192,7 @@ package final class MetadataStore: Sendable {
 
     /// Listed rows below this ballot are chosen, or were accepted before the present layout.
     ///
-    /// Zero if the layout is stable, or is that of the node's start.
+    /// The ballot is zero if the layout is stable, or has not changed since the node started.
     package var switchBallot: Ballot { self.stored.withLock { $0.switchBallot } }
 
     /// The format that all members are known to read.
@@ -219,7 +219,7 @@ package final class MetadataStore: Sendable {
 
 extension MetadataStore {
 
-    /// A locked row as stored: a detached segment list is only named.
+    /// Reads a row that the caller has locked, without loading its detached segment list.
     ///
     /// - Returns: an empty row if there is none, nil if there is one but it is damaged.
     func row(_ key: [UInt8]) async throws(MetadataError) -> AcceptorRow? {
@@ -292,7 +292,7 @@ extension MetadataStore {
 }
 
 extension RegisterRequest {
-    /// Whether it is an accept that no fence refuses: migration sends chosen values so.
+    /// Whether this is an accept that no bucket fence refuses, as migration uses for chosen values.
     fileprivate var passesFences: Bool {
         if case .accept(_, _, .max, _) = self { true } else { false }
     }

@@ -53,7 +53,7 @@ package final class TombstoneStore: Sendable {
         }
     }
 
-    /// The same for a caller that holds no row's lock.
+    /// Reads a row from either column family, for a caller that holds no row lock.
     func value(of row: [UInt8]) async throws(MetadataError) -> [UInt8]? {
         let ended = self.returns.withLock { $0.ended }
         if let value = try await self.lockedValue(of: row) { return value }
@@ -64,7 +64,7 @@ package final class TombstoneStore: Sendable {
         }
     }
 
-    /// The same without blocking.
+    /// Looks up a row in either column family without blocking.
     func tryValue(of row: [UInt8]) -> RowLookup {
         let ended = self.returns.withLock { $0.ended }
         let live = self.engine.tryGet(.rows, row)

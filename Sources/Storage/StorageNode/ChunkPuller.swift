@@ -160,7 +160,7 @@ final class ChunkPuller: Sendable {
             }
         } catch {
             if case .failure(let failure) = error {
-                // Not the source's own code: `full` here means that this node is full.
+                // Do not pass on the source's error code: `full` would mean that this node is full.
                 throw PeerFailure(.sourceUnavailable, failure.text)
             }
             throw PeerFailure(.sourceUnavailable, "\(error)")
@@ -179,7 +179,7 @@ extension ChunkPuller {
 
     /// Hedged request: fetches from the first source that replies.
     ///
-    /// The own node comes first. Of the others the next one is tried when a source fails, or has
+    /// The local node comes first. Of the others the next one is tried when a source fails, or has
     /// not replied within ``StorageNodeSettings/hedgeDelay``; none after
     /// ``StorageNodeSettings/pullTimeout``.
     func hedged<Value: Sendable>(
@@ -228,9 +228,9 @@ extension ChunkPuller {
         throw last
     }
 
-    /// The failure of one source, after which the next is tried.
+    /// Converts the failure of one source to `sourceUnavailable`, so that the next one is tried.
     ///
-    /// - Throws: failures of this node, which every source would meet.
+    /// - Throws: the error if it is a failure of the local node, which no other source would avoid.
     private func failure(
         _ error: PeerFailure,
         of source: NodeID

@@ -7,8 +7,8 @@ import Wire
 
 /// Reads chunks for clients and other nodes, and reports damaged copies for repair.
 ///
-/// The requesting node falls back to another copy and may never return: only this node can be
-/// relied on to have its own copy replaced.
+/// The requesting node falls back to another copy and may never ask again, so this node must queue
+/// the repair of its damaged copy.
 final class ChunkReader: Sendable {
     private let chunks: ChunkStore
     private let handler = Mutex<(any ChangeHandler)?>(nil)

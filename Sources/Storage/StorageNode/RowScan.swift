@@ -9,7 +9,7 @@ import StoreModel
 /// Bounded by the rows reported, their bytes, and the rows visited. The next page starts after the
 /// last row visited, whether it was reported or not.
 struct RowScan: Sendable {
-    /// Most bytes of a page without its last row; far below the limit of a message.
+    /// Maximum bytes of a page without its last row; far below the limit of a message.
     static let pageBytes = 2 << 20
     /// Rows visited for one page, reported or not.
     private static let visitedMax = 10 * Limit.scanRows
@@ -157,7 +157,7 @@ struct RowScan: Sendable {
 
     mutating func report(_ row: ScannedRow) {
         self.page.append(row)
- assert(self.page.count <= Limit.scanRows, "A page is bounded.")
+        assert(self.page.count <= Limit.scanRows, "A page is bounded.")
         self.bytes += Self.envelopeBytes
         if case .live(let record) = row.content { self.bytes += record.count }
     }

@@ -7,13 +7,14 @@ import Runtime
 import StoreModel
 import Wire
 
-/// A chunk and the creation of its manifest with one sync: the accept is attached to the record.
+/// Stores a chunk and creates its manifest with one sync, by attaching the accept to the chunk's
+/// volume record.
 ///
 /// Source: docs/protocol/content.md, "One message for chunk and manifest".
 extension StorageNode {
     /// Writes a chunk, and executes the accept that creates its manifest if the node is a replica.
     ///
-    /// Neither depends on the other: a full disk still takes the manifest.
+    /// The manifest is accepted even if the disk is too full for the chunk.
     ///
     /// - Returns: whether the manifest is accepted.
     func write(
@@ -53,7 +54,7 @@ extension StorageNode {
     }
 }
 
-/// Creates the manifests that records of volumes carry, on arrival and after a crash.
+/// Creates the manifests that are attached to volume records, on arrival and in crash recovery.
 enum AttachedManifests {
     /// Repeats the accepts of records that recovery finds, as if their messages had been delayed.
     static func replay(into rows: MetadataStore, _ settings: RowSettings) -> RecordAttachment.Replay

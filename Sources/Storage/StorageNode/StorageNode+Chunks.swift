@@ -26,7 +26,7 @@ extension StorageNode {
                 }
             )
         case .dropCopies(let names):
-            // Other nodes drop only chunks of parts: those of aborted uploads.
+            // Other nodes may drop only chunks of multipart upload parts, such as aborted ones.
             if !names.allSatisfy({ $0.part > 0 }) { try self.checkIsOwn(node) }
             let dropped = try await onChunks { () async throws(ChunkStoreError) in
                 try await self.chunks.drop(names)
@@ -41,7 +41,9 @@ extension StorageNode {
         }
     }
 
-    /// Only the node itself knows whether it still needs its copies, and how busy its disk is.
+    /// Rejects a request that comes from another node.
+    ///
+    /// Only the local node knows whether it still needs its copies, and how busy its disk is.
     private func checkIsOwn(_ node: NodeID) throws(PeerFailure) {
         guard node == self.id else {
             throw PeerFailure(.badRequest, "only the local coordinator may send this request")

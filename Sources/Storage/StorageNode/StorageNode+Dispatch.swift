@@ -36,7 +36,7 @@ extension StorageNode {
             return .done(0)
         case .writeChunk(let name, let chunk):
             // Clients often read back through the node that they wrote through, which prefers its
-            // own copy: of a long chunk only that copy stays in the page cache.
+            // local copy. So only the coordinator's copy of a long chunk stays in the page cache.
             let cache: CacheUse = node == self.id ? .kept : .passing
             try await onChunks { () async throws(ChunkStoreError) in
                 try await self.chunks.write(name, chunk, cache)
@@ -129,11 +129,11 @@ extension StorageNode {
             return page
         }
         if request.subject == .damaged(all: true), page.next == nil {
-            // After a crash both passes run anyway.
+            // A crash triggers both scrub and recount, so a first scrub requests no recount.
             if self.rows.scrubbed != nil { self.rows.sizes.requestRecount() }
             self.rows.scrubbed = HybridTime(microseconds: self.environment.time.wallMicroseconds)
         }
-        // Read after the rows: it is lowered before they are written.
+        // Read the ballot after the rows, because an accept lowers it before writing its row.
         page.switchBallot = self.rows.switchBallot
         return .rows(page)
     }

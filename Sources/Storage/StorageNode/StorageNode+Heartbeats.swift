@@ -6,7 +6,7 @@ package import Runtime
 package import StoreModel
 import Synchronization
 
-/// The heartbeats between the own node and one other member.
+/// The heartbeats between the local node and one other member.
 struct PeerDisk: Sendable {
     /// The last heartbeat that the member has acknowledged, and when.
     var acknowledged: (heartbeat: Heartbeat, at: MonotonicInstant)?
@@ -17,7 +17,7 @@ struct PeerDisk: Sendable {
     var pending: NodeProgress?
     var serial: UInt64 = 0
     var isInFlight = false
-    /// The member may have restarted, and then does not know whether the own disk is full.
+    /// The member may have restarted, and then does not know whether the local disk is full.
     var hasReconnected = false
     /// The last heartbeat has not reached it.
     var isDown = false
@@ -109,7 +109,10 @@ package struct Heartbeats: Sendable {
                 let hasNews = isKnown != true || peer.hasReconnected || peer.pending != nil
                 guard hasNews, !peer.isInFlight else { return nil }
                 let mark = peer.pending ?? progress
- assert(mark.start == progress.start, "A node reports only marks of its present start.")
+                assert(
+                    mark.start == progress.start,
+                    "A node reports only marks of its present start."
+                )
                 (peer.pending, peer.isInFlight, peer.hasReconnected) = (mark, true, false)
                 peer.serial += 1
                 return Heartbeat(mark, serial: peer.serial, isFull: isFull)

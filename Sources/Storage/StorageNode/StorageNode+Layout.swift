@@ -28,8 +28,11 @@ extension StorageNode {
                 try await self.rows.store(layout, joining: joined)
             }
             let previous = self.layouts.epoch
- assert(next.epoch > previous, "The epoch of a node only grows.")
- assert(self.rows.layout?.epoch == next.epoch, "A layout is durable before it is in force.")
+            assert(next.epoch > previous, "The epoch of a node only grows.")
+            assert(
+                self.rows.layout?.epoch == next.epoch,
+                "A layout is durable before it is in force."
+            )
             self.layouts.advance(to: next)
             // Membership logs the change for operators.
             self.logger.debug(
@@ -167,7 +170,7 @@ extension StorageNode {
             }
         }
         assert(outcomes.count == request.rows.count, "Each installed row has an outcome.")
- return .installed(outcomes)
+        return .installed(outcomes)
     }
 
     private func install(

@@ -47,7 +47,7 @@ extension StorageNode: LocalStorage {
         )
         switch reply {
         case .failure(let failure): throw .failure(failure)
-        // The coordinator and the node share one layout: there is none to send or to take.
+        // The coordinator and the local node share one layout, so there is no layout to exchange.
         case .staleLayout, .needLayout: throw .staleLayout
         default: return reply
         }

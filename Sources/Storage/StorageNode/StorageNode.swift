@@ -216,7 +216,7 @@ extension StorageNode {
         return reply.message(epoch: self.layouts.epoch)
     }
 
-    /// Executes a request of another node or of the own coordinator, with all checks and limits.
+    /// Executes a request of another node or of the local coordinator, with all checks and limits.
     ///
     /// `epoch` is that of the sender's layout.
     func execute(

@@ -17,7 +17,7 @@ struct CopyDirectives {
     let metadata: ObjectMetadata?
     /// Nil keeps the source's.
     let tags: [Tag]?
-    /// Never inherited from the source.
+    /// The website redirect location of the copy, which is never inherited from the source.
     let websiteRedirect: String?
     /// Whether a copy of an object onto itself changes something.
     ///

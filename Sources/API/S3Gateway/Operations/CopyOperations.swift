@@ -147,7 +147,7 @@ extension ReadConditions {
             now: now
         ) {
         case .holds: return
-        // Status 304 is for readers: a copy fails with 412.
+        // Only GET and HEAD answer 304 Not Modified; a copy fails with 412 instead.
         case .notModified(let condition), .failed(let condition):
             throw .preconditionFailed(condition)
         }

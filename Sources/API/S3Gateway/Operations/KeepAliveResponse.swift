@@ -14,14 +14,14 @@ import StoreModel
 /// finally the result or an `<Error>`. Spaces come after the declaration, never before it, and the
 /// error has no namespace: clients misread anything else.
 ///
-/// Many clients take the status for the result, and a move then deletes its source. So no response
-/// begins while a majority of the target's replicas does not answer, and after an `<Error>` the
-/// connection is reset, which more clients notice.
-/// Source: S3 API Reference, "CopyObject" and "CompleteMultipartUpload"; docs/reference/s3.md.
+/// Many clients treat status 200 as success, and a move then deletes its source. So the response
+/// does not begin until a majority of the target's replicas answers, and after an `<Error>` the
+/// connection is reset, which more clients notice. Source: S3 API Reference, "CopyObject" and
+/// "CompleteMultipartUpload"; docs/reference/s3.md.
 final class KeepAliveResponse: Sendable {
     /// The response to a success.
     struct Content: Sendable {
-        /// Omitted if the response began before they were known.
+        /// Headers of the result; they are omitted if the keep-alive response has already begun.
         let headers: ResponseHeaders
         /// Writes the content of the root element.
         let write: @Sendable (inout XMLWriter) -> Void
@@ -60,7 +60,7 @@ final class KeepAliveResponse: Sendable {
     ///   - root: The root element of a success.
     ///   - stopping: With `never` the work continues after the client has disconnected.
     ///   - work: The operation; it may take any time.
-    /// - Returns: the response, or that it has been sent already.
+    /// - Returns: the response to send, or `.sent` if it has been sent already.
     /// - Throws: the error of `work`, unless the response has begun.
     func respond(
         root: String,
@@ -116,7 +116,7 @@ final class KeepAliveResponse: Sendable {
                     group.cancelAll()
                     return (value, hasBegun)
                 case .clientClosed:
-                    // No client waits any more; the cancelled work ends with its own result.
+                    // The client is gone: cancel the work, which still reports `.done`.
                     group.cancelAll()
                 case .slow where group.isCancelled, .tick where group.isCancelled,
                     .majority where group.isCancelled:
@@ -143,7 +143,7 @@ final class KeepAliveResponse: Sendable {
         }
     }
 
-    /// Time after which a closed connection is noticed: most copies end sooner, and save a task.
+    /// Delay before watching for a disconnect, which needs a task; most copies finish sooner.
     private static let watchDelay = Duration.milliseconds(200)
     /// Delay between two checks for a majority.
     private static let majorityPause = Duration.milliseconds(100)

@@ -16,12 +16,14 @@ extension ObjectOperations {
         throw S3Error(ClusterError(.versionGone), about: request.subject)
     }
 
-    /// Most attempts to open an object whose content is deleted before the first bytes are read.
+    /// Maximum number of attempts to open an object whose content is deleted before the first bytes
+    /// are read.
     private static let opensMax = 3
 
     /// Longest body that is sent with its head in one step (128 KiB).
     ///
-    /// A connection buffers more without back-pressure, so a stream would not wait either.
+    /// A connection buffers more than this before it applies backpressure, so streaming such a body
+    /// would not save memory.
     private static let wholeBytesMax: UInt64 = 128 << 10
 
     /// Rejects `response-…` parameters of anonymous requests.
@@ -62,7 +64,7 @@ extension ObjectOperations {
             return .empty(response.status, headers: response.headers)
         }
         let reader = object.read(response.range)
-        // Reads the first bytes before the status is sent: a failure still has its own status.
+        // Read the first bytes before sending the status, so that a failure gets an error status.
         let first: ByteBuffer?
         do throws(ClusterError) { first = try await reader.next() } catch {
             if error.code == .versionGone { return nil }

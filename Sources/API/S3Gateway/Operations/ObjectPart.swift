@@ -18,7 +18,7 @@ struct ObjectPart {
     /// The type of the object's checksum.
     let type: ChecksumType?
 
-    /// Nil if the request selects no part.
+    /// Finds the part that the request selects; returns nil if there is no `partNumber`.
     ///
     /// `parts` is the result of ``ObjectHandle/parts(for:)``.
     ///

@@ -13,7 +13,7 @@ import StoreModel
 struct ObjectResponse {
     /// 200, 206 or 304.
     let status: HTTPResponseStatus
-    /// All but `Content-Length`.
+    /// All response headers except `Content-Length`.
     var headers: ResponseHeaders
     /// Offsets in the object, within its size.
     let range: Range<UInt64>

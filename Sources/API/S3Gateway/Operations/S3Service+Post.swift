@@ -6,7 +6,7 @@ import S3Protocol
 import StoreModel
 
 extension S3Service {
-    /// Most bytes of a form besides its file.
+    /// Maximum bytes of a form besides its file.
     private static let formBytes: UInt64 = 1 << 20
 
     /// Stores the file of a POST form.

@@ -4,7 +4,8 @@ import StoreModel
 
 /// A part of the gateway that uses the object store, whose errors become those of S3.
 ///
-/// A class: each `async` call would copy a struct, and retain all of its references.
+/// Conforming types are classes, because each `async` call would copy a struct and retain all of
+/// its references.
 protocol StoreClient: AnyObject, Sendable {
     var store: any ObjectStore { get }
 }

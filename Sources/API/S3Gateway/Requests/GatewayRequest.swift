@@ -58,7 +58,7 @@ final class GatewayRequest: Sendable {
         self.recognizesRetries = recognizesRetries
     }
 
-    /// The same request with the result of its authorization.
+    /// Returns a copy of the request with the result of its authorization.
     func with(_ authorization: Authorization, access: BucketAccess?) -> GatewayRequest {
         GatewayRequest(
             method: self.method,

@@ -17,7 +17,8 @@ final class LoadShedder: Sendable {
     static let lateMin = Duration.seconds(2)
     /// Age at which an observation expires.
     static let memory = Duration.seconds(5)
-    /// Most requests in progress of one user during overload: four per core, and at least 8.
+    /// Maximum number of requests in progress of one user during overload: four per core, and at
+    /// least 8.
     static let requestsMax = max(8, 4 * System.coreCount)
 
     /// Late responses without a prompt one in between.
@@ -57,7 +58,7 @@ final class LoadShedder: Sendable {
         }
     }
 
-    /// Most requests that one user may have in progress now.
+    /// Maximum number of requests that one user may have in progress now.
     func share(at now: MonotonicInstant) -> Int {
         self.isOverloaded(at: now) ? Self.requestsMax : .max
     }

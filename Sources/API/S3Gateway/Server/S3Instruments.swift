@@ -16,7 +16,7 @@ final class S3Instruments: Sendable {
     /// Created by the first copy that succeeds.
     private let copied = Mutex<(pulled: CopiedSeries, referenced: CopiedSeries)?>(nil)
 
-    /// Most cached kinds of requests.
+    /// Maximum number of cached kinds of requests.
     private static let kindsMax = 1_024
 
     private struct Kind: Hashable {

@@ -23,7 +23,7 @@ package final class S3Service: HTTPResponder {
     let multipart: MultipartOperations
     private let instruments: S3Instruments
     private let slots: RequestSlots
-    /// The share of ``slots`` of all senders without a key, divided among their addresses.
+    /// Request slots of anonymous clients, counted per address; they use part of ``slots``.
     private let anonymousSlots: RequestSlots
     let forms: PendingForms
     private let shedder = LoadShedder()
@@ -32,7 +32,7 @@ package final class S3Service: HTTPResponder {
     private let logger: Logger
     private let requestLog: (any RequestLog)?
 
-    /// Without a `requestLog` the lines of requests go to the logger.
+    /// Creates the service; if `requestLog` is nil, requests are logged to `logger`.
     package init(
         store: any ObjectStore,
         credentials: any Credentials,
@@ -82,8 +82,8 @@ package final class S3Service: HTTPResponder {
     /// Entry point of every request: assigns the request id, and answers, counts and logs the
     /// request.
     ///
-    /// All work for the request happens within this call, background tasks excepted. Log lines
-    /// written during that work have the request id by ``RequestContext``.
+    /// All work for the request happens within this call, except background tasks.
+    /// ``RequestContext`` adds the request id to the log lines written during that work.
     package func answer(_ exchange: HTTPExchange) async {
         guard let head = exchange.head else { return }
         let identity = ResponseIdentity(self.environment.random)
@@ -122,7 +122,7 @@ package final class S3Service: HTTPResponder {
     ) async throws(S3Error) {
         let share = self.shedder.share(at: started)
         self.overload.update(isSlow: share < .max)
-        // All senders without a key count as one user, since addresses are cheap.
+        // All anonymous clients count as one user, since an attacker easily gets more addresses.
         let address = request.sender.user == nil ? request.exchange.client.limitKey : nil
         if let address, !self.anonymousSlots.take(for: address, atMost: share) { throw Self.noSlot }
         defer { address.map(self.anonymousSlots.release) }
@@ -321,8 +321,8 @@ package final class S3Service: HTTPResponder {
             response.headers.add(name: header.name, value: header.value)
         }
         if error.isOverload {
-            // In seconds for all clients, and in milliseconds for the SDKs of AWS: since 2026 they
-            // retry after 50 ms by default.
+            // The retry delay is sent in seconds for all clients, and in milliseconds for the AWS
+            // SDKs, which since 2026 retry after 50 ms by default.
             response.headers.add(name: "Retry-After", value: "1")
             response.headers.add(name: "x-amz-retry-after", value: "1000")
         }
@@ -336,7 +336,7 @@ package final class S3Service: HTTPResponder {
         identity.addHeaders(to: &response.headers, server: self.settings.serverName, date: date)
     }
 
-    /// One line per request; without a head, of input that is not a request.
+    /// Writes the log line of a request; `head` is nil if no request head could be parsed.
     private func log(
         _ fields: RequestRecord.Fields,
         _ identity: ResponseIdentity,

@@ -30,7 +30,7 @@ package struct S3Settings: Sendable {
     package var limits = HTTPLimits()
     /// None by default: then no header changes the address of a client.
     package var proxies = TrustedProxies()
-    /// Most requests in progress; further ones are refused with 503 SlowDown.
+    /// Maximum number of requests in progress; further ones are refused with 503 SlowDown.
     ///
     /// Fewer than connections, so that some are left to send that response. An incoming body uses
     /// up to 4 MiB of memory, an outgoing one up to 3 MiB. Users share the requests by

@@ -47,7 +47,7 @@ struct CORSRules: Hashable, Sendable {
 
     /// Source: S3 API Reference, "PutBucketCors".
     private static let rulesMax = 100
-    /// Most headers that a preflight request may name: no request can have more.
+    /// Maximum number of headers that a preflight request may name: no request can have more.
     private static let headersMax = 256
     private static let methods: Set<String> = ["GET", "PUT", "HEAD", "POST", "DELETE"]
 

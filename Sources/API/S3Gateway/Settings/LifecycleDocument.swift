@@ -9,7 +9,7 @@ import StoreModel
 enum LifecycleDocument {
     /// Longest document, in bytes (1 MiB); the stored form is shorter.
     static let bytesMax = 1 << 20
-    /// Most days, as in S3.
+    /// Maximum number of days, as in S3.
     private static let daysMax = UInt32(Int32.max)
     /// Most noncurrent versions that a rule may retain, as in S3.
     private static let keptMax: UInt32 = 100

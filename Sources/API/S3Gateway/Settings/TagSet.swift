@@ -11,7 +11,7 @@ enum TagSet {
         case object
         case bucket
 
-        /// Most tags of one object or bucket.
+        /// Maximum number of tags of one object or bucket.
         var tagsMax: Int { self == .object ? Limit.objectTags : 50 }
 
         fileprivate var tooMany: String {

@@ -20,7 +20,7 @@ import StoreModel
 package struct ChunkedDecoder: Sendable {
     /// Longest line, in bytes.
     static let lineBytes = 1_024
-    /// Most lines after the last chunk.
+    /// Maximum number of lines after the last chunk.
     static let trailersMax = 8
 
     /// The result of one call.

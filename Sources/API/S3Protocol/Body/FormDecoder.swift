@@ -5,15 +5,15 @@
 /// of a piece that may begin a delimiter equal the delimiter's.
 /// Source: RFC 7578; RFC 2046, section 5.1.1; S3 API Reference, "POST Object".
 package struct FormDecoder: Sendable {
-    /// Most fields besides the file.
+    /// Maximum number of fields besides the file.
     package static let fieldsMax = 100
     /// Longest value of a field, in bytes.
     package static let valueBytes = 20 << 10
-    /// Most bytes of all names and values together.
+    /// Maximum bytes of all names and values together.
     package static let fieldsBytes = 64 << 10
     /// Longest line of a part's header, in bytes.
     package static let lineBytes = 4 << 10
-    /// Most lines of one part's header.
+    /// Maximum number of lines of one part's header.
     package static let linesMax = 16
 
     /// The result of one call.

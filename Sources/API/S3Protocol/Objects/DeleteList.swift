@@ -4,7 +4,7 @@
 package struct DeleteList: Hashable, Sendable {
     /// Largest body, in bytes (4 MiB): 1,000 keys of 1,024 bytes, most characters escaped.
     package static let bodyBytes = 4 << 20
-    /// Most keys.
+    /// Maximum number of keys.
     package static let keysMax = 1_000
 
     package struct Entry: Hashable, Sendable {

@@ -9,11 +9,12 @@ package final class SignatureClaim: Sendable {
     static let skewSeconds: Int64 = 15 * 60
     /// Longest validity of a presigned request, in seconds (a week).
     static let expirySecondsMax: Int64 = 7 * 24 * 3_600
-    /// Most names of signed headers: as many as a request has headers.
+    /// Maximum number of names of signed headers: as many as a request has headers.
     ///
     /// Each name is searched for among the headers, also for clients that are not authenticated.
     static let signedHeadersMax = 256
-    /// Most bytes of these names, which are searched for each header: all that S3 allows a request.
+    /// Maximum bytes of these names, which are searched for each header: all that S3 allows a
+    /// request.
     static let signedHeadersBytesMax = 8 << 10
 
     private let credential: CredentialField

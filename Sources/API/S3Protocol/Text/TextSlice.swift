@@ -108,7 +108,7 @@ extension String {
         return copy.withUTF8 { body(unsafe TextSlice($0)) }
     }
 
-    /// The same as `lowercased()`, which looks up each character in the tables of Unicode.
+    /// Equals `lowercased()`, but avoids its Unicode table lookups if the string is ASCII.
     package var inLowerCase: String {
         if self.isLowerCaseASCII { return self }
         return self.withBytes { text in

@@ -7,7 +7,7 @@
 struct XMLReader {
     /// Deepest nesting.
     static let depthMax = 16
-    /// Most elements: 10,000 parts with their number, tag and up to seven checksums.
+    /// Maximum number of elements: 10,000 parts with their number, tag and up to seven checksums.
     ///
     /// Each takes many times the memory of its shortest text, `<a/>`.
     static let elementsMax = 100_000

@@ -8,7 +8,7 @@
 /// Uses the processor's instruction where there is one. Source: RFC 3720, appendix B.4.
 uint32_t triolet_crc32c(uint32_t crc, const uint8_t *bytes, size_t count);
 
-/// The same without the instruction: for tests, and for processors that lack it.
+/// Computes CRC-32C with a lookup table, for tests and for processors without the instruction.
 uint32_t triolet_crc32c_table(uint32_t crc, const uint8_t *bytes, size_t count);
 
 /// CRC-64 of the NVM Express specification of `count` bytes, continuing from `crc` (0 to begin).
@@ -16,7 +16,7 @@ uint32_t triolet_crc32c_table(uint32_t crc, const uint8_t *bytes, size_t count);
 /// Source: NVM Express NVM Command Set 1.0, section 5.2.1.3.4.
 uint64_t triolet_crc64nvme(uint64_t crc, const uint8_t *bytes, size_t count);
 
-/// The same without the instruction: for tests, and for processors that lack it.
+/// Computes CRC-64/NVME with a lookup table, for tests and processors without carry-less multiply.
 uint64_t triolet_crc64nvme_table(uint64_t crc, const uint8_t *bytes, size_t count);
 
 #endif

@@ -5,7 +5,7 @@ import NIOCore
 import ObjectStore
 import StoreModel
 
-/// Finding the source of a copy; errors tell that it is the source that is missing.
+/// Looks up the source of a copy, and maps "not found" errors to their source variants.
 extension VersionArchive {
     func findSource(
         _ name: ObjectName,

@@ -6,7 +6,7 @@ import Synchronization
 
 /// Copies in progress on this node, and those that have lately moved content, for operators.
 ///
-/// Bounded: copies that do not fit are made all the same, but not listed.
+/// The table is bounded: copies beyond the limit still run, but are not listed.
 final class CopyTable: Sendable {
     /// Copies in progress that are listed: as many as the requests that a node executes at once.
     static let runningMax = 1_024
@@ -16,7 +16,7 @@ final class CopyTable: Sendable {
     static let endedAgeMax = Duration.seconds(600)
 
     private struct Ended {
-        /// Nodes that finish after the copy are still added to it.
+        /// The copy's progress, which straggler replicas still update after the copy has ended.
         let progress: CopyProgress
         let end: MonotonicInstant
     }
@@ -94,7 +94,7 @@ final class CopyTable: Sendable {
             state.count -= 1
             state.running.removeAll { $0.id == progress.id }
             self.instruments.copies(inFlight: state.count)
-            // Copies by reference take milliseconds: listed, they would displace the others.
+            // Copies that move no chunks take milliseconds and would push the others off the list.
             guard report.chunks > 0 else { return }
             if state.ended.count == Self.endedMax { state.ended.removeFirst() }
             state.ended.append(Ended(progress: progress, end: now))

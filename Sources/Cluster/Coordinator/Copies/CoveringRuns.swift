@@ -77,7 +77,7 @@ extension [SegmentRun] {
 }
 
 extension SegmentRun {
-    /// One run of both, if `next` has the chunks that follow.
+    /// Merges this run with `next`; returns nil unless `next` continues it directly.
     fileprivate func joined(with next: SegmentRun) -> SegmentRun? {
         guard next.manifest == self.manifest, next.part == self.part,
             next.attempt == self.attempt, next.chunkBytes == self.chunkBytes,

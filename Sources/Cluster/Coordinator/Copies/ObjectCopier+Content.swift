@@ -51,7 +51,7 @@ extension ObjectCopier {
         return self.result(plan, stored, .reference)
     }
 
-    /// Has the target's replicas pull all chunks into a manifest of the target's own.
+    /// Makes the target's replicas pull all chunks into a new manifest for the target.
     ///
     /// A temporary reference keeps the source's content meanwhile.
     ///
@@ -124,9 +124,9 @@ extension ObjectCopier {
         }
     }
 
-    /// Stores content that is inline in the source in chunks.
+    /// Copies the source's inline content into chunks, when it is too long to stay inline.
     ///
-    /// Buckets that keep versions have less room for it.
+    /// This happens because buckets that keep versions have a lower limit for inline content.
     func copyInline(_ bytes: [UInt8], _ plan: Plan) async throws(ClusterError) -> CopyResult {
         async let promise = self.metadata.promise(plan.target.key)
         let manifest = self.manifestWriter(plan)
@@ -139,7 +139,7 @@ extension ObjectCopier {
         return self.result(plan, stored, .independent, bytesMoved: plan.version.size)
     }
 
-    /// For a manifest of the target's own.
+    /// Creates the writer of a new manifest for the target.
     private func manifestWriter(_ plan: Plan) -> ManifestWriter {
         self.manifests.manifestWriter(
             of: plan.versionID,

@@ -14,7 +14,7 @@ import StoreModel
 ///
 /// Source: docs/protocol/content.md.
 final class ObjectCopier: Sendable {
-    /// Times that a copy finds its source again because the content was deleted meanwhile.
+    /// Maximum lookups of the source; a copy retries if the content is deleted concurrently.
     static let sourceAttempts = 5
 
     /// What a copy has decided before it reads content.
@@ -23,7 +23,7 @@ final class ObjectCopier: Sendable {
         let source: ObjectLocation
         /// The source's version that is copied.
         let version: Version
-        /// The target's.
+        /// The checksums of the target.
         var checksums: [Checksum]
         let target: ObjectLocation
         /// Whether the target's bucket comes from the cache and has not been revalidated.
@@ -88,9 +88,8 @@ final class ObjectCopier: Sendable {
 
     /// The target's bucket if the copy can be committed without revalidating it.
     ///
-    /// As for a put of short content, the accept proves that the bucket exists, and an unneeded
-    /// reference is discarded. Before content is moved the bucket is revalidated:
-    /// ``revalidateBucket(_:)``.
+    /// As with a short put, a successful accept proves that the bucket exists; otherwise the
+    /// reference is discarded. A copy that moves content calls ``revalidateBucket(_:)`` first.
     private func cachedBucket(for request: CopyRequest) -> BucketRecord? {
         guard request.condition == .none, request.mode != .independent else { return nil }
         return self.metadata.freshCachedBucket(of: request.target.bucket)
@@ -279,7 +278,7 @@ final class ObjectCopier: Sendable {
         return result
     }
 
-    /// The answer of a first try; this one has moved no content that stays.
+    /// Builds the result of a retry from its first try, and reports no bytes as moved.
     private func result(
         repeating first: RecentRequest,
         _ version: Version,

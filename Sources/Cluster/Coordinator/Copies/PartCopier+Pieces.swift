@@ -20,7 +20,7 @@ extension PartCopier {
             content.storageClass == plan.upload.storageClass
         else { return nil }
         let covering = CoveringRuns(content.segments, plan.range)
-        // The completion may add two ends.
+        // Leave two runs free: completing the upload may add one at each end of the part.
         return covering.runs.count <= Limit.partRuns - 2 ? covering : nil
     }
 
@@ -50,7 +50,7 @@ extension PartCopier {
 
     // MARK: - From node to node
 
-    /// Has the replicas of the part's only chunk compose it, and return its MD5.
+    /// Makes the replicas compose the part's only chunk from pieces and return its MD5.
     func compose(_ pieces: [ChunkPiece], _ plan: Plan) async throws(ClusterError) -> CopiedPart {
         var pulls = self.pulls(for: plan)
         var part = CopiedPart(etag: "", segments: [pulls.compose(pieces)])
@@ -64,7 +64,7 @@ extension PartCopier {
         return part
     }
 
-    /// Has the replicas pull whole chunks, and compose those at the ends.
+    /// Makes the replicas pull the part's whole chunks and compose the partial ones at its ends.
     func pull(
         _ pieces: PartPieces,
         of content: SharedContent,
@@ -78,7 +78,7 @@ extension PartCopier {
         return part
     }
 
-    /// Executes the pulls of a part; if they fail, drops their chunks, which no quota counts.
+    /// Executes the pulls of a part; on failure deletes their chunks, since no quota counts them.
     private func run(_ pulls: ChunkPulls) async throws(ClusterError) -> ChunkReplicas.Stored {
         do throws(ClusterError) { return try await pulls.run() } catch {
             self.metadata.environment.background.run {

@@ -9,9 +9,10 @@ import StoreModel
 
 /// Creates parts of uploads from ranges of objects.
 ///
-/// By reference to the source's chunks where possible; otherwise the target's replicas pull the
-/// bytes; through the coordinator only if checksums have to be computed, or the content is inline.
-/// Source: docs/protocol/content.md, "Part copies".
+/// A part references the source's chunks where possible; otherwise the target's replicas pull the
+/// bytes. The bytes pass through the coordinator if checksums must be computed, the content is
+/// inline, or the part is empty or has too many runs. Source: docs/protocol/content.md, "Part
+/// copies".
 final class PartCopier: Sendable {
     /// What a copy of a part has decided before it reads content.
     struct Plan: Sendable {
@@ -23,7 +24,7 @@ final class PartCopier: Sendable {
         let target: ObjectLocation
         let upload: Upload
         let progress: CopyProgress
-        /// The layout in force before anything was stored.
+        /// The epoch of the layout that was in force before anything was stored.
         let epoch: UInt64
 
         var size: UInt64 { UInt64(self.range.count) }

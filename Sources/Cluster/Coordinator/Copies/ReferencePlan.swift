@@ -1,11 +1,12 @@
 import ChunkClient
 import StoreModel
 
-/// Decides which bytes of parts made by reference have to be copied before the object exists; pure.
+/// Decides which bytes of by-reference parts must be copied when an upload is completed.
 ///
-/// A reference keeps the whole source on disk, and all that it borrows in turn, so an object that
-/// uses less than a quarter of that gets chunks of its own. A chunk that parts divide stays shared
-/// if adjacent parts contain all of it. Source: docs/protocol/content.md, "Part copies".
+/// A reference keeps the whole source on disk, including all that the source borrows, so an object
+/// that uses less than a quarter of that gets its own chunks. A chunk that spans a part boundary
+/// stays shared if adjacent parts cover all of it. The type does no I/O. Source:
+/// docs/protocol/content.md, "Part copies".
 struct ReferencePlan: Hashable, Sendable {
     /// Pieces of one part, as ``PartPieces`` cuts it.
     struct Pieces: OptionSet, Hashable, Sendable {
@@ -17,8 +18,8 @@ struct ReferencePlan: Hashable, Sendable {
         static let all: Self = [.head, .whole, .tail]
     }
 
-    /// An object that uses less than one such share of what a source keeps does not reference it: a
-    /// quarter.
+    /// A source is copied instead of referenced if the object uses less than 1 / `leastShare` of
+    /// the bytes that the reference would keep on disk.
     static let leastShare: UInt64 = 4
 
     /// The pieces to be copied of each part, in the order of the parts.
@@ -33,9 +34,10 @@ struct ReferencePlan: Hashable, Sendable {
         var pieces: [(part: Int, piece: Pieces)]
     }
 
-    /// - Parameters: - parts: The parts of the new object, in order. - keptBytes: Content that a
-    ///   reference to each source keeps, in bytes; the size of the source object for those that are
-    ///   missing.
+    /// - Parameters:
+    ///   - parts: The parts of the new object, in order.
+    ///   - keptBytes: The bytes that a reference to each source keeps on disk; a source without an
+    ///     entry counts with the size of its object.
     init(_ parts: [PartRecord], keptBytes: [ManifestID: UInt64] = [:]) {
         self.copies = Array(repeating: [], count: parts.count)
         let barelyUsed = Self.barelyUsedSources(parts, keptBytes)

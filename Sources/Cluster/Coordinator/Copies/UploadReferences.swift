@@ -7,9 +7,9 @@ import Synchronization
 
 /// References that open uploads have on the sources of their parts.
 ///
-/// A cache, so that hundreds of part copies of one source change its manifest once. An entry is
-/// valid as long as the upload is open, and parts are stored only then: one that is stored later is
-/// removed again.
+/// The references are cached, so that hundreds of part copies of one source change its manifest
+/// only once. An entry is valid while the upload is open. That suffices, because a part that is
+/// stored after the upload has closed is removed again.
 final class UploadReferences: Sendable {
     private struct Key: Hashable, Sendable {
         /// The manifest of the upload's parts.
@@ -18,7 +18,7 @@ final class UploadReferences: Sendable {
     }
 
     private let manifests: ManifestStore
-    /// The manifests that keep the chunks.
+    /// For each upload and source, the referenced manifest: the source's, or a child of it.
     private let lenders = Mutex(BoundedCache<Key, ManifestID>(countMax: 4_096))
 
     init(manifests: ManifestStore) { self.manifests = manifests }

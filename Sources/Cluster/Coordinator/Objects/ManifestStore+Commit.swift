@@ -10,11 +10,11 @@ import StoreModel
 /// The version that a put or a copy has added.
 struct CommittedVersion {
     let version: Version
-    /// The earlier try of the request that has added it; nil if this one has.
+    /// The earlier try of the request that added the version; nil if this try added it.
     let firstTry: RecentRequest?
 }
 
-/// Changes of objects that name the content of a manifest.
+/// Commits changes that make an object refer to the content of a manifest.
 ///
 /// The reference exists before the change is proposed (rule R1), and its ceiling covers the
 /// change's ballot (rule R2). If the change certainly had no effect, the reference is discarded in
@@ -64,10 +64,10 @@ extension ManifestStore {
         }
     }
 
-    /// The same for another change of an object's register.
+    /// Commits any change of an object's register, guarded by a manifest reference.
     ///
-    /// The caller discards the reference if the change refuses to name the content. `entry` is
-    /// that of a completion in its upload's register.
+    /// If the outcome is a refusal, the caller must discard the reference. `entry` guards the entry
+    /// that the completion of a multipart upload has made in the upload's register.
     func commit<Change: RegisterChange>(
         at target: ObjectLocation,
         reference: ManifestReference?,

@@ -3,7 +3,7 @@ import NIOCore
 import ObjectStore
 import StoreModel
 
-/// A body of unknown length, which takes its room in a quota as it arrives.
+/// A body of unknown length, which adds its bytes to a quota reservation as they arrive.
 private struct MeteredBody: BodySource {
     let body: any BodySource
     let reservation: QuotaReservation
@@ -20,7 +20,9 @@ private struct MeteredBody: BodySource {
 }
 
 extension QuotaReservation? {
-    /// The body to read; it fails with `quotaExceeded` if no length was announced and reserved.
+    /// Wraps a body of unknown length so that reading it throws `quotaExceeded` beyond the quota.
+    ///
+    /// Returns `body` unchanged if its length was announced, or if there is no reservation.
     func metering(_ body: any BodySource, announced: UInt64?) -> any BodySource {
         guard let reservation = self, announced == nil else { return body }
         return MeteredBody(body: body, reservation: reservation)

@@ -11,7 +11,7 @@ import StoreModel
 /// The content of deleted versions stays in the key's record, as garbage, until the garbage
 /// collector has released it.
 final class ObjectDeleter: Sendable {
-    /// Times that one request makes room in the record of a key without deleting another version.
+    /// Maximum retries per request, after collecting a key's garbage, that delete no version.
     private static let garbageRetries = 10
 
     private let metadata: MetadataClient
@@ -72,9 +72,10 @@ final class ObjectDeleter: Sendable {
         return try Self.result(outcome, of: request, in: target.bucket, marker.id)
     }
 
-    /// Admits the delete marker that a deletion adds, if it does.
+    /// Checks disk space and quota for the delete marker, if the deletion adds one.
     ///
-    /// A marker that hides an object is never refused. One that hides nothing only adds data.
+    /// A marker that hides an object is never refused. A marker on a key without a current object
+    /// only adds data, so it can be refused.
     private func admitMarker(of request: DeleteRequest, at target: ObjectLocation)
         async throws(ClusterError) -> QuotaReservation?
     {
@@ -101,7 +102,7 @@ final class ObjectDeleter: Sendable {
                 keys.append([])
             }
             keys[places[name, default: 0]].append(index)
-            // Without the bucket each key reads it again, and reports the error.
+            // If this read fails, each key reads the bucket again and reports the error itself.
             if requests.count > 1, buckets[name.bucket] == nil {
                 buckets[name.bucket] = .some(try? await self.metadata.writableBucket(name.bucket))
             }
@@ -120,7 +121,7 @@ final class ObjectDeleter: Sendable {
         return results
     }
 
-    /// Executes requests for one key in order; consecutive ones for versions in one change.
+    /// Executes one key's deletions in order, batching consecutive ones that name a version.
     private func delete(ofKey requests: [DeleteRequest], in bucket: BucketRecord?) async -> [Result<
         DeleteResult, ClusterError
     >] {
@@ -145,7 +146,7 @@ final class ObjectDeleter: Sendable {
 
     /// Deletes versions of one key together.
     ///
-    /// `retries` is what the request has left of ``garbageRetries``.
+    /// `retries` is the number of ``garbageRetries`` that the request has left.
     ///
     /// - Precondition: 1 to ``DeleteVersionsChange/countMax`` requests; each names a version.
     private func deleteVersions(
@@ -172,7 +173,7 @@ final class ObjectDeleter: Sendable {
 
     /// Executes deletions of one key in one change.
     ///
-    /// Those for whose garbage the key has no room are repeated after garbage collection.
+    /// Deletions that find the key's garbage list full are retried after garbage collection.
     ///
     /// - Returns: the outcome of each deletion in the last change that included it.
     /// - Throws: what the first change throws.
@@ -199,7 +200,7 @@ final class ObjectDeleter: Sendable {
             let again = await outcome { () throws(ClusterError) in
                 try await self.archive.change(target, WriteTerms()) { _ in rest }
             }
-            // The others are deleted even if this has failed.
+            // A failure affects only the retried deletions; the others keep their outcomes.
             for (place, index) in waiting.enumerated() { outcomes[index] = again.map { $0[place] } }
         }
         return outcomes
@@ -232,7 +233,7 @@ final class ObjectDeleter: Sendable {
         }
     }
 
-    /// How a version is deleted; nil is the current one, as the bucket's versioning demands.
+    /// Chooses the kind of deletion; if `version` is nil, the bucket's versioning state decides.
     private static func deletion(
         of version: VersionName?,
         in bucket: BucketRecord,

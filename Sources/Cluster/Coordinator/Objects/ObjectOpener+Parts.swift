@@ -8,8 +8,8 @@ import StoreModel
 
 /// Reading parts of uploads.
 extension ObjectOpener {
-    /// Attempts to read one part: its upload may be completed between the read of the upload and
-    /// that of the part.
+    /// Maximum attempts to read one part; a retry is needed if the upload is completed between the
+    /// read of the upload and the read of the part.
     private static let attemptsMax = 3
 
     func openPart(
@@ -109,7 +109,7 @@ private struct OpenUploadPart: ChunkedContent {
 
     func segments() async throws(ClusterError) -> [SegmentRun] { self.record.segments }
 
-    /// Returns `versionGone` if the upload was closed, and the error itself if that is not certain.
+    /// Replaces `dataUnavailable` with `versionGone` if the upload is known to be closed.
     func explain(_ error: ClusterError) async -> ClusterError {
         guard error.code == .dataUnavailable else { return error }
         let found = await outcome { () throws(ClusterError) in

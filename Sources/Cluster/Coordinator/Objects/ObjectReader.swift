@@ -12,7 +12,7 @@ final class ObjectReader: ObjectHandle, ChunkedContent {
     let manifests: ManifestStore
     let target: ObjectLocation
     let version: Version
-    /// Nil if the summary needs no expiry.
+    /// Used to compute the lifecycle expiry in the summary; nil if no expiry is needed.
     private let lifecycleDay: LifecycleDay?
 
     init(

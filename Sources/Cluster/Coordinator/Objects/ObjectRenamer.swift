@@ -14,7 +14,7 @@ import StoreModel
 /// If a coordinator fails in between, the next operation on either key finishes the rename or
 /// aborts it. Source: docs/protocol/renaming.md.
 final class ObjectRenamer: Sendable {
-    /// Attempts of a rename whose source changes meanwhile.
+    /// Maximum attempts of a rename; it is retried if its source changes concurrently.
     private static let attemptsMax = 5
 
     /// What a rename has read before it writes anything.
@@ -22,9 +22,9 @@ final class ObjectRenamer: Sendable {
         let request: RenameRequest
         let source: ObjectLocation
         let target: ObjectLocation
-        /// At the target.
+        /// The ballot prepared at the target key.
         let promised: SharedBallot?
-        /// The source's.
+        /// The record of the source key.
         let record: ObjectRecord
         let version: Version
     }
@@ -53,10 +53,10 @@ final class ObjectRenamer: Sendable {
         }
     }
 
-    /// What the source remembers of a rename.
+    /// The idempotency key and parameter hash that the source key records for a rename.
     ///
-    /// The key of a token that must not be reused leaves out the parameters, so that a reuse finds
-    /// the first request.
+    /// If the client token must not be reused, the idempotency key omits the parameters, so that a
+    /// reuse with other parameters finds the first request and can be rejected.
     private func identity(of request: RenameRequest) -> (attempt: RequestTry, parameters: UInt64)? {
         guard let token = request.token else { return nil }
         let parameters = Idempotency.hash {
@@ -153,7 +153,7 @@ final class ObjectRenamer: Sendable {
         defer { self.manifests.end(inFlightOperations) }
         var version = plan.version
         version.id = versionID
-        // A completion of that upload has created an object of the other key.
+        // The upload belongs to the source key, so the renamed version must not name it.
         version.upload = nil
         var reference: ManifestReference?
         if case .manifest(let manifest, let segments, let digest, _) = plan.version.content {
@@ -188,8 +188,8 @@ final class ObjectRenamer: Sendable {
 
     /// Records the incoming version at the target.
     ///
-    /// It has no effect until the source is changed. So if the outcome is unknown, the rename was
-    /// certainly not made.
+    /// The incoming version has no effect until the source is changed. So even if the outcome of
+    /// this step is unknown, the rename has certainly not happened.
     private func prepare(
         _ incoming: IncomingVersion,
         _ plan: Plan,
@@ -236,7 +236,7 @@ final class ObjectRenamer: Sendable {
     ) async throws(ClusterError) -> Version? {
         let versionID = incoming.version.id
         await self.metadata.environment.failpoint(.rename)
-        // For the next change of the target, by this rename or by another operation.
+        // Prepare a ballot for the target's next change, by this rename or another operation.
         async let ahead = self.metadata.promise(plan.target.key)
         let outcome: CommitRenameChange.Outcome
         do throws(ClusterError) {
@@ -275,7 +275,7 @@ final class ObjectRenamer: Sendable {
     /// Finishes a committed rename: applies it at the target, and forgets it at the source in the
     /// background.
     ///
-    /// Best effort: until then each operation on the keys has to resolve the pending rename.
+    /// This is best effort: if it fails, later operations on the keys resolve the pending rename.
     private func apply(_ versionID: VersionID, _ plan: Plan) async {
         let generation = plan.target.bucket.generation
         await self.metadata.environment.failpoint(.rename)

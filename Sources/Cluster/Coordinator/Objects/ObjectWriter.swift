@@ -43,7 +43,7 @@ final class ObjectWriter: Sendable {
         let (room, retry) = try await self.reserve(for: request, attempt, at: target)
         defer { room?.end(isStored: false) }
         let body = room.metering(body, announced: request.announcedBytes)
-        // The promise travels while the body arrives.
+        // The Paxos prepare runs concurrently with receiving the body.
         async let promise = self.metadata.promise(target.key, unless: promised)
         let writer = self.manifests.manifestWriter(
             of: self.metadata.newVersion(),
@@ -88,10 +88,10 @@ final class ObjectWriter: Sendable {
         return try await self.putAgain(put, request, attempt)
     }
 
-    /// Checks the disks, and reserves room in the quotas.
+    /// Checks for free disk space, and reserves quota for the new version.
     ///
-    /// - Returns: `retry` if there is none, but a first try has taken effect, perhaps with the last
-    ///   room. The request then needs none, unless its content has another ETag.
+    /// - Returns: the reservation; or `retry` if it is refused but an earlier try of the request
+    ///   has taken effect, perhaps using up the quota. A retry with the same ETag needs none.
     private func reserve(for request: PutRequest, _ attempt: RequestTry?, at target: ObjectLocation)
         async throws(ClusterError) -> (
             QuotaReservation?, retry: (etag: String, refusal: ClusterError)?
@@ -117,11 +117,12 @@ final class ObjectWriter: Sendable {
         return committed.version.summary(asCurrentOf: target, self.lifecycleDay)
     }
 
-    /// Where a put writes without revalidating the cached bucket; nil if it has to.
+    /// The put's location in the cached bucket; nil if the bucket must be revalidated first.
     ///
     /// An accept is safe with a cached bucket: if it is chosen, the bucket existed, since a
-    /// deletion first fences accepts of its generation. A condition could be evaluated in the wrong
-    /// bucket, and more than a chunk would be sent in vain if the bucket is gone: these revalidate.
+    /// deletion first fences accepts of its generation. Conditional puts revalidate, because the
+    /// condition could be evaluated in the wrong bucket. So do bodies that may exceed one chunk,
+    /// because they would be sent in vain if the bucket is gone.
     private func cachedLocation(for request: PutRequest) -> ObjectLocation? {
         guard request.condition == .none,
             let announced = request.announcedBytes, announced <= UInt64(Limit.chunkBytes),
@@ -130,7 +131,7 @@ final class ObjectWriter: Sendable {
         return ObjectLocation(name: request.name, bucket: bucket)
     }
 
-    /// Puts a version whose cached bucket was deleted: another one may have its name by now.
+    /// Retries a put whose cached bucket was deleted, since a new bucket may have the same name.
     ///
     /// - Throws: `bucketNotFound`; `busy` if the content was stored in chunks, which are discarded:
     ///   the client has to send it again.
@@ -159,9 +160,9 @@ final class ObjectWriter: Sendable {
 
     /// Refuses a conditional write before its body is sent, if its condition is already false.
     ///
-    /// The condition is evaluated again inside the change, and only there if an earlier try has
-    /// taken effect or a rename is pending. The promises may have returned the register's value;
-    /// otherwise it is read.
+    /// The condition is evaluated again inside the change. This early check is skipped if an
+    /// earlier try has taken effect or a rename is pending. It uses the register's value from the
+    /// prepare if that value is known to be current, and reads the register otherwise.
     private func checkEarly(
         _ condition: WriteCondition,
         _ attempt: RequestTry?,
@@ -248,7 +249,7 @@ final class ObjectWriter: Sendable {
 }
 
 extension UploadedContent<ManifestReference> {
-    /// What the version stores of its content, and the reference that this relies on.
+    /// The content field of the new version, and its manifest reference unless it is inline.
     var versionContent: (VersionContent, ManifestReference?) {
         switch self.content {
         case .inline(let bytes): (.inline(bytes), nil)

@@ -30,8 +30,8 @@ extension VersionArchive {
 
     /// Finds a version and its bucket: in one round trip if the bucket is cached.
     ///
-    /// An object that exists proves that its cached bucket does: only empty buckets are deleted. If
-    /// none is found, the bucket is revalidated, since another one may have its name by now.
+    /// If the object exists, so does its cached bucket, because only empty buckets are deleted. If
+    /// the object is not found, the bucket is revalidated, since it may have been recreated.
     ///
     /// - Throws: as ``version(_:of:)``, and `bucketNotFound`.
     func findVersion(
@@ -54,7 +54,7 @@ extension VersionArchive {
         return (target, try await self.version(version, of: target))
     }
 
-    /// Reads the version while the bucket is read again.
+    /// Reads the version and revalidates its bucket concurrently.
     private func findRevalidating(_ name: ObjectName, _ version: VersionName?)
         async throws(ClusterError) -> (ObjectLocation, Version)
     {
@@ -126,8 +126,8 @@ extension Version {
 
 extension BucketRecord {
 
-    /// Largest content that is stored in the version itself, in bytes: less where a key may have
-    /// many versions.
+    /// Maximum size of inline content, in bytes; lower if versioning has ever been configured,
+    /// because a key may then have many versions.
     var inlineBytes: Int {
         self.settings.versioning == .never ? Limit.inlineBytes : Limit.versionedInlineBytes
     }

@@ -5,7 +5,7 @@ import Register
 import Runtime
 import StoreModel
 
-/// Damaged rows of the own node.
+/// Damaged rows of the local node.
 ///
 /// Source: docs/protocol/registers.md, "Damaged rows".
 extension AntiEntropy {
@@ -53,7 +53,7 @@ extension AntiEntropy {
         summary.postponed += page.rows.count - repaired
     }
 
-    /// Scrubber of rows: reads all rows of the own node, and repairs the damaged ones.
+    /// Scrubber of rows: reads all rows of the local node, and repairs the damaged ones.
     package func scrub() async -> AntiEntropySummary {
         var summary = AntiEntropySummary()
         var after: [UInt8]?

@@ -7,7 +7,7 @@ import Register
 package import Runtime
 import StoreModel
 
-/// Anti-entropy: compares the rows of the own node with those of the other replicas, and fetches
+/// Anti-entropy: compares the rows of the local node with those of the other replicas, and fetches
 /// what it has missed.
 ///
 ///     digest of each partition ─► of each range ─► ballot of each row ─► chosen value
@@ -53,7 +53,7 @@ package final class AntiEntropy: MaintenancePart, WakeableWorker {
         return now - last >= self.settings.scrubInterval.wholeMicroseconds
     }
 
-    /// Compares the own rows with those of all other replicas, and fetches what is newer there.
+    /// Compares the local rows with those of all other replicas, and fetches what is newer there.
     package func compare() async -> AntiEntropySummary {
         var summary = AntiEntropySummary()
         guard let layout = self.metadata.layouts.layout else { return summary }
@@ -215,7 +215,7 @@ extension AntiEntropy {
         } ?? .postponed
     }
 
-    /// Has the own replica accept the chosen value.
+    /// Has the local replica accept the chosen value.
     ///
     /// Repeats an accept that a majority has executed, so no fence forbids it.
     private func acceptChosenValue(

@@ -49,7 +49,7 @@ package final class GarbageCollector: MaintenancePart {
         self.uploads = orphans.uploads
     }
 
-    /// One pass over the own rows with garbage, over expired tombstones, and over damaged rows.
+    /// One pass over the local rows with garbage, over expired tombstones, and over damaged rows.
     ///
     /// The first replica of a row collects its garbage; the others follow after ``turnDelay`` each.
     /// Repeating it is harmless.
@@ -122,7 +122,7 @@ package final class GarbageCollector: MaintenancePart {
         let own = keys.filter { $0.bucket != nil || self.metadata.turn(of: $0) == 0 }
         let due = isBacklog && (!own.isEmpty || summary.manifestsDeleted > 0) ? own : keys
         assert(keys.count <= RequestBatcher.requestsMax, "A page of garbage fits into one batch.")
- summary.postponed += keys.count - due.count
+        summary.postponed += keys.count - due.count
         for (_, var one) in await self.metadata.inBatches(due, { await self.collect($0) }) {
             one.postponed += summary.postponed
             one.oldestDropped = [one.oldestDropped, summary.oldestDropped].compactMap { $0 }.min()
@@ -178,12 +178,12 @@ package final class GarbageCollector: MaintenancePart {
         return dropped + wait.wholeMicroseconds <= self.environment.time.wallMicroseconds
     }
 
-    /// Has the own replica accept what is chosen: its row lists garbage that was collected while
+    /// Has the local replica accept what is chosen: its row lists garbage that was collected while
     /// the node was down.
     ///
     /// Otherwise each pass would read the row again, and enough such rows would fill whole passes.
-    /// A chosen accept may be repeated, behind any fence. If the own row is newer, only a recommit
-    /// decides whether its value is chosen.
+    /// A chosen accept may be repeated, behind any fence. If the local row is newer, only a
+    /// recommit decides whether its value is chosen.
     private func updateOwnReplica(_ key: RegisterKey, _ state: RegisterState) async {
         guard let value = state.value else { return }
         let reply = await self.logger.attempt("update \(key)") {
@@ -300,8 +300,11 @@ extension GarbageCollector {
         let released =
             zip(due, outcomes).compactMap { if case .success? = $1 { $0 } else { nil } }
             as [Garbage]
-        assert(released.allSatisfy(record.garbage.contains), "Only garbage of the record is released.")
- summary.released += released.count
+        assert(
+            released.allSatisfy(record.garbage.contains),
+            "Only garbage of the record is released."
+        )
+        summary.released += released.count
         try await self.metadata.changeDespiteFence(
             key,
             RemoveGarbageChange(released),
@@ -373,8 +376,8 @@ extension GarbageCollector {
         async throws(ClusterError)
     {
         let owner = garbage.entry.owner(in: key)
- assert(key.bucket != nil, "Only objects and uploads have garbage with references.")
- let ceiling = try await self.manifests.release(
+        assert(key.bucket != nil, "Only objects and uploads have garbage with references.")
+        let ceiling = try await self.manifests.release(
             garbage.manifest,
             owner,
             fence: garbage.fence,

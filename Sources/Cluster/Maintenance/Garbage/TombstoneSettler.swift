@@ -30,8 +30,11 @@ package final class TombstoneSettler: MaintenancePart {
         let chosen = await self.environment.background.map(batches, width: Self.parallelMessages) {
             await self.chosen(among: $0, by: layout)
         }
-        assert(chosen.reduce(0) { $0 + ($1?.count ?? 0) } <= queued.count, "Only queued tombstones are settled.")
- let settled = await self.logger.attempt("settle tombstones") {
+        assert(
+            chosen.reduce(0) { $0 + ($1?.count ?? 0) } <= queued.count,
+            "Only queued tombstones are settled."
+        )
+        let settled = await self.logger.attempt("settle tombstones") {
             try await self.local.settle(chosen.flatMap { $0 ?? [] }, under: layout.epoch)
         }
         self.instruments.tombstonesSettled.increment(by: settled ?? 0)
@@ -58,7 +61,7 @@ package final class TombstoneSettler: MaintenancePart {
             background: self.environment.background,
             request: { node -> Set<Int>? in
                 let own = rows.indices.filter { quorums[$0].joined().contains(node) }
-                // The own ballots are compared when the rows move.
+                // The local ballots are compared when the rows move.
                 if node == self.local.id || own.isEmpty { return Set(own) }
                 return await self.logger.attempt("compare tombstones with \(node.short)") {
                     let equal = try await self.metadata.caller.compare(

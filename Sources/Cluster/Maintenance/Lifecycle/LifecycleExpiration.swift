@@ -273,7 +273,7 @@ extension LifecycleExpiration {
             let outcome = try await self.expireOnce(target, promised, from: total.next ?? 0)
             total.next = outcome.next ?? total.next
             assert(outcome.objects <= 1, "One change expires at most one current version.")
- total.objects += outcome.objects
+            total.objects += outcome.objects
             total.versions += outcome.versions
 
             total.refusal = outcome.refusal

@@ -10,7 +10,7 @@ package struct LifecycleSummary: Hashable, Sendable {
     package var uploads = 0
     /// Keys and buckets left to a later pass: no majority, or too much garbage.
     package var failures = 0
-    /// Most keys that were changed at the same time.
+    /// Maximum number of keys that were changed at the same time.
     package var parallelMax = 0
 
     package init() {}

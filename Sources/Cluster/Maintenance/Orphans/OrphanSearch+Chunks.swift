@@ -13,7 +13,7 @@ package import StoreModel
 /// They come from operations that failed before they created their manifest, from writes that
 /// arrived after the manifest was deleted, and from parts that a completed upload left out.
 extension OrphanSearch {
-    /// Checks the chunks of the next manifests that the own node has chunks of.
+    /// Checks the chunks of the next manifests that the local node has chunks of.
     func searchChunks(into summary: inout OrphanSummary) async {
         guard let page = await self.nextPage(of: .chunkManifests, self.state.chunks) else {
             summary.postponed += 1
@@ -43,7 +43,7 @@ extension OrphanSearch {
         }
     }
 
-    /// What the search has found out about the own node's chunks of one manifest.
+    /// What the search has found out about the local node's chunks of one manifest.
     package enum ChunkFinding: Sendable {
         case kept
         case postponed

@@ -13,7 +13,7 @@ import StoreModel
 /// There are none unless rows were damaged or Triolet has a bug. A missing reference is added again
 /// as long as the manifest is live.
 extension OrphanSearch {
-    /// Checks the versions of the next objects of which the own node is the first replica.
+    /// Checks the versions of the next objects of which the local node is the first replica.
     func searchContents(into summary: inout OrphanSummary) async {
         guard let page = await self.nextPage(of: .contents, self.state.contents) else {
             summary.postponed += 1

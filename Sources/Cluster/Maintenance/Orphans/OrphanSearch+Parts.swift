@@ -10,7 +10,7 @@ import StoreModel
 ///
 /// They come from coordinators that stalled or crashed while they stored a part.
 extension OrphanSearch {
-    /// Checks the uploads of the next parts of which the own node is the first replica.
+    /// Checks the uploads of the next parts of which the local node is the first replica.
     func searchParts(into summary: inout OrphanSummary) async {
         guard let page = await self.nextPage(of: .partRows, self.state.parts) else {
             summary.postponed += 1

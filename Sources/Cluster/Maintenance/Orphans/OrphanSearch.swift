@@ -23,7 +23,7 @@ package final class OrphanSearch: MaintenancePart, Worker {
     private static let extraPagesMax = 1_000
     /// Requests that must time out before an operation counts as abandoned.
     ///
-    /// One is no evidence: the own process may have been paused.
+    /// One is no evidence: the local process may have been paused.
     private static let inFlightAttemptsMax = 3
 
     let context: MaintenanceContext
@@ -77,7 +77,7 @@ package final class OrphanSearch: MaintenancePart, Worker {
         return summary
     }
 
-    /// The next page of a list; nil if the own node cannot read it now.
+    /// The next page of a list; nil if the local node cannot read it now.
     func nextPage(of subject: ScanRequest.Subject, _ position: ScanPosition) async -> ScanPage? {
         let scan = ScanRequest(
             subject,

@@ -16,7 +16,7 @@ import StoreModel
 /// The node has every primary replica pull the chunk, or verify its copy, and deletes its own once
 /// all of them have one that is intact and durable. Source: docs/protocol/content.md, "Repair".
 extension ChunkRepair {
-    /// Returns the handoffs among all chunks of the own node.
+    /// Returns the handoffs among all chunks of the local node.
     func returnHandoffs(into summary: inout RepairSummary) async {
         var after: ChunkName?
         repeat {
@@ -42,7 +42,7 @@ extension ChunkRepair {
         }
     }
 
-    /// False if the own node is certainly a primary replica of the chunk.
+    /// False if the local node is certainly a primary replica of the chunk.
     ///
     /// Reads no manifest, whose storage class says how many primary replicas there are.
     private func mayBeHandoff(_ chunk: ChunkName, _ layout: Layout) -> Bool {

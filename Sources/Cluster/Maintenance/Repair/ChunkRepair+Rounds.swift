@@ -194,7 +194,7 @@ extension ChunkRepair {
                 await self.pull($0.chunk, isShort: isShort, to: $0.node, from: $0.sources)
             }
             assert(outcomes.count == some.count, "Each pull has an outcome.")
- pulled += zip(some, outcomes).map { ($0, $1 ?? .postponed) }
+            pulled += zip(some, outcomes).map { ($0, $1 ?? .postponed) }
         }
         return pulled
     }

@@ -5,7 +5,8 @@ import MetadataClient
 import PeerProtocol
 import Runtime
 
-/// Background scrubber: reads and verifies every chunk of the own node once per `chunkScrubPeriod`.
+/// Background scrubber: reads and verifies every chunk of the local node once per
+/// `chunkScrubPeriod`.
 ///
 /// Latent sector errors surface only when data is read, and a second failure before the first is
 /// noticed loses the chunk. Damaged chunks are queued for repair. The bytes of a step are limited,
@@ -46,7 +47,7 @@ extension ChunkRepair {
 
     /// One step: verifies some chunks, and queues the damaged ones for repair.
     ///
-    /// - Returns: true at the end of a pass, or if the own node fails to read.
+    /// - Returns: true at the end of a pass, or if the local node fails to read.
     @discardableResult
     package func scrubChunks() async -> Bool {
         let (isForced, startsOver, total) = self.state.update { state in

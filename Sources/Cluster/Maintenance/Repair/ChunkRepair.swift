@@ -11,7 +11,7 @@ package import StoreModel
 ///
 ///     repair queue    copies that reads, writes and the scrubber have found damaged or missing
 ///     repair round    copies that any primary replica lacks; returns handoffs at the end
-///     scrubber        verifies every chunk of the own node
+///     scrubber        verifies every chunk of the local node
 ///
 /// Source: docs/protocol/content.md, "Repair".
 package final class ChunkRepair: MaintenancePart {
@@ -120,7 +120,7 @@ extension ChunkRepair {
         }
     }
 
-    /// Queues a copy of the own node that a client's read has found damaged.
+    /// Queues a copy of the local node that a client's read has found damaged.
     package func foundDamaged(_ chunk: ChunkName) {
         self.instruments.recordCorrupt(1, foundBy: .read)
         self.queue.add(chunk, at: self.local.id, .read)

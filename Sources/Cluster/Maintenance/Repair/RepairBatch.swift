@@ -13,7 +13,7 @@ package struct RepairBatch: Sendable {
 
     /// In the order in which they were added.
     private(set) var entries: [Entry] = []
-    /// The same chunks by node.
+    /// The chunks of ``entries``, grouped by node.
     private(set) var chunks: [NodeID: [ChunkName]] = [:]
 
     package init() {}

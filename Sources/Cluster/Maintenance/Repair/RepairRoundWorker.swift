@@ -1,3 +1,4 @@
+import ChunkClient
 import MetadataClient
 import Placement
 import Runtime
@@ -31,7 +32,7 @@ struct RepairRoundWorker: Worker {
         let wasSuspended = self.now.elapsed(since: self.lastStepEnd) > longest
         let isRequested = self.repair.state.update { $0.requestedRound != nil }
         self.stepsSinceProbe += 1
- assert(self.stepsSinceProbe <= Self.stepsPerProbe, "No probe is skipped.")
+        assert(self.stepsSinceProbe <= Self.stepsPerProbe, "No probe is skipped.")
         if wasSuspended || isRequested || self.stepsSinceProbe == Self.stepsPerProbe {
             self.stepsSinceProbe = 0
             await self.probe(wasSuspended: wasSuspended)

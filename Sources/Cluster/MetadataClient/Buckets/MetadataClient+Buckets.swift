@@ -30,7 +30,7 @@ extension MetadataClient {
     }
 
     /// The cached bucket, if it is young enough to be used without a read
-    /// (``MetadataSettings/bucketCacheAge``), and the own node knows no later generation.
+    /// (``MetadataSettings/bucketCacheAge``), and the local node knows no later generation.
     package func freshCachedBucket(of name: BucketName) -> BucketRecord? {
         let age = self.settings.bucketCacheAge
         guard age > .zero else { return nil }

@@ -22,7 +22,7 @@ struct Batch {
     var generation: UInt64 { self.changes[0].generation }
     var mayYield: Bool { self.changes.allSatisfy(\.mayYield) }
 
-    /// Makes sure that references cover every change in a proposal that is about to be sent.
+    /// Raises the ceilings of the changes' references to `ballot`, before the accept is sent.
     ///
     /// - Returns: the changes to withdraw, because their references could not be raised.
     mutating func prepare(
@@ -106,7 +106,7 @@ extension RegisterError {
         }
     }
 
-    /// The same error for a change that no accept was sent with.
+    /// This error as it applies to a change that was in no accept, and so certainly had no effect.
     fileprivate var ofUnsent: RegisterError {
         switch self {
         case .unavailable(let needed, let answered, _):

@@ -12,7 +12,7 @@ final class QueuedChange: Sendable {
     let reference: ReferenceGuard?
     /// A ballot prepared ahead by the same operation.
     let promised: SharedBallot?
-    /// No proposal with the change begins after it.
+    /// The time after which no new proposal includes the change.
     let deadline: MonotonicInstant
     let mayYield: Bool
     /// The S3 request that the change belongs to.
@@ -37,7 +37,7 @@ final class QueuedChange: Sendable {
 /// arrive meanwhile go into the next one (group commit). Ballots alone order the changes of other
 /// coordinators.
 final class ChangeQueue: Sendable {
-    /// Changes of one register that wait; one more is refused.
+    /// Maximum number of waiting changes per register; further ones are refused.
     private static let waitingMax = 1_000
 
     enum Place {
@@ -64,8 +64,8 @@ final class ChangeQueue: Sendable {
         }
     }
 
-    /// Removes the changes for the next proposal: the first one, and those behind it of the same
-    /// generation.
+    /// Dequeues the changes for the next proposal: the first one, and those directly behind it with
+    /// the same generation and `mayYield`, up to ``CombinedChange/countMax``.
     ///
     /// - Returns: nil if there are none; from then on the register is not busy.
     func next(_ key: RegisterKey) -> [QueuedChange]? {

@@ -2,8 +2,10 @@ import Runtime
 import StoreModel
 import Synchronization
 
-/// Registers at which this coordinator has lost attempts to others within the last 2 s, or whose
-/// changes it has forwarded: its ballots would only preempt the others'.
+/// Registers for which this coordinator lost to other proposers, or forwarded a change, within the
+/// last 2 s.
+///
+/// Preparing a ballot for such a register would only preempt the other coordinators.
 final class ContendedKeys: Sendable {
     private let keys = Mutex(
         BoundedCache<RegisterKey, Void>(countMax: 4_096, ageMax: .seconds(2))

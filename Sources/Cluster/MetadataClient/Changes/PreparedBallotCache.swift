@@ -6,11 +6,11 @@ import Synchronization
 /// Prepared ballots of this coordinator by register (Multi-Paxos): a change that finds one needs no
 /// prepare.
 ///
-/// There are two kinds. The accept of a change can promise a ballot for the coordinator's next
-/// change: one round trip and one sync instead of two. And an operation can prepare a ballot ahead
-/// of its change, while it still receives content. Either may have been preempted since; then the
-/// accept is refused, and the change prepares another one. Source: docs/protocol/registers.md,
-/// "Prepared ballots".
+/// There are two kinds. The accept of a change can also promise a ballot for the coordinator's next
+/// change, which then needs one round trip and one sync instead of two. And an operation can
+/// prepare a ballot ahead of its change, while it is still receiving content. Either may have been
+/// preempted since; then the accept is refused, and the change prepares another one. Source:
+/// docs/protocol/registers.md, "Prepared ballots".
 final class PreparedBallotCache: Sendable {
     /// This coordinator's last change of a register.
     struct OwnChange: Sendable {
@@ -30,7 +30,7 @@ final class PreparedBallotCache: Sendable {
             costMax: PreparedBallotCache.bytesMax,
             ageMax: PreparedBallotCache.ageMax
         )
-        /// Evicted ballots stay with the operations that requested them.
+        /// Ballots prepared ahead of a change; an evicted one is still usable by its own operation.
         var earlyBallots = BoundedCache<RegisterKey, EarlyBallot>(
             countMax: 4_096,
             costMax: PreparedBallotCache.bytesMax
@@ -41,14 +41,14 @@ final class PreparedBallotCache: Sendable {
         var inFlight: [RegisterKey: [Wakeup<Void>]] = [:]
     }
 
-    /// Values that the ballots of each kind keep in memory: 8 MiB.
+    /// Maximum bytes of register values that each of the two caches holds (8 MiB).
     private static let bytesMax = 8 << 20
-    /// After this other coordinators have probably changed the register.
+    /// Maximum age of a ballot; after it, another coordinator has probably changed the register.
     private static let ageMax = Duration.seconds(2)
 
     private let state = Mutex(State())
 
-    /// Takes the last own change of a register: its ballot is used once.
+    /// Removes and returns this coordinator's last change of a register; its ballot is used once.
     func takeOwnChange(of key: RegisterKey, at now: MonotonicInstant) -> OwnChange? {
         self.state.withLock { $0.ownChanges.take(key, at: now) }
     }
@@ -100,7 +100,7 @@ final class PreparedBallotCache: Sendable {
         return ballot
     }
 
-    /// Removes the ballot that was prepared ahead for a register, and waits for one in flight.
+    /// Waits for any prepare in flight, then removes and returns the ballot prepared ahead.
     func takeEarlyBallot(of key: RegisterKey) async -> SharedBallot? {
         await suspended { (wakeup: Wakeup<Void>) in
             let isWaiting = self.state.withLock { state in
@@ -109,7 +109,7 @@ final class PreparedBallotCache: Sendable {
             if !isWaiting { wakeup.resume() }
         }
         return self.state.withLock { state in
-            // Another one may be in flight by now: this one does not wait for it.
+            // A new prepare may have begun in the meantime; this call does not wait for it.
             state.inFlight[key] == nil ? state.earlyBallots.take(key)?.ballot : nil
         }
     }

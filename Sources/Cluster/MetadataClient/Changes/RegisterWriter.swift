@@ -32,7 +32,7 @@ package final class RegisterWriter: Sendable {
         self.instruments = instruments
     }
 
-    /// Gets each record of an object that this node writes; not retained.
+    /// The compactor that is notified of each object record that this node writes; held weakly.
     package var compactor: (any RecordCompactor)? {
         get { self.observer.withLock { $0.compactor } }
         set { self.observer.withLock { $0.compactor = newValue } }
@@ -40,7 +40,7 @@ package final class RegisterWriter: Sendable {
 
     private var now: MonotonicInstant { self.environment.time.now }
 
-    /// Attempts lost to other coordinators before changes that may yield do so.
+    /// Number of attempts lost to other coordinators after which a change yields, if it may.
     private var lostMax: Int { max(1, self.settings.forwardAfter) }
 
     /// A random operation id.
@@ -75,7 +75,7 @@ package final class RegisterWriter: Sendable {
         let queued = QueuedChange(change, terms, deadline: deadline)
         #endif
         switch self.queue.append(queued, of: key) {
-        // In a task of its own: cancelling one change does not end the others.
+        // The queue drains in a separate task, so that cancelling one change does not end others.
         case .first: self.environment.background.run { await self.drainQueue(key) }
         case .waiting: break
         case .refused: throw RegisterError.contended
@@ -87,7 +87,7 @@ package final class RegisterWriter: Sendable {
         return Changed(outcome: outcome, state: changed.state)
     }
 
-    /// The same with the errors of the cluster.
+    /// Changes one register, and converts all errors to `ClusterError`.
     package func change<Change: RegisterChange>(
         _ key: RegisterKey,
         generation: UInt64 = 0,
@@ -152,9 +152,9 @@ package final class RegisterWriter: Sendable {
 
     /// The ballot to begin with; nil if the change has to prepare one.
     ///
-    /// The one promised with the last own change is newer than any that was prepared before it.
-    /// Otherwise it is the highest that was prepared ahead. The value that a ballot has shown is
-    /// evidence only for the operation that has prepared it.
+    /// The ballot promised with this coordinator's last change is preferred, since it is newer than
+    /// any prepared before it. Otherwise the highest ballot prepared ahead is used. The value that
+    /// a prepare returned counts as a fresh read only for the operation that sent the prepare.
     private func preparedBallot(
         for batch: Batch,
         after own: PreparedBallotCache.OwnChange?

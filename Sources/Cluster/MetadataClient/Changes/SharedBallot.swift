@@ -5,7 +5,7 @@ import Synchronization
 /// A ballot prepared ahead of a change, for the operation that requested it and for all other
 /// changes of the register: the first one takes it.
 ///
-/// A ballot stands for one value, so it is used once.
+/// Paxos allows only one value per ballot, so the ballot is used once.
 package final class SharedBallot: Sendable {
     package let prepared: PreparedBallot
     private let isTaken = Mutex(false)

@@ -30,7 +30,7 @@ package struct WriteTerms: Sendable {
     }
 }
 
-/// The change has lost its attempts to other coordinators; it has no effect and will have none.
+/// Thrown when a change gives way to competing coordinators; it has no effect, now or later.
 struct Yielded: Error {}
 
 /// The reference to a manifest that a change relies on: no accept with the change is sent at a
@@ -47,7 +47,7 @@ package final class ReferenceGuard: Sendable {
         self.raise = raise
     }
 
-    /// Covers a ballot if all of these do; nil if there are none.
+    /// Combines guards into one that covers a ballot if all of them do; nil if there are none.
     package convenience init?(all guards: [ReferenceGuard]) {
         guard let ceiling = guards.map(\.ceiling).min() else { return nil }
         self.init(ceiling: ceiling) { ballot in

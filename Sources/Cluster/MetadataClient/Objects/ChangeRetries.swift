@@ -15,10 +15,11 @@ struct ChangeRetries {
     /// The bucket whose generation the next accept carries.
     private(set) var bucket: BucketRecord
     private(set) var terms: WriteTerms
-    /// Whether the change has lost its attempts to other coordinators: it is forwarded, or proposed
-    /// without yielding once more.
+    /// Whether the change has yielded to competing coordinators.
+    ///
+    /// It is then forwarded, or proposed again without the option to yield.
     private(set) var hasYielded = false
-    /// The change ends ``MetadataSettings/changeDeadline`` after it.
+    /// Start time of the change, from which ``MetadataSettings/changeDeadline`` is measured.
     private(set) var began: MonotonicInstant
     private var fences = 0
     private(set) var renames = 0

@@ -5,7 +5,7 @@ package import Register
 import Runtime
 package import StoreModel
 
-/// The way of a change, from an operation to the socket:
+/// The call path of a change, from an operation to the network:
 ///
 ///     MetadataClient.change        retries after a fence or a pending rename
 ///      │ └─ ChangeForwarder        contended keys: the affinity node executes the change
@@ -17,12 +17,10 @@ package import StoreModel
 ///     RegisterProposer.change      Paxos: prepare (unless a ballot is cached), accept
 ///      ▼
 ///     ClusterReplicas.gather       one round: all replicas, until enough have replied
-///      ▼  (task of each replica)
-///     ClusterReplicas.send         detached segment lists by name
 ///      ▼
-///     PeerCaller.register, request epochs of layouts, typed replies
+///     RoundExchange.run            sends the requests, collects replies and timer events
 ///      ▼
-///     LoopbackNetwork.call
+///     PeerCaller.send              one message to each remote replica
 extension MetadataClient {
     /// Prepares a ballot on a key ahead of the change; nil if that fails.
     package func promise(
@@ -49,7 +47,7 @@ extension MetadataClient {
         return (ObjectLocation(name: name, bucket: found.bucket), found.result ?? nil)
     }
 
-    /// A ceiling for a version that will be proposed soon, at a ballot not drawn yet.
+    /// Returns a reference ceiling that should cover the ballot of the key's next proposal.
     package func ceiling(for key: RegisterKey) -> Ballot {
         self.ballots.ballot(above: .zero, for: key).ceiling
     }
@@ -66,11 +64,11 @@ extension MetadataClient {
         try await self.change(target, terms) { _ in change }
     }
 
-    /// The same for a change that depends on the bucket's settings.
+    /// Changes the register of an object or a part with a change built from the bucket's settings.
     ///
-    /// `make` gets the record whose generation the accept carries, again for each new generation:
-    /// no change under old settings takes effect after the fence. Source:
-    /// docs/protocol/versions.md.
+    /// `make` receives the bucket record whose generation the accept carries, and is called again
+    /// for each new generation, so no change built from old settings takes effect after a fence.
+    /// Source: docs/protocol/versions.md.
     package func change<Change: RegisterChange>(
         _ target: ObjectLocation,
         _ terms: WriteTerms,
@@ -92,7 +90,7 @@ extension MetadataClient {
         }
     }
 
-    /// The same for a change that the affinity node may execute if the key is contended.
+    /// Changes an object's register, and forwards to the affinity node if the key is contended.
     package func change<Change: ForwardableChange>(
         _ target: ObjectLocation,
         as kind: ChangeRequest.Kind,
@@ -121,7 +119,7 @@ extension MetadataClient {
         }
     }
 
-    /// Has the affinity node execute a change of a contended key.
+    /// Forwards a change to the key's affinity node if the key is contended.
     ///
     /// - Returns: nil if this node has to propose the change.
     private func forwardIfContended<Change: ForwardableChange>(
@@ -164,7 +162,7 @@ extension MetadataClient {
         }
     }
 
-    /// Reads the bucket of a location again: the same one, active.
+    /// Reads a location's bucket again, and throws unless it is writable and has the same id.
     func sameBucket(_ target: ObjectLocation) async throws(ClusterError) -> BucketRecord {
         let bucket = try await self.writableBucket(target.name.bucket)
         guard bucket.id == target.bucket.id else { throw ClusterError(.bucketNotFound) }

@@ -4,10 +4,10 @@ package import Register
 package import StoreModel
 
 extension MetadataClient {
-    /// Reads of an object before the read fails, if the bucket's generation changes each time.
+    /// Maximum attempts to read an object; a read is retried if the bucket's generation changes.
     private static let fencesMax = 5
 
-    /// The record of an object as readers see it: a pending rename has happened or not.
+    /// Reads an object's record, with a pending incoming rename shown as either done or not done.
     package func record(_ target: ObjectLocation) async throws(ClusterError) -> ObjectRecord {
         let record = try await self.recordWithPendingRename(target)
         guard let incoming = record.incoming else { return record }

@@ -11,8 +11,8 @@ extension MetadataClient {
     /// - Parameters:
     ///   - upload: The upload, open or not.
     ///   - key: The register of its object.
-    ///   - bucket: Its generation completes parts that only a minority of replicas has; nil stands
-    ///     for the bucket's present generation, if the bucket still exists.
+    ///   - bucket: Supplies the generation for read repair of parts that only a minority has; nil
+    ///     uses the bucket's current generation, if the bucket still exists.
     ///   - visit: Gets each part with its number.
     /// - Throws: `quorumUnavailable`, or the error of `visit`.
     package func forEachPart(
@@ -54,7 +54,7 @@ extension MetadataClient {
             runsLeft -= part.segments.count
             guard runsLeft >= 0 else { throw ClusterError(.tooFragmented) }
             parts[number] = part
-            // They are no part of the object.
+            // The content of replaced uploads of this part does not belong to the object.
             parts[number]?.replaced = []
         }
         return parts

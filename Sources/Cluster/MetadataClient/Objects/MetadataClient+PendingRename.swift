@@ -8,7 +8,7 @@ package import StoreModel
 ///
 /// Source: docs/protocol/renaming.md.
 extension MetadataClient {
-    /// Most attempts of a read at whose key renames end meanwhile.
+    /// Maximum attempts of a read that finds a different pending rename at its key each time.
     private static let readsMax = 10
 
     /// Ends the rename that a change has found, so that the change can be tried again.
@@ -16,7 +16,7 @@ extension MetadataClient {
         _ rename: PendingRename,
         before retries: inout ChangeRetries
     ) async throws(ClusterError) {
-        // Two renames that end each other again and again get out of step.
+        // Random backoff prevents a livelock of two renames that keep aborting each other.
         if retries.renames > 0 { await self.proposer.replicas.pause(upTo: .milliseconds(50)) }
         do throws(ClusterError) {
             try await self.end(
@@ -25,7 +25,7 @@ extension MetadataClient {
                 generation: retries.bucket.generation
             )
         } catch {
-            // Whatever the outcome of the rename: the change had no effect.
+            // Only the rename's outcome is unknown; the caller's change certainly had no effect.
             guard error.code == .outcomeUnknown else { throw error }
             throw ClusterError(.quorumUnavailable, cause: error)
         }
@@ -69,9 +69,9 @@ extension MetadataClient {
 
     /// The record that readers see at the target of a pending rename.
     ///
-    /// The version has moved if the source's record says so. If it does not, and the rename is
-    /// still pending at the target afterwards, the version had not moved: the source forgets a
-    /// rename only after the target.
+    /// The version has moved if the source's record says so. Otherwise the target is read again: if
+    /// the rename is still pending there, the version had not moved, because the source forgets a
+    /// rename only after the target has applied it.
     func resolve(_ record: ObjectRecord, _ incoming: IncomingVersion, _ target: ObjectLocation)
         async throws(ClusterError) -> ObjectRecord
     {

@@ -8,7 +8,7 @@ package import StoreModel
 ///
 /// Each `target` is the location of the upload's object. Source: docs/protocol/uploads.md.
 package struct UploadRegisters: Sendable {
-    /// Reads or changes of one operation that other completions may preempt.
+    /// Maximum attempts of a change that finds another completion of the upload in progress.
     private static let attemptsMax = 8
 
     private let metadata: MetadataClient
@@ -28,10 +28,10 @@ package struct UploadRegisters: Sendable {
         return try await self.record(id, of: target)?.isClosed == false ? record.upload : nil
     }
 
-    /// Enters a completion, after deciding any other (rules U2 and U5).
+    /// Records a completion in the upload's register, after resolving any other (rules U2 and U5).
     ///
-    /// - Returns: what keeps the entry above the ballots of the key's change; it throws
-    ///   ``Preempted`` as the cause of its error. Nil if the upload is closed.
+    /// - Returns: a guard that raises the entry's ceiling to cover the ballots of the key's change,
+    ///   or throws an error caused by ``Preempted``; nil if the upload is closed.
     package func enter(
         _ completion: UploadRecord.Completion,
         _ id: UploadID,
@@ -91,7 +91,7 @@ package struct UploadRegisters: Sendable {
         )
     }
 
-    /// Applies a change that needs an upload without a completion.
+    /// Applies a change to an open upload, after awaiting or resolving a completion in progress.
     private func changeOpen(
         _ id: UploadID,
         of target: ObjectLocation,
@@ -133,7 +133,7 @@ package struct UploadRegisters: Sendable {
         )
     }
 
-    /// A value of the key, committed above all ballots at which the completion may be accepted.
+    /// Recommits the key above the completion's ceiling, so that no late accept of it can succeed.
     private func fence(_ completion: UploadRecord.Completion, at target: ObjectLocation)
         async throws(ClusterError) -> RegisterState
     {

@@ -3,7 +3,7 @@ import Register
 import Runtime
 package import StoreModel
 
-/// The replicas of registers: the own node, and nodes that are reached over the network.
+/// The replicas of registers: the local node, and nodes that are reached over the network.
 package struct ClusterReplicas: RegisterReplicas {
     let client: ReplicaClient
     let layouts: LayoutHolder
@@ -23,7 +23,7 @@ package struct ClusterReplicas: RegisterReplicas {
                 quorum: Quorum(majorityOf: self.founders.count)
             )
         }
-        // The layout's register has a group for nodes that are no members, too.
+        // The layout register bypasses the cache, because non-members may access it too.
         guard self.pinned == nil, key != .layout else { return try self.makeGroup(of: key) }
         let partition = key.partition
         if let group = self.groups.group(of: partition, in: self.layouts.epoch) { return group }

@@ -6,8 +6,8 @@ import Synchronization
 /// Detached segment lists that replicas have stored lately, by manifest: an accept names the list
 /// instead of carrying it.
 ///
-/// Saves bytes only: a replica without the list says so and gets the whole value. Source:
-/// docs/protocol/registers.md, "Detached lists".
+/// The cache only saves bandwidth: a replica without the list says so and gets the whole value.
+/// Source: docs/protocol/registers.md, "Detached lists".
 final class DetachedListCache: Sendable {
     private let leastBytes: Int
     private let names = Mutex(BoundedCache<RegisterKey, DetachedListName>(countMax: 4_096))

@@ -6,7 +6,7 @@ import Synchronization
 ///
 /// Concurrent recommits would preempt each other, and the changes of the register too.
 final class ReadRepairLocks: Sendable {
-    /// Reads that wait for one lock; one more returns at once.
+    /// Maximum number of reads that wait for one lock; further ones return without waiting.
     static let waitingMax = 1_000
 
     /// Locked registers, each with the reads that wait for its release.

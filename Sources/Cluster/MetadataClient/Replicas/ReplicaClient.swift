@@ -8,10 +8,11 @@ struct ReplicaRequest: Sendable {
     let key: RegisterKey
     let epoch: UInt64
     let whole: RegisterRequest
-    /// The request without what replicas may have: it names the detached segment list instead of
-    /// carrying it, or the ballot of ``ownRow``.
+    /// A shorter form of the request that omits data which replicas probably have.
+    ///
+    /// An accept only names its detached segment list; a read sends the ballot of ``ownRow``.
     let short: RegisterRequest?
-    /// The own replica's reply to a read, if it was read before the others.
+    /// The local replica's reply to a read, if it was read before the others.
     let ownRow: RegisterReply?
 
     init(
@@ -28,7 +29,7 @@ struct ReplicaRequest: Sendable {
         self.ownRow = ownRow
     }
 
-    /// What a replica gets first.
+    /// The request that is sent first: the short form if there is one.
     var first: RegisterRequest { self.short ?? self.whole }
 }
 
@@ -83,9 +84,9 @@ final class ReplicaClient: Sendable {
         return ReplicaRequest(request, about: key, under: epoch, short: short)
     }
 
-    /// A read for a group; conditional if the own replica has a row, which it reads now.
+    /// Builds a read request, which is conditional if the local replica, read here, has a row.
     ///
-    /// Others that have the same ballot then send no value, as in the digest reads of Cassandra.
+    /// Other replicas with the same ballot then send no value, as in Cassandra's digest reads.
     /// Source: docs/protocol/registers.md, "Reads".
     func read(_ key: RegisterKey, of group: ReplicaGroup) -> ReplicaRequest {
         var ownRow: RegisterReply?
@@ -99,14 +100,14 @@ final class ReplicaClient: Sendable {
         return ReplicaRequest(.read, about: key, under: group.epoch, short: short, ownRow: ownRow)
     }
 
-    /// The own replica's reply; nil if that needs ``reply(to:from:after:)``.
+    /// The local replica's reply; nil if that needs ``reply(to:from:after:)``.
     func tryOwnReply(to request: ReplicaRequest) -> RegisterReply? {
         request.ownRow
             ?? self.local.tryExecute(request.first, on: request.key, under: request.epoch)
             .flatMap { self.received($0, to: request, from: self.own) }
     }
 
-    /// The reply in the result of a first message; nil if that needs ``reply(to:from:after:)``.
+    /// Decodes the reply to the first message; nil if ``reply(to:from:after:)`` must handle it.
     func tryReply(in result: CallResult, to request: ReplicaRequest, from node: NodeID)
         -> RegisterReply?
     {
@@ -117,7 +118,7 @@ final class ReplicaClient: Sendable {
         return self.received(reply, to: request, from: node)
     }
 
-    /// Requests a replica; nil if it fails or its row is corrupt.
+    /// Sends a request to a replica and returns its reply; nil if it fails or its row is corrupt.
     ///
     /// A replica without the detached segment list gets the whole request after the short one.
     /// `first` is the result of the first message, if that has been sent already.

@@ -4,7 +4,7 @@ import Synchronization
 
 /// The replica group of each partition, computed once for each layout.
 final class ReplicaGroupCache: Sendable {
-    /// By the partition's index; the system partition is the last.
+    /// The groups, indexed by partition; the system partition comes last.
     private let groups = Mutex([ReplicaGroup?](repeating: nil, count: Limit.partitions + 1))
 
     /// Nil unless the group of the layout with this epoch is cached.

@@ -22,7 +22,7 @@ struct ReplicaRound {
         case startHedgeTimer
         /// Delivers ``Event/stragglerTimeoutElapsed`` after this time.
         case startStragglerTimer(Duration)
-        /// Requests this replica last for a while: the round had to go on without it.
+        /// Marks a replica that failed or was late, so that reads ask it last for a while.
         case markSlow(Int)
     }
 
@@ -33,12 +33,12 @@ struct ReplicaRound {
     private(set) var replies: [(replica: Int, reply: RegisterReply)] = []
     /// All replicas, in the order in which they get the request.
     private var order: [Int] = []
-    /// Number of those that have got it; the others do only if these do not decide the round.
+    /// Number of replicas asked so far; the rest are asked only if these do not decide the round.
     private var requestedCount = 0
     /// Number of requested replicas that have neither replied nor failed.
     private var pendingCount = 0
-    /// How much later than the first replicas the others got the request, because the first ones
-    /// disagreed.
+    /// Time from the start of the round until the remaining replicas were asked because the first
+    /// replies disagreed.
     private var headStart = Duration.zero
     private var hasStragglerTimer = false
 
@@ -106,7 +106,7 @@ struct ReplicaRound {
         return actions
     }
 
-    /// Requests the waiting replicas, if there are any, because of some slow ones.
+    /// Sends the request to all replicas not asked yet, if any, and then marks `slow` as slow.
     private mutating func requestOthers(than slow: [Int], _ actions: inout [Action]) {
         guard self.hasWaiting else { return }
         actions += slow.map { .markSlow($0) }

@@ -2,14 +2,14 @@ import PeerProtocol
 import Register
 import StoreModel
 
-/// The order in which a read requests replicas: the own node first, then the others in the order of
-/// the layout, slow ones last.
+/// The order in which a read requests replicas: the local node first, then the others in the order
+/// of the layout, slow ones last.
 ///
-/// Saves time only: the other replicas follow as soon as they are needed (hedged requests).
+/// The order affects only latency: other replicas are asked as soon as needed (hedged requests).
 final class ReplicaSelector: Sendable {
     private let own: NodeID
     private let health: NodeHealth
-    /// Nodes that were slow for a read; too little for ``health`` to suspect them.
+    /// Nodes that were slow for a read, which is not enough for ``health`` to suspect them.
     private let slow: NodeHealth
 
     init(own: NodeID, health: NodeHealth, slow: NodeHealth) {

@@ -7,9 +7,10 @@ import Synchronization
 /// Executes one ``ReplicaRound``: sends its requests, and delivers replies and timers to the one
 /// task that waits for them.
 ///
-/// Usually it starts no task: the own replica answers reads and prepares without blocking, and the
-/// replies of others arrive by completion handlers. A task serves only a request that waits for the
-/// own disk, has failed, or needs a further message. Requests continue after the round has ended.
+/// Usually it starts no task: the local replica answers reads and prepares without blocking, and
+/// the replies of others arrive by completion handlers. A task serves only a request that waits for
+/// the local disk, has failed, or needs a further message. Requests continue after the round has
+/// ended.
 final class RoundExchange: Sendable {
     private typealias Event = ReplicaRound.Event
 
@@ -71,7 +72,7 @@ final class RoundExchange: Sendable {
         }
     }
 
-    /// - Returns: the own replica's reply, if it has answered without blocking.
+    /// - Returns: the local replica's reply, if it has answered without blocking.
     private func perform(_ action: ReplicaRound.Action) -> Event? {
         switch action {
         case .request(let replica):

@@ -11,7 +11,7 @@ package struct CompactionThresholds: Hashable, Sendable {
 
     package init() {}
 
-    /// The same as ``versions`` for their bytes: 1 KiB each.
+    /// Record size above which versions move to pages, in bytes: 1 KiB for each of ``versions``.
     var bytes: Int { self.versions << 10 }
 
     /// Whether an encoded record may need a compaction; decodes no version.

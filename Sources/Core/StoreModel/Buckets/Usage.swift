@@ -18,7 +18,7 @@ package struct Usage: Hashable, Sendable, BinaryRecord, AdditiveArithmetic {
     /// Open multipart uploads.
     package var uploads: Int64 = 0
     package var uploadBytes: Int64 = 0
-    /// Content that these registers own: inline, or in the own chunks of a sealed manifest.
+    /// Content that these registers own: inline, or in the local chunks of a sealed manifest.
     package var ownedBytes: Int64 = 0
     /// Delete markers, current or not.
     package var markers: Int64 = 0

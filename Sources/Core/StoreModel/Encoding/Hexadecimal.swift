@@ -49,7 +49,7 @@ package enum Hexadecimal {
         return bytes
     }
 
-    /// The same for the bytes of a text.
+    /// Decodes hexadecimal digits given as UTF-8; nil if one is invalid or their number is odd.
     package static func bytes(_ digits: UnsafeBufferPointer<UInt8>) -> [UInt8]? {
         guard digits.count.isMultiple(of: 2) else { return nil }
         var bytes: [UInt8] = []

@@ -108,7 +108,7 @@ package struct ReplicaEntry: Hashable, Sendable, BinaryRecord {
 ///
 /// Source: docs/protocol/layout.md.
 package struct LayoutRecord: Hashable, Sendable, BinaryRecord {
-    /// Most entries: an old and a new replica set for each partition.
+    /// Maximum number of entries: an old and a new replica set for each partition.
     package static let entriesMax =
         2 * (Limit.partitions * Limit.replicas + Limit.systemReplicas)
     private static let version: UInt8 = 2

@@ -49,7 +49,9 @@ extension WriteCondition {
         self.refusal(onETag: current?.etag, size: current?.size, modified: current?.modified)
     }
 
-    /// The same with the fields of the current version; all nil if there is none.
+    /// The refusal of a write, given the current version's fields; nil if the condition holds.
+    ///
+    /// All three fields are nil if there is no current version.
     package func refusal(
         onETag current: String?,
         size: UInt64?,

@@ -154,7 +154,9 @@ extension AdminOptions {
 
 /// Options of all commands that change the layout.
 struct LayoutChangeOptions: ParsableArguments {
-    @Flag(help: "Change nothing; show what would move, and which failures the cluster would tolerate.")
+    @Flag(
+        help: "Change nothing; show what would move, and which failures the cluster would tolerate."
+    )
     var plan = false
 
     @Option(
@@ -219,7 +221,8 @@ enum LayoutText {
         guard grows, after.nodes == before.nodes,
             !after.zones.contains(where: { $1 && before.zones[$0] == false })
         else { return nil }
-        return "This change adds no fault tolerance: the cluster still \(StatusText.sentence(after))."
+        return
+            "This change adds no fault tolerance: the cluster still \(StatusText.sentence(after))."
     }
 
     static func table(_ nodes: [LayoutReport.Node]) -> [[String]] {

@@ -122,7 +122,8 @@ enum StatusText {
     /// "tolerates the failure of 1 node; zone A may fail, but not zone B".
     static func sentence(_ tolerance: ToleranceReport) -> String {
         guard tolerance.nodes >= 0 else { return "no quorum, requests fail" }
-        let nodes = switch tolerance.nodes {
+        let nodes =
+            switch tolerance.nodes {
             case 0: "tolerates no further node failure"
             case 1: "tolerates the failure of 1 node"
             case let count: "tolerates the failure of \(count) nodes"
@@ -133,7 +134,8 @@ enum StatusText {
         }
         let (tolerated, others) = (names(tolerated: true), names(tolerated: false))
         guard !tolerated.isEmpty else { return nodes + "; no zone may fail" }
-        return nodes + "; zone \(tolerated) may fail" + (others.isEmpty ? "" : ", but not zone \(others)")
+        return nodes + "; zone \(tolerated) may fail"
+            + (others.isEmpty ? "" : ", but not zone \(others)")
     }
 
     private static func row(_ node: StatusReport.Node) -> [String] {

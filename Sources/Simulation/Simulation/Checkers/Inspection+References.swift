@@ -31,8 +31,9 @@ extension Inspection {
         }
     }
 
-    /// The same for versions that are live by the chosen value: a deletion that only a minority has
-    /// must not remove references.
+    /// Checks the references of versions that are live according to the chosen value.
+    ///
+    /// A deletion that only a minority has accepted must not remove references.
     func checkChosenReferences(keys: Int) async {
         let crashCounts = self.crashCounts
         guard !crashCounts.contains(nil), let bucket = await self.bucket() else { return }

@@ -1,7 +1,7 @@
 import Runtime
 
 extension Scenario {
-    /// The same scenario without its injected bug: its run must be clean.
+    /// This scenario without its injected bug, which must run without a violation.
     package var withoutInjectedBug: Scenario {
         self.with { $0.injectedBug = nil }
     }

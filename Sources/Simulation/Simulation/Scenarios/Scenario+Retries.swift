@@ -1,5 +1,5 @@
 extension Scenario {
-    /// Most writes are sent several times, through any nodes.
+    /// Maximum number of writes are sent several times, through any nodes.
     package mutating func retryWrites() {
         self.workload.retryPermille = 800
         self.workload.conditionPermille = max(300, self.workload.conditionPermille)

@@ -65,7 +65,7 @@ extension Scenario {
         self.workload.weights = [(.put, 60), (.get, 25), (.delete, 15)]
     }
 
-    /// The same with skewed clocks and slow bodies: a coordinator uses a promised ballot late.
+    /// Runs conditional writes with clock skew and slow bodies, so promised ballots are used late.
     mutating func writeConditionallyWithSkew(under faults: [FaultPlan.Kind]) {
         self.writeConditionally(under: faults)
         self.skewsFromStart = true

@@ -15,9 +15,10 @@ import Synchronization
 /// Source: docs/decisions/0002-metadata-engine.md.
 package final class RocksEngine: KeyValueEngine {
     fileprivate static let closed = EngineError.failed("closed")
-    /// Most batches in one write.
+    /// Maximum number of batches in one write.
     private static let groupBatchesMax = 1_024
-    /// Most calls between two of ``trimIfIdle()`` with which the engine counts as idle.
+    /// Maximum number of calls between two of ``trimIfIdle()`` with which the engine counts as
+    /// idle.
     ///
     /// Large bodies need some hundred a second, small objects thousands.
     static let idleCallsMax = 2_000
@@ -25,9 +26,9 @@ package final class RocksEngine: KeyValueEngine {
     private static let flushedBytesMin = 2 << 20
     /// Idle checks in a row after which blocks are evicted: a pause between bursts keeps them.
     static let evictionChecks = 5
-    /// Most bytes evicted then (24 MiB): a cache that was configured larger keeps nearly all.
+    /// Maximum bytes evicted then (24 MiB): a cache that was configured larger keeps nearly all.
     private static let evictedBytesMax = 24 << 20
-    /// Most bytes that one compaction writes (2 GiB): 25 tables of 64 MiB, and a full level 0.
+    /// Maximum bytes that one compaction writes (2 GiB): 25 tables of 64 MiB, and a full level 0.
     private static let compactionBytesMax = 2 << 30
 
     fileprivate struct Waiter {

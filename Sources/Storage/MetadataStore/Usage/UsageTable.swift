@@ -5,7 +5,7 @@ import StoreModel
 ///     for each partition of the ring: manifests | list of (bucket | usage) | list of (bucket |
 ///     upload id | usage)
 struct UsageTable: Hashable, Sendable, BinaryRecord {
-    /// Most entries in a checkpoint: 16 MB.
+    /// Maximum number of entries in a checkpoint: 16 MB.
     static let storedEntriesMax = 200_000
 
     private struct UploadName: Hashable {
