@@ -54,14 +54,16 @@ package struct AdminRequest: Sendable {
                 throw AdminError(.tooLarge, "the body is too large (valid: \(limit))")
             }
         }
-        do { return try JSONDecoder().decode(type, from: bytes) } catch let error as DecodingError {
+        do { return try AdminJSON.decode(type, from: bytes) } catch let error as DecodingError {
             throw AdminError(.invalid, Self.text(error))
         }
     }
 
     private static func text(_ error: DecodingError) -> String {
         func name(_ path: [any CodingKey]) -> String {
-            path.map(\.stringValue).joined(separator: ".")
+            path.map(\.stringValue).joined(separator: ".").map {
+                $0.isUppercase ? "_" + $0.lowercased() : "\($0)"
+            }.joined()
         }
         return switch error {
         case .keyNotFound(let key, let context):

@@ -10,9 +10,7 @@ extension HTTPResponse {
         _ status: HTTPResponseStatus = .ok,
         headers: ResponseHeaders = [:]
     ) throws -> HTTPResponse {
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = .sortedKeys
-        let body = ByteBuffer(bytes: try encoder.encode(value))
+        let body = ByteBuffer(bytes: try AdminJSON.encode(value))
         var response = HTTPResponse(status, headers: headers, body: .bytes(body))
         response.headers.add(name: "Content-Type", value: "application/json; charset=utf-8")
         return response

@@ -50,15 +50,6 @@ package struct NodeReport: Hashable, Sendable, Codable {
         self.capacityBytes = capacityBytes
         self.up = up
     }
-
-    enum CodingKeys: String, CodingKey {
-        case id
-        case name
-        case zone
-        case address
-        case capacityBytes = "capacity_bytes"
-        case up
-    }
 }
 
 /// `GET /v1/cluster`.
@@ -84,16 +75,6 @@ package struct ClusterSummary: Sendable, Codable {
         let members = report.nodes.filter { $0.capacityBytes > 0 }
         self.nodes = members.count
         self.nodesUp = members.count(where: \.up)
-    }
-
-    enum CodingKeys: String, CodingKey {
-        case version
-        case node
-        case ready
-        case reason
-        case epoch
-        case nodes
-        case nodesUp = "nodes_up"
     }
 }
 

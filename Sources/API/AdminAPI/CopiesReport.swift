@@ -38,13 +38,6 @@ package struct CopiesReport: Hashable, Sendable, Codable {
                 self.chunks = chunks
                 self.bytesMoved = bytesMoved
             }
-
-            enum CodingKeys: String, CodingKey {
-                case id
-                case name
-                case chunks
-                case bytesMoved = "bytes_moved"
-            }
         }
 
         package var id: String
@@ -78,25 +71,6 @@ package struct CopiesReport: Hashable, Sendable, Codable {
             self.source = source
             self.target = target
             self.state = state
-        }
-
-        enum CodingKeys: String, CodingKey {
-            case id
-            case source
-            case target
-            case part
-            case mode
-            case state
-            case chunks
-            case chunksDone = "chunks_done"
-            case bytes
-            case bytesDone = "bytes_done"
-            case bytesMoved = "bytes_moved"
-            case retries
-            case nodes
-            case started
-            case ageSeconds = "age_seconds"
-            case error
         }
     }
 

@@ -74,11 +74,6 @@ package struct NewKey: Hashable, Sendable, Codable, CustomStringConvertible,
     package var description: String { "new key \(self.key.id)" }
     package var debugDescription: String { self.description }
     package var customMirror: Mirror { Mirror(self, children: ["key": self.key]) }
-
-    enum CodingKeys: String, CodingKey {
-        case key
-        case secretKey = "secret_key"
-    }
 }
 
 /// Body of `POST /v1/keys`.
@@ -110,13 +105,6 @@ package struct KeyRequest: Hashable, Sendable, Codable, CustomStringConvertible,
     package var description: String { "key request of user \(self.user ?? "(new)")" }
     package var debugDescription: String { self.description }
     package var customMirror: Mirror { Mirror(self, children: []) }
-
-    enum CodingKeys: String, CodingKey {
-        case user
-        case name
-        case accessKey = "access_key"
-        case secretKey = "secret_key"
-    }
 }
 
 /// A change of a user's permissions on a bucket.

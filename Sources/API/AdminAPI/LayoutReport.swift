@@ -51,17 +51,6 @@ package struct LayoutReport: Hashable, Sendable, Codable {
             self.partitions = partitions
             self.up = up
         }
-
-        enum CodingKeys: String, CodingKey {
-            case id
-            case name
-            case address
-            case zone
-            case capacityBytes = "capacity_bytes"
-            case state
-            case partitions
-            case up
-        }
     }
 
     /// 0 before the first layout.

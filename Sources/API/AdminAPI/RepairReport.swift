@@ -31,23 +31,6 @@ package struct RepairReport: Hashable, Sendable, Codable {
         package var chunksLost = 0
 
         package init() {}
-
-        enum CodingKeys: String, CodingKey {
-            case running
-            case rounds
-            case lastEnd = "last_end"
-            case manifests
-            case copiesChecked = "copies_checked"
-            case copiesRepaired = "copies_repaired"
-            case handoffsReturned = "handoffs_returned"
-            case copiesMissing = "copies_missing"
-            case bytesMoved = "bytes_moved"
-            case waiting
-            case oldestSeconds = "oldest_seconds"
-            case replaced
-            case givenUp = "given_up"
-            case chunksLost = "chunks_lost"
-        }
     }
 
     package struct Scrub: Hashable, Sendable, Codable {
@@ -64,15 +47,6 @@ package struct RepairReport: Hashable, Sendable, Codable {
         package var damaged = 0
 
         package init() {}
-
-        enum CodingKeys: String, CodingKey {
-            case running
-            case passes
-            case lastEnd = "last_end"
-            case bytesRead = "bytes_read"
-            case bytesTotal = "bytes_total"
-            case damaged
-        }
     }
 
     package var repair = Repair()

@@ -43,11 +43,6 @@ package struct StatusReport: Hashable, Sendable, Codable {
     package var savedBytes: Int64?
 
     package init() {}
-
-    enum CodingKeys: String, CodingKey {
-        case health, epoch, tolerance, nodes, tasks, warnings, usage
-        case savedBytes = "saved_bytes"
-    }
 }
 
 /// The failures that leave all data available.
@@ -61,12 +56,6 @@ package struct ToleranceReport: Hashable, Sendable, Codable {
     package var unavailablePartitions = 0
 
     package init() {}
-
-    enum CodingKeys: String, CodingKey {
-        case nodes, zones
-        case degradedPartitions = "degraded_partitions"
-        case unavailablePartitions = "unavailable_partitions"
-    }
 }
 
 /// What a node reports of itself.
@@ -100,21 +89,6 @@ package struct NodeStatus: Hashable, Sendable, Codable {
     package var tasks: [TaskReport] = []
 
     package init() {}
-
-    enum CodingKeys: String, CodingKey {
-        case version, differences, rotating, tasks
-        case notReady = "not_ready"
-        case diskBytes = "disk_bytes"
-        case freeBytes = "free_bytes"
-        case reserveBytes = "reserve_bytes"
-        case reserveLeftBytes = "reserve_left_bytes"
-        case chunkBytes = "chunk_bytes"
-        case fullAt = "full_at"
-        case clockSkew = "clock_skew"
-        case certificateExpires = "certificate_expires"
-        case missingReplicas = "missing_replicas"
-        case lostChunks = "lost_chunks"
-    }
 }
 
 /// Background work in progress on a node.
@@ -155,15 +129,6 @@ package struct TaskReport: Hashable, Sendable, Codable {
     }
 
     package var isMigration: Bool { self.kind == .migrateRows || self.kind == .migrateChunks }
-
-    enum CodingKeys: String, CodingKey {
-        case kind, node, partitions, bytes
-        case partitionsDone = "partitions_done"
-        case bytesDone = "bytes_done"
-        case bytesPerSecond = "bytes_per_second"
-        case secondsLeft = "seconds_left"
-        case waitsFor = "waits_for"
-    }
 }
 
 /// What a layout change would do: `POST /v1/layout/plan`.

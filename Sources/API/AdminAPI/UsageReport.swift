@@ -11,14 +11,6 @@ package struct UsageReport: Hashable, Sendable, Codable {
     package var deleteMarkers: Int64 = 0
 
     package init() {}
-
-    enum CodingKeys: String, CodingKey {
-        case objects, bytes, uploads
-        case oldVersions = "old_versions"
-        case oldBytes = "old_bytes"
-        case uploadBytes = "upload_bytes"
-        case deleteMarkers = "delete_markers"
-    }
 }
 
 /// The quota of a bucket or of a user: the body of `PUT /v1/quotas`.

@@ -1,6 +1,5 @@
 import CPlatform
 package import Runtime
-import Synchronization
 
 /// One directory of files on a real disk.
 ///

@@ -8,7 +8,7 @@ extension ChunkPiece {
     /// - Precondition: the range lies within the segments.
     package static func all(
         _ segments: [SegmentRun],
-        _ range: Range<UInt64>,
+        range: Range<UInt64>,
         most: Int = .max
     ) -> [ChunkPiece] {
         var steps = BlockRangePlan(segments, range, blocks: Limit.chunkBlocks)

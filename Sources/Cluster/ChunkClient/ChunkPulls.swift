@@ -68,9 +68,13 @@ package struct ChunkPulls: Sendable {
     /// - Returns: the runs of the target.
     package mutating func copy(_ pieces: PartPieces, of segments: [SegmentRun]) -> [SegmentRun] {
         var runs: [SegmentRun] = []
-        if let head = pieces.head { runs.append(self.compose(ChunkPiece.all(segments, head))) }
+        if let head = pieces.head {
+            runs.append(self.compose(ChunkPiece.all(segments, range: head)))
+        }
         runs += self.pull(pieces.whole)
-        if let tail = pieces.tail { runs.append(self.compose(ChunkPiece.all(segments, tail))) }
+        if let tail = pieces.tail {
+            runs.append(self.compose(ChunkPiece.all(segments, range: tail)))
+        }
         return runs
     }
 
@@ -161,7 +165,7 @@ package struct ChunkPulls: Sendable {
         var attempt = 0
         while true {
             do throws(ClusterError) {
-                return try await self.store(index, of: step, attempt)
+                return try await self.store(index, of: step, attempt: attempt)
             } catch {
                 let isTransient = error.code == .quorumUnavailable || error.code == .dataUnavailable
                 let elapsed = time.now.elapsed(since: start)
@@ -186,10 +190,10 @@ package struct ChunkPulls: Sendable {
     private func store(
         _ index: Int,
         of step: Step,
-        _ attempt: Int
+        attempt: Int
     ) async throws(ClusterError) -> ChunkReplicas.Stored {
         let target = step.target
-        let transfer = try self.transfer(index, of: step, attempt)
+        let transfer = try self.transfer(index, of: step, attempt: attempt)
         self.stragglers.enter()
         let (progress, stragglers) = (self.progress, self.stragglers)
         let observer = ChunkObserver(
@@ -199,8 +203,8 @@ package struct ChunkPulls: Sendable {
         let stored = try await self.chunks.store(
             target.chunk(index),
             as: self.place.storageClass,
-            transfer,
-            observer
+            transfer: transfer,
+            observer: observer
         )
         self.progress.completed(chunks: 1, bytes: UInt64(target.bytes(ofChunk: index)))
         return stored
@@ -209,7 +213,7 @@ package struct ChunkPulls: Sendable {
     private func transfer(
         _ index: Int,
         of step: Step,
-        _ attempt: Int
+        attempt: Int
     ) throws(ClusterError) -> ChunkTransfer {
         switch step {
         case .pull(let source, as: let target):

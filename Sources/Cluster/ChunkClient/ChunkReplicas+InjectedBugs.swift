@@ -5,7 +5,7 @@ import StoreModel
 
 extension ChunkReplicas {
     /// Copies that a write waits for.
-    func quorumWithBugs(_ storageClass: StorageClass, _ replicas: Int) -> Int {
+    func quorumWithBugs(_ storageClass: StorageClass, replicas: Int) -> Int {
         self.settings.injects(.chunkQuorumOfOne) ? 1 : min(storageClass.writeQuorum, replicas)
     }
 }

@@ -17,8 +17,8 @@ extension ChunkReplicas {
         _ = try await self.store(
             segment.chunk(0),
             as: .standard,
-            .writeChunk(chunk),
-            ChunkObserver(finished: { finished.fulfil(()) })
+            transfer: .writeChunk(chunk),
+            observer: ChunkObserver(finished: { finished.fulfil(()) })
         )
         await finished.value
     }

@@ -29,7 +29,13 @@ extension ChunkReplicas {
             if case .success(let content) = result { return content }
             misses.record(result, from: own)
         }
-        guard let content = await self.first(of: trusted + suspects, chunk, blocks, &misses)
+        guard
+            let content = await self.first(
+                of: trusted + suspects,
+                chunk: chunk,
+                blocks: blocks,
+                misses: &misses
+            )
         else {
             throw ClusterError(
                 .dataUnavailable,
@@ -61,9 +67,9 @@ extension ChunkReplicas {
     /// and also from the next after each hedge delay.
     private func first(
         of nodes: [NodeID],
-        _ chunk: ChunkName,
-        _ blocks: Range<Int>,
-        _ misses: inout Misses
+        chunk: ChunkName,
+        blocks: Range<Int>,
+        misses: inout Misses
     ) async -> ByteBuffer? {
         let (events, inbox) = AsyncStream.makeStream(of: Event<ByteBuffer>.self)
         var waiting = nodes[...]
@@ -83,7 +89,7 @@ extension ChunkReplicas {
             switch event {
             case .hedgeDelay:
                 if hedging.recordDelay(), let next = waiting.first {
-                    self.logHedge(of: chunk, hedging.pending, next)
+                    self.logHedge(of: chunk, slow: hedging.pending, next: next)
                     readFromNext()
                 }
                 if !waiting.isEmpty { self.awaitHedgeDelay { inbox.yield(.hedgeDelay) } }
@@ -100,7 +106,7 @@ extension ChunkReplicas {
         return nil
     }
 
-    private func logHedge(of chunk: ChunkName, _ slow: [NodeID], _ next: NodeID) {
+    private func logHedge(of chunk: ChunkName, slow: [NodeID], next: NodeID) {
         self.logger.debug(
             "hedged chunk read",
             metadata: [

@@ -52,14 +52,14 @@ extension ChunkReplicas {
         as storageClass: StorageClass,
         _ transfer: ChunkTransfer
     ) async throws(ClusterError) -> Stored {
-        try await self.store(chunk, as: storageClass, transfer, ChunkObserver())
+        try await self.store(chunk, as: storageClass, transfer: transfer, observer: ChunkObserver())
     }
 
     func store(
         _ chunk: ChunkName,
         as storageClass: StorageClass,
-        _ transfer: ChunkTransfer,
-        _ observer: ChunkObserver
+        transfer: ChunkTransfer,
+        observer: ChunkObserver
     ) async throws(ClusterError) -> Stored {
         let writes = WaitGroup(observer.finished)
         // Keep the group open until this call returns, since it may start further writes.
@@ -69,7 +69,7 @@ extension ChunkReplicas {
         let candidates = layout.preferenceList(of: chunk.partition)
         let copies = min(storageClass.replicas, candidates.count)
         #if INJECTED_BUGS
-        let needed = self.quorumWithBugs(storageClass, copies)
+        let needed = self.quorumWithBugs(storageClass, replicas: copies)
         #else
         let needed = min(storageClass.writeQuorum, copies)
         #endif

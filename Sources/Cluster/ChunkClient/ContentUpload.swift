@@ -85,7 +85,12 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
         var pieces = BodyPieces(body)
         var digest = Digest(.md5)
         guard let inlineBytes = self.inlineBytes else {
-            return try await self.upload(nil, &pieces, &digest, announced)
+            return try await self.upload(
+                nil,
+                pieces: &pieces,
+                digest: &digest,
+                announced: announced
+            )
         }
         let first = try await pieces.next(upTo: inlineBytes + 1, &digest)
         if first.readableBytes <= inlineBytes {
@@ -95,14 +100,14 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
                 content: .inline(Array(first.readableBytesView))
             )
         }
-        return try await self.upload(first, &pieces, &digest, announced)
+        return try await self.upload(first, pieces: &pieces, digest: &digest, announced: announced)
     }
 
     private func upload(
         _ first: ByteBuffer?,
-        _ pieces: inout BodyPieces,
-        _ digest: inout Digest,
-        _ announced: UInt64?
+        pieces: inout BodyPieces,
+        digest: inout Digest,
+        announced: UInt64?
     ) async throws -> UploadedContent<Receipt> {
         try await withThrowingTaskGroup(of: Void.self) { group in
             var manifest = ManifestProgress.absent
@@ -135,7 +140,10 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
                     let creation = self.creation(self.place.runs(of: bytes))
                 {
                     // The body has ended, since the piece is shorter than a chunk.
-                    manifest = .proposed(creation, try await self.store(piece, as: name, creation))
+                    manifest = .proposed(
+                        creation,
+                        try await self.store(piece, as: name, creation: creation)
+                    )
                     break
                 }
                 group.addTask { _ = try await self.store(piece, as: name) }
@@ -171,7 +179,7 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
     private func store(
         _ content: ByteBuffer,
         as name: ChunkName,
-        _ creation: ManifestCreation? = nil
+        creation: ManifestCreation? = nil
     ) async throws(ClusterError) -> ChunkReplicas.Stored {
         let bytes = content.readableBytes
         let chunk =
@@ -187,8 +195,8 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
         return try await self.replicas.store(
             name,
             as: self.place.storageClass,
-            .writeChunk(chunk, creation),
-            observer
+            transfer: .writeChunk(chunk, creation),
+            observer: observer
         )
     }
 }

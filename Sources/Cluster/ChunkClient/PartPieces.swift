@@ -18,7 +18,7 @@ package struct PartPieces: Hashable, Sendable {
         for run in segments {
             let end = start + run.length
             if start < range.upperBound, end > range.lowerBound {
-                self.add(run, at: start, range)
+                self.add(run, at: start, range: range)
             }
             start = end
             if start >= range.upperBound { break }
@@ -26,7 +26,7 @@ package struct PartPieces: Hashable, Sendable {
         precondition(range.upperBound <= start, "The range lies within the object.")
     }
 
-    private mutating func add(_ run: SegmentRun, at start: UInt64, _ range: Range<UInt64>) {
+    private mutating func add(_ run: SegmentRun, at start: UInt64, range: Range<UInt64>) {
         let chunk = UInt64(run.chunkBytes)
         let lower = max(range.lowerBound, start) - start
         let upper = min(range.upperBound - start, run.length)

@@ -104,10 +104,10 @@ package final class ChangeReceiver: ChangeHandler {
             case .put:
                 let change = try PutChange(decoding: request.change)
                 terms.reference = try self.reference(for: change.version, of: request)
-                return .done(try await self.execute(change, request, terms))
+                return .done(try await self.execute(change, request: request, terms: terms))
             case .delete:
                 let change = try DeleteChange(decoding: request.change)
-                return .done(try await self.execute(change, request, terms))
+                return .done(try await self.execute(change, request: request, terms: terms))
             }
         } catch let error as RegisterError {
             return .failed(error)
@@ -132,8 +132,8 @@ package final class ChangeReceiver: ChangeHandler {
 
     private func execute<Change: ForwardableChange>(
         _ change: Change,
-        _ request: ChangeRequest,
-        _ terms: WriteTerms
+        request: ChangeRequest,
+        terms: WriteTerms
     ) async throws -> [UInt8] {
         // Only changes of objects are forwarded.
         guard case .object = request.key else { throw RecordError.invalid("register") }

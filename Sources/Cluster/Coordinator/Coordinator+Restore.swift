@@ -1,4 +1,3 @@
-import ChunkClient
 import Content
 import Manifests
 import MetadataClient
@@ -25,7 +24,7 @@ extension Coordinator {
     /// Creates a bucket with the id, time, owner and versioning of `record`, but without documents.
     ///
     /// - Throws: `bucketAlreadyOwned` if a bucket with another id has the name.
-    package func restoreBucket(_ name: BucketName, _ record: BucketRecord)
+    package func restoreBucket(_ name: BucketName, record: BucketRecord)
         async throws(ClusterError)
     {
         let settings = BucketSettings(
@@ -80,7 +79,8 @@ extension Coordinator {
         )
         self.manifests.begin(writer.inFlightOperations)
         defer { self.manifests.end(writer.inFlightOperations) }
-        guard let (content, reference) = try await self.store(content, of: old, writer) else {
+        guard let (content, reference) = try await self.store(content, of: old, writer: writer)
+        else {
             return nil
         }
         var version = old
@@ -99,7 +99,7 @@ extension Coordinator {
         return nil
     }
 
-    private func store(_ content: RestoredContent, of version: Version, _ writer: ManifestWriter)
+    private func store(_ content: RestoredContent, of version: Version, writer: ManifestWriter)
         async throws(ClusterError) -> (VersionContent, ManifestReference?)?
     {
         switch content {
@@ -108,7 +108,7 @@ extension Coordinator {
                 body,
                 announced: version.size,
                 bytesMax: Limit.assembledBytes,
-                writer
+                writer: writer
             )
             .versionContent
         case .chunks(let chunks): return try await self.store(chunks, writer)

@@ -96,7 +96,7 @@ extension Coordinator {
                         chunks.body(missing),
                         bytes: missing.length,
                         first: own.count,
-                        writer
+                        writer: writer
                     )
                     for place in 0..<new.count { own[missing.chunk(place)] = new.chunk(place) }
                     written.append(new)
@@ -116,7 +116,7 @@ extension Coordinator {
     }
 
     /// Stores a body as the chunks from index `first` of the writer's open manifest.
-    private func upload(_ body: any BodySource, bytes: UInt64, first: Int, _ writer: ManifestWriter)
+    private func upload(_ body: any BodySource, bytes: UInt64, first: Int, writer: ManifestWriter)
         async throws(ClusterError) -> SegmentRun
     {
         let upload = ContentUpload<Void>(

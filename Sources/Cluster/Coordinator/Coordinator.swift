@@ -113,5 +113,4 @@ package final class Coordinator: Sendable {
 
     /// How registers were changed since the start.
     package var writeCounts: WriteCounts { self.metadata.writeCounts }
-
 }

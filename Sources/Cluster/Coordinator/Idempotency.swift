@@ -47,8 +47,8 @@ final class Idempotency: Sendable {
     /// - Returns: nil without a token.
     func attempt(
         _ token: ClientToken?,
-        _ operation: Operation,
-        _ name: ObjectName,
+        operation: Operation,
+        name: ObjectName,
         parameters: (inout ByteWriter) -> Void = { _ in }
     ) -> RequestTry? {
         guard let token else { return nil }

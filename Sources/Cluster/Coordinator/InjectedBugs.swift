@@ -5,7 +5,6 @@ import Maintenance
 import Manifests
 import MetadataClient
 import ObjectStore
-import Register
 import Runtime
 import StoreModel
 
@@ -13,7 +12,7 @@ import StoreModel
 
 extension ManifestStore {
     /// Rule R1: a part is visible before its source is referenced.
-    func referenceLater(_ content: SharedContent, _ wanted: ReferenceRequest) -> ManifestID {
+    func referenceLater(_ content: SharedContent, wanted: ReferenceRequest) -> ManifestID {
         self.metadata.environment.background.run {
             await self.metadata.environment.time.sleep(for: .seconds(8))
             _ = try? await self.addReference(to: content, for: wanted)
@@ -26,7 +25,7 @@ extension ObjectCopier {
     /// Rule R1: a copy names a manifest without a reference to it.
     func referenceWithBugs(
         _ content: SharedContent,
-        _ wanted: ReferenceRequest
+        wanted: ReferenceRequest
     ) async throws(ClusterError) -> ManifestReference? {
         if self.metadata.settings.injectedBugs.isDisjoint(with: [
             .copyWithoutReference, .referenceAfterAccept,
@@ -51,9 +50,9 @@ extension UploadCompleter {
     /// - Returns: the reference of the second case.
     func sealWithBugs(
         _ outcome: ManifestRecord.ReferenceOutcome,
-        _ reference: ManifestReference,
-        _ upload: Upload,
-        _ target: ObjectLocation
+        reference: ManifestReference,
+        upload: Upload,
+        target: ObjectLocation
     ) async throws(ClusterError) -> ManifestReference? {
         let settings = self.metadata.settings
         if outcome == .added, settings.injects(.sealRemovesUploadReference) {
@@ -87,7 +86,7 @@ extension PartWriter {
     func dropReplacedParts(of upload: Upload, _ target: ObjectLocation) async throws(ClusterError) {
         guard self.metadata.settings.injects(.replacedPartDeletedEarly) else { return }
         var kept: [SegmentRun] = []
-        try await self.metadata.forEachPart(of: upload.id, target.key, target.bucket) {
+        try await self.metadata.forEachPart(of: upload.id, key: target.key, bucket: target.bucket) {
             kept += $1.segments
         }
         await self.cleaner.deleteChunks(

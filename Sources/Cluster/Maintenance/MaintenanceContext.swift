@@ -1,5 +1,4 @@
 import ChunkClient
-import Content
 import Logging
 import Manifests
 import MetadataClient

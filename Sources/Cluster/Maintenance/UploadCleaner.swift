@@ -31,10 +31,10 @@ package final class UploadCleaner: MaintenancePart {
     package func clear(
         _ upload: UploadID,
         of manifest: ManifestID,
-        _ key: RegisterKey
+        key: RegisterKey
     ) async throws(ClusterError) {
         var (parts, borrowed): ([PartNumber], Set<ManifestID>) = ([], [])
-        try await self.metadata.forEachPart(of: upload, key, nil) { number, part in
+        try await self.metadata.forEachPart(of: upload, key: key, bucket: nil) { number, part in
             parts.append(number)
             borrowed.formUnion(part.borrowed)
         }
@@ -54,7 +54,7 @@ package final class UploadCleaner: MaintenancePart {
             // Chunks that arrived after the tombstone was written.
             if !parts.isEmpty { await self.deleteChunks(of: manifest, keeping: []) }
         }
-        try await self.remove(parts, of: upload, key)
+        try await self.remove(parts, of: upload, key: key)
     }
 
     /// Frees the chunks of earlier uploads of a part, which its chosen record lists as replaced.
@@ -87,7 +87,7 @@ package final class UploadCleaner: MaintenancePart {
         guard isComplete || isUrgent else { throw ClusterError(.quorumUnavailable, "free \(key)") }
         try await self.metadata.changeDespiteFence(
             key,
-            ForgetReplacedChange(part.replaced),
+            change: ForgetReplacedChange(part.replaced),
             generation: 0
         )
     }
@@ -159,7 +159,7 @@ package final class UploadCleaner: MaintenancePart {
     private func remove(
         _ parts: [PartNumber],
         of upload: UploadID,
-        _ key: RegisterKey
+        key: RegisterKey
     ) async throws(ClusterError) {
         guard case .object(let bucket, let object) = key else { return }
         let rows = parts.map { RegisterKey.part(bucket, object, upload, $0) }

@@ -124,7 +124,9 @@ extension ManifestStore {
         if case .success = created, case .success(.added) = link {
             return .added(request.reference(to: content, at: child))
         }
-        self.environment.background.run { await self.discard(child, of: parent, content, request) }
+        self.environment.background.run {
+            await self.discard(child, of: parent, content: content, request: request)
+        }
         switch link {
         case .success(.gone), .success(.otherSegments): return .gone
         case .success(.full): return .full(child: child)
@@ -154,10 +156,11 @@ extension ManifestStore {
     private func discard(
         _ child: ManifestID,
         of parent: ManifestID,
-        _ content: SharedContent,
-        _ request: ReferenceRequest
+        content: SharedContent,
+        request: ReferenceRequest
     ) async {
-        let found = await self.bestEffort("prevent creation", child) { () throws(ClusterError) in
+        let found = await self.bestEffort("prevent creation", manifest: child) {
+            () throws(ClusterError) in
             try await self.preventCreation(child)
         }
         switch found {
@@ -171,7 +174,7 @@ extension ManifestStore {
                 generation: request.generation
             )
         case .deleted?, .tombstoned?:
-            await self.bestEffort("release parent", parent) { () throws(ClusterError) in
+            await self.bestEffort("release parent", manifest: parent) { () throws(ClusterError) in
                 try await self.release(parent, .manifest(child), fence: child.creationBallot)
             }
             await self.deleteUncreated(child)

@@ -14,14 +14,14 @@ extension ManifestStore {
     /// - Returns: true if the reference has been released.
     func releaseWithBugs(
         _ manifest: ManifestID,
-        _ owner: ReferenceOwner,
+        owner: ReferenceOwner,
         fence: Ballot
     ) async throws(ClusterError) -> Bool {
         if self.settings.injects(.borrowReleasedBeforeDeletion) {
             await self.releaseBorrowsTooEarly(manifest)
         }
         guard self.settings.injects(.deletionInTwoSteps) else { return false }
-        return try await self.releaseInTwoSteps(manifest, owner, fence: fence)
+        return try await self.releaseInTwoSteps(manifest, owner: owner, fence: fence)
     }
 
     /// Breaks rule R8: releases what a manifest borrows before its deletion is chosen.
@@ -40,7 +40,7 @@ extension ManifestStore {
     /// - Returns: false if the reference is not the last.
     private func releaseInTwoSteps(
         _ manifest: ManifestID,
-        _ owner: ReferenceOwner,
+        owner: ReferenceOwner,
         fence: Ballot
     ) async throws(ClusterError) -> Bool {
         guard let record = await self.record(of: manifest), record.references.count == 1,
@@ -55,18 +55,18 @@ extension ManifestStore {
     /// Whether a manifest counts as created although a majority has not acknowledged it.
     func isTakenForCreated(
         _ manifest: ManifestID,
-        _ record: ManifestRecord,
-        _ outcome: CreateOutcome
+        record: ManifestRecord,
+        outcome: CreateOutcome
     ) async -> Bool {
         switch outcome {
         case .created: return true
         case .unknown where self.settings.injects(.creationOnMinority): return true
-        case .unknown, .refused: return await self.createAgain(manifest, record)
+        case .unknown, .refused: return await self.createAgain(manifest, record: record)
         }
     }
 
     /// Repeats a creation whose outcome is unknown.
-    private func createAgain(_ manifest: ManifestID, _ record: ManifestRecord) async -> Bool {
+    private func createAgain(_ manifest: ManifestID, record: ManifestRecord) async -> Bool {
         if self.settings.injects(.creationAboveItsBallot) {
             let changed = try? await self.change(manifest, LateCreation(record: record))
             return changed?.outcome ?? false

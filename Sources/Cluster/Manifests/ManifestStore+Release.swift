@@ -30,7 +30,7 @@ extension ManifestStore {
         leavesChunks: Bool = false
     ) async throws(ClusterError) -> Ballot? {
         #if INJECTED_BUGS
-        if try await self.releaseWithBugs(manifest, owner, fence: fence) { return nil }
+        if try await self.releaseWithBugs(manifest, owner: owner, fence: fence) { return nil }
         #endif
         await self.environment.failpoint(.release)
         let change = ReleaseChange(owner, fence: fence, sparesConfirmed: sparesConfirmed)
@@ -40,7 +40,8 @@ extension ManifestStore {
         case .kept(let ceiling): return ceiling
         case .deleted:
             // If it fails, garbage collection finds the deleted manifest in its row.
-            await self.bestEffort("finish deletion", manifest) { () throws(ClusterError) in
+            await self.bestEffort("finish deletion", manifest: manifest) {
+                () throws(ClusterError) in
                 let borrows = try Self.record(in: changed.state)?.borrows ?? []
                 if leavesChunks, borrows.isEmpty { return }
                 try await self.finishDeletion(
@@ -128,7 +129,7 @@ extension ManifestStore {
     /// Releases the reference of an operation that certainly had no effect.
     ///
     /// Best effort: the orphan search finds what remains.
-    package func abandon(_ reference: ManifestReference, _ target: ObjectLocation) async {
+    package func abandon(_ reference: ManifestReference, target: ObjectLocation) async {
         await self.abandon(reference, generation: target.bucket.generation)
     }
 
@@ -138,11 +139,11 @@ extension ManifestStore {
         await self.environment.failpoint(.discard)
         var above = reference.ceiling
         for _ in 0..<Self.releasesMax {
-            let kept = await self.bestEffort("release reference", reference.manifest) {
+            let kept = await self.bestEffort("release reference", manifest: reference.manifest) {
                 () throws(ClusterError) -> Ballot? in
                 // A release needs evidence (rule R4): a value that is chosen at a ballot above the
                 // ceiling and does not name the manifest.
-                let state = try await self.recommit(key, generation, above: above)
+                let state = try await self.recommit(key, generation: generation, above: above)
                 let isNamed = try decoding {
                     try state.value.names(reference.manifest, entry: entry)
                 }
@@ -163,7 +164,7 @@ extension ManifestStore {
     /// Recommits a register at a ballot above another.
     private func recommit(
         _ key: RegisterKey,
-        _ generation: UInt64,
+        generation: UInt64,
         above ballot: Ballot
     ) async throws(ClusterError) -> RegisterState {
         do throws(RegisterError) {
@@ -174,12 +175,11 @@ extension ManifestStore {
                 deadline: self.metadata.settings.changeDeadline
             )
         } catch { throw ClusterError(error) }
-
     }
 
     /// Deletes the chunks of a manifest that was never created, and never will be.
     func deleteUncreated(_ manifest: ManifestID) async {
-        await self.bestEffort("delete manifest", manifest) { () throws(ClusterError) in
+        await self.bestEffort("delete manifest", manifest: manifest) { () throws(ClusterError) in
             guard case .deleted(let borrows) = try await self.preventCreation(manifest) else {
                 return
             }

@@ -57,7 +57,7 @@ extension ManifestStore {
         self.environment.background.run {
             // No version will ever have this id, so any ballot above the ceiling is a valid fence.
             let fence = self.metadata.ballots.ballot(above: reference.ceiling, for: temporary.key)
-            await self.bestEffort("release temporary reference", reference.manifest) {
+            await self.bestEffort("release temporary reference", manifest: reference.manifest) {
                 () throws(ClusterError) in
                 try await self.release(reference.manifest, reference.owner, fence: fence)
             }

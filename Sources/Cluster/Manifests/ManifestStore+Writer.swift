@@ -47,7 +47,7 @@ extension ManifestStore {
     /// The creation of a manifest, to be sent with its only chunk.
     ///
     /// - Returns: nil unless the replicas of the manifest are those of the chunk.
-    package func creation(_ writer: ManifestWriter, _ segments: [SegmentRun]) -> ManifestCreation? {
+    package func creation(_ writer: ManifestWriter, segments: [SegmentRun]) -> ManifestCreation? {
         guard let layout = self.metadata.layouts.layout,
             !layout.isJoint,
             layout.replicaSet(of: writer.manifest.partition).count <= writer.storageClass.replicas
@@ -150,11 +150,11 @@ extension ManifestStore {
         self.environment.background.run {
             await stragglers()
             let manifest = writer.manifest
-            let found = await self.bestEffort("prevent creation", manifest) {
+            let found = await self.bestEffort("prevent creation", manifest: manifest) {
                 () throws(ClusterError) in try await self.preventCreation(manifest)
             }
             if case .alive? = found {
-                await self.abandon(ManifestReference(writer, to: []), writer.target)
+                await self.abandon(ManifestReference(writer, to: []), target: writer.target)
             } else {
                 await self.deleteUncreated(manifest)
             }

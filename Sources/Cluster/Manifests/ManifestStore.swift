@@ -53,7 +53,7 @@ package final class ManifestStore: Sendable {
     @discardableResult
     func bestEffort<Value: Sendable>(
         _ step: String,
-        _ manifest: ManifestID,
+        manifest: ManifestID,
         _ work: () async throws(ClusterError) -> Value
     ) async -> Value? {
         do throws(ClusterError) { return try await work() } catch {
@@ -106,7 +106,7 @@ extension ManifestStore {
             )
         } catch { throw ClusterError(error) }
         #if INJECTED_BUGS
-        if await self.isTakenForCreated(manifest, record, outcome) { return }
+        if await self.isTakenForCreated(manifest, record: record, outcome: outcome) { return }
         #endif
         switch outcome {
         case .created: return
@@ -213,7 +213,7 @@ extension ManifestStore {
     }
 
     /// Marks references as confirmed, after their owners were found in a chosen record.
-    package func confirm(_ manifest: ManifestID, _ owners: [ReferenceOwner])
+    package func confirm(_ manifest: ManifestID, owners: [ReferenceOwner])
         async throws(ClusterError)
     {
         _ = try await self.change(manifest, ConfirmChange(owners))

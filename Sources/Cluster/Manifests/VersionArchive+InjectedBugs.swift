@@ -10,9 +10,9 @@ extension VersionArchive {
     /// Breaks rule V7; nil if the bug is not injected, or the edit needs other pages.
     func editByOldPages<Change: PagedChange>(
         _ change: Change,
-        _ target: ObjectLocation,
-        _ old: RegisterValue?,
-        _ pages: PageSet
+        target: ObjectLocation,
+        old: RegisterValue?,
+        pages: PageSet
     ) async throws(ClusterError) -> Change.Outcome? {
         guard self.metadata.settings.injects(.editByOldPage), change is EditChange,
             let root = try? ObjectRecord(old).archive

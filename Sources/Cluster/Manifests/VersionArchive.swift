@@ -90,7 +90,12 @@ package final class VersionArchive: Sendable {
             }
             await self.metadata.environment.failpoint(.changeWithPages)
             #if INJECTED_BUGS
-            if let outcome = try await self.editByOldPages(change, target, value, pages) {
+            if let outcome = try await self.editByOldPages(
+                change,
+                target: target,
+                old: value,
+                pages: pages
+            ) {
                 return outcome
             }
             #endif

@@ -2,7 +2,6 @@ import Logging
 import Maintenance
 import MetadataClient
 import PeerProtocol
-import Placement
 import Runtime
 import StoreModel
 import Synchronization

@@ -37,14 +37,14 @@ package struct ClockSkew: Hashable, Sendable {
         let hasAlternative = up.contains { abs($0 - median) < Self.excessiveSeconds * 0.9 }
         self.seconds = median
         self.spreadSeconds = all[all.count - 1] - all[0]
-        func exceeds(_ seconds: Double, _ bound: Double, of level: Level) -> Bool {
+        func exceeds(_ seconds: Double, bound: Double, of level: Level) -> Bool {
             abs(seconds) > (last?.level ?? .synchronized >= level ? bound * 0.9 : bound)
         }
-        if hasAlternative, exceeds(median, Self.excessiveSeconds, of: .excessive) {
+        if hasAlternative, exceeds(median, bound: Self.excessiveSeconds, of: .excessive) {
             self.level = .excessive
-        } else if exceeds(median, Self.skewedSeconds, of: .skewed) {
+        } else if exceeds(median, bound: Self.skewedSeconds, of: .skewed) {
             self.level = .skewed
-        } else if exceeds(high - low, Self.skewedSeconds, of: .disputed) {
+        } else if exceeds(high - low, bound: Self.skewedSeconds, of: .disputed) {
             self.level = .disputed
         } else {
             self.level = .synchronized

@@ -31,7 +31,7 @@ extension Membership {
     ) async throws(ClusterError) {
         while self.metadata.layouts.layout == nil {
             guard !Task.isCancelled else { throw ClusterError(.notReady, "join the cluster") }
-            let nodes = await self.describeSeeds(seeds, connector)
+            let nodes = await self.describeSeeds(seeds, connector: connector)
             if let layout = nodes.compactMap(\.layout).max(by: { $0.epoch < $1.epoch }) {
                 await self.adopt(layout)
             } else if nodes.count == seeds.count {
@@ -42,7 +42,7 @@ extension Membership {
             }
         }
         self.recordLayout()
-        try await self.waitUntilConfirmed(seeds, connector)
+        try await self.waitUntilConfirmed(seeds, connector: connector)
         if let index = self.metadata.layouts.layout?.index(of: self.local.id) {
             self.metadata.ballots.become(node: index)
         }
@@ -84,13 +84,13 @@ extension Membership {
     /// Waits until enough other members have recorded the incarnation of the local node.
     ///
     /// Before that the incarnation may be an earlier one, and ballots with it would not be unique.
-    private func waitUntilConfirmed(_ seeds: [String], _ connector: any SeedConnector)
+    private func waitUntilConfirmed(_ seeds: [String], connector: any SeedConnector)
         async throws(ClusterError)
     {
         var searched = self.environment.time.now
         while !Task.isCancelled {
             if self.environment.time.now.elapsed(since: searched) >= Self.layoutSearchPause {
-                await self.adoptNewerLayout(seeds, connector)
+                await self.adoptNewerLayout(seeds, connector: connector)
                 searched = self.environment.time.now
             }
             do throws(PeerCallError) {
@@ -114,9 +114,10 @@ extension Membership {
 
     /// Asks members and seeds for their layouts: the nodes that this one waits for may have been
     /// replaced while it was down.
-    private func adoptNewerLayout(_ seeds: [String], _ connector: any SeedConnector) async {
+    private func adoptNewerLayout(_ seeds: [String], connector: any SeedConnector) async {
         let members = await self.metadata.describeMembers()
-        let layouts = (members + (await self.describeSeeds(seeds, connector))).compactMap(\.layout)
+        let layouts = (members + (await self.describeSeeds(seeds, connector: connector)))
+            .compactMap(\.layout)
         // A seed may belong to another cluster by now.
         let own = layouts.filter { $0.nodes.contains { $0.id == self.local.id } }
         guard let newest = own.max(by: { $0.epoch < $1.epoch }),
@@ -128,19 +129,19 @@ extension Membership {
     /// The seeds that respond; as soon as one of them has a layout, the others are not waited for.
     private func describeSeeds(
         _ seeds: [String],
-        _ connector: any SeedConnector
+        connector: any SeedConnector
     ) async -> [NodeDescription] {
         let replies = await gather(
             from: seeds,
             background: self.environment.background,
-            request: { await self.describe($0, connector) },
+            request: { await self.describe($0, connector: connector) },
             enough: { replies in replies.contains { $0.reply?.layout != nil } }
         )
         return replies.compactMap(\.reply)
     }
 
     /// Describes the node at an address; nil if none responds.
-    func describe(_ address: String, _ connector: any SeedConnector) async -> NodeDescription? {
+    func describe(_ address: String, connector: any SeedConnector) async -> NodeDescription? {
         await self.logger.attempt("connect to \(address)") {
             let node = try await connector.connect(to: address)
             return try await self.metadata.caller.describe(

@@ -46,12 +46,12 @@ extension Membership {
                 guard change.isDone(in: layout.record) else {
                     throw ClusterError(.busy, "\(change)", facts: ["epoch": "\(layout.epoch)"])
                 }
-                try await self.complete(layout, "\(change)")
+                try await self.complete(layout, operation: "\(change)")
                 continue
             }
             if change.isDone(in: layout.record) {
                 // An outdated layout may lack the node to remove only because it was added later.
-                let isInForce = try await self.replicate(layout, "\(change)")
+                let isInForce = try await self.replicate(layout, operation: "\(change)")
                 guard isInForce || isChosen else { continue }
                 return layout.record
             }
@@ -70,7 +70,7 @@ extension Membership {
     }
 
     /// Retries until the stable layout that follows a joint one is in force.
-    private func complete(_ joint: Layout, _ operation: String) async throws(ClusterError) {
+    private func complete(_ joint: Layout, operation: String) async throws(ClusterError) {
         let migration = self.migration(to: joint)
         for _ in 0..<Self.attemptsMax {
             if await self.attemptCompletion(of: joint, migration) { return }
@@ -86,8 +86,7 @@ extension Membership {
     /// could learn it only from a majority of the old replicas, of which this node is one.
     ///
     /// - Returns: false if a newer layout has replaced it.
-    private func replicate(_ layout: Layout, _ operation: String) async throws(ClusterError) -> Bool
-    {
+    private func replicate(_ layout: Layout, operation: String) async throws(ClusterError) -> Bool {
         for _ in 0..<Self.stepsMax {
             if layout.hasOldMajorities(await self.push(layout)) { return true }
             if self.metadata.layouts.epoch > layout.epoch { return false }

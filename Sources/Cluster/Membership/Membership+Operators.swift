@@ -23,7 +23,7 @@ extension Membership {
         let replies = await gather(
             from: Array(Set(addresses)).sorted(),
             background: self.environment.background,
-            request: { await self.describe($0, connector)?.node },
+            request: { await self.describe($0, connector: connector)?.node },
             enough: { _ in false }
         )
         let members = Set(self.metadata.layouts.layout?.members ?? [])

@@ -46,7 +46,7 @@ package final class BallotGenerator: Sendable {
                 round = max(other.round + 1, wall, state.round + 1)
                 state.round = round
             }
-            return self.ballot(round, state)
+            return self.ballot(round, state: state)
         }
     }
 
@@ -56,7 +56,10 @@ package final class BallotGenerator: Sendable {
         return self.state.withLock { state in
             state.sequence &+= 1
             state.round = max(wall, state.round + 1)
-            return ManifestID(partition: partition, creationBallot: self.ballot(state.round, state))
+            return ManifestID(
+                partition: partition,
+                creationBallot: self.ballot(state.round, state: state)
+            )
         }
     }
 
@@ -69,7 +72,7 @@ package final class BallotGenerator: Sendable {
         }
     }
 
-    private func ballot(_ round: UInt64, _ state: borrowing State) -> Ballot {
+    private func ballot(_ round: UInt64, state: borrowing State) -> Ballot {
         Ballot(
             round: round,
             node: state.node,

@@ -35,7 +35,7 @@ package final class BucketCache: Sendable {
     /// Records the result of a read that began at `since`; nil if the bucket does not exist.
     package func remember(
         _ name: BucketName,
-        _ record: BucketRecord?,
+        record: BucketRecord?,
         since: MonotonicInstant
     ) {
         self.entries.withLock { entries in

@@ -1,5 +1,4 @@
 import Content
-import Logging
 package import ObjectStore
 package import PeerProtocol
 import Placement
@@ -74,7 +73,7 @@ extension MetadataClient {
     @discardableResult
     package func changeDespiteFence<Change: RegisterChange>(
         _ key: RegisterKey,
-        _ change: Change,
+        change: Change,
         generation: UInt64,
         reference: ReferenceGuard? = nil
     ) async throws(ClusterError) -> Change.Outcome {

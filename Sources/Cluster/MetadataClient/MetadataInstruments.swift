@@ -70,7 +70,7 @@ package final class MetadataInstruments: Sendable {
         case done, failed, refused, unknown
     }
 
-    func forwarded(_ key: RegisterKey, to node: NodeID, _ result: ForwardingResult) {
+    func forwarded(_ key: RegisterKey, to node: NodeID, result: ForwardingResult) {
         Counter(
             label: "meta_changes_forwarded_total",
             dimensions: [("result", result.rawValue)]

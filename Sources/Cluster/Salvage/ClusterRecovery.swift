@@ -55,11 +55,11 @@ package final class ClusterRecovery: SalvageTarget {
     ) async throws -> SalvageSummary {
         let coordinator = self.coordinator
         for (name, record) in salvage.buckets {
-            try await self.retrying { try await coordinator.restoreBucket(name, record) }
+            try await self.retrying { try await coordinator.restoreBucket(name, record: record) }
         }
         try await self.restoreDocuments(
             BucketDocument.Kind.allCases.filter { $0 != .lifecycle },
-            salvage
+            salvage: salvage
         )
         for key in salvage.accessKeys {
             _ = try await self.retrying {
@@ -78,11 +78,11 @@ package final class ClusterRecovery: SalvageTarget {
             summary.losses += losses.count
             report(summary, losses)
         }
-        try await self.restoreDocuments([.lifecycle], salvage)
+        try await self.restoreDocuments([.lifecycle], salvage: salvage)
         return summary
     }
 
-    private func restoreDocuments(_ kinds: [BucketDocument.Kind], _ salvage: Salvage) async throws {
+    private func restoreDocuments(_ kinds: [BucketDocument.Kind], salvage: Salvage) async throws {
         for (name, record) in salvage.buckets {
             for kind in kinds where record.settings[kind] != nil {
                 try await self.retrying {
@@ -118,7 +118,7 @@ package final class ClusterRecovery: SalvageTarget {
                 settings: BucketSettings(versioning: .enabled)
             )
             try await self.retrying {
-                try await self.coordinator.restoreBucket(key.name.bucket, record)
+                try await self.coordinator.restoreBucket(key.name.bucket, record: record)
             }
         }
         var losses: [SalvageLoss] = []

@@ -55,8 +55,7 @@ extension Salvage {
     /// Resolves a key from its values in all directories, newest first.
     ///
     /// - Complexity: all versions of the key are in memory.
-    func key(_ key: ObjectKey, of bucket: BucketID, _ values: [RegisterValue]) async -> SalvagedKey
-    {
+    func key(_ key: ObjectKey, of bucket: BucketID, values: [RegisterValue]) async -> SalvagedKey {
         let name = ObjectName(self.name(of: bucket), key)
         var found = SalvagedKey(name: name, bucket: bucket)
         guard let newest = values.first, let stored = try? ObjectRecord(newest) else {

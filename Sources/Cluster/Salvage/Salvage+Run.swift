@@ -47,7 +47,7 @@ extension Salvage {
                 let next = await rows.next()
                 isAtEnd = next == nil
                 guard case (.object(let bucket, let name), let values)? = next else { continue }
-                let key = await self.key(name, of: bucket, values)
+                let key = await self.key(name, of: bucket, values: values)
                 if !key.versions.isEmpty || !key.losses.isEmpty { keys.append(key) }
             }
             let results = await background.map(keys, width: Self.parallelKeys) {

@@ -35,17 +35,17 @@ package enum AccessKeysChange: RegisterChange {
             let namesake = keys.first { $0.user != key.user && $0.user.clashes(with: key.user) }
             if let namesake { return .keep(.userDiffers(namesake.user)) }
             guard keys.count < Limit.accessKeys else { return .keep(.full) }
-            return Self.write(keys + [key], .created)
+            return Self.write(keys + [key], outcome: .created)
         case .delete(let id):
             guard let key = keys.first(where: { $0.id == id }) else { return .keep(.absent) }
             let rest = keys.filter { $0.id != id }
             assert(rest.count == keys.count - 1, "Exactly one key is deleted.")
-            return Self.write(rest, .deleted(key))
+            return Self.write(rest, outcome: .deleted(key))
         }
     }
 
     /// Writes the list; an empty list has no record.
-    private static func write(_ keys: [AccessKey], _ outcome: Outcome) -> ChangeDecision<Outcome> {
+    private static func write(_ keys: [AccessKey], outcome: Outcome) -> ChangeDecision<Outcome> {
         let body = keys.isEmpty ? nil : AccessKeysRecord(keys).encoded
         assert(
             body.map { (try? AccessKeysRecord(decoding: $0))?.keys.count == keys.count } ?? true,

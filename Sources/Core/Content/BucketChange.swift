@@ -48,17 +48,17 @@ package enum BucketChange: RegisterChange {
         }
         switch (self, current) {
         case (.create(let record), nil):
-            return Self.write(record, after: current, .created)
+            return Self.write(record, after: current, outcome: .created)
         case (.beginDelete(let generation), var record?)
         where record.state == .active && record.generation == generation:
             record.state = .deleting
             record.generation += 1
-            return Self.write(record, after: current, .deleting(record))
+            return Self.write(record, after: current, outcome: .deleting(record))
         case (.abortDelete(let generation), var record?)
         where record.state == .deleting && record.generation == generation:
             record.state = .active
             record.generation += 1
-            return Self.write(record, after: current, .aborted)
+            return Self.write(record, after: current, outcome: .aborted)
         case (.finishDelete(let generation), let record?)
         where record.state == .deleting && record.generation == generation:
             return .write(body: nil, hasGarbage: false, .deleted)
@@ -68,7 +68,7 @@ package enum BucketChange: RegisterChange {
             record.settings.set(setting)
             guard record.settings != before else { return .keep(.set(record)) }
             if setting.bindsWrites { record.generation += 1 }
-            return Self.write(record, after: current, .set(record))
+            return Self.write(record, after: current, outcome: .set(record))
         default:
             return .keep(.unchanged(current))
         }
@@ -77,7 +77,7 @@ package enum BucketChange: RegisterChange {
     private static func write(
         _ record: BucketRecord,
         after old: BucketRecord?,
-        _ outcome: Outcome
+        outcome: Outcome
     ) -> ChangeDecision<Outcome> {
         let body = record.encoded
         assert((try? BucketRecord(decoding: body)) == record, "The written record can be decoded.")

@@ -110,17 +110,17 @@ package struct DeleteChange: RegisterChange, PagedChange {
     /// Applies the deletion to a record.
     func apply(to record: inout ObjectRecord, at ballot: Ballot, _ pages: inout PageSet) -> Effect {
         switch self.deletion {
-        case .hide(let marker): self.hide(&record, behind: marker, ballot)
-        case .null: self.remove(.null, from: &record, ballot, &pages)
-        case .version(let id): self.remove(.id(id), from: &record, ballot, &pages)
+        case .hide(let marker): self.hide(&record, behind: marker, ballot: ballot)
+        case .null: self.remove(.null, from: &record, ballot: ballot, pages: &pages)
+        case .version(let id): self.remove(.id(id), from: &record, ballot: ballot, pages: &pages)
         }
     }
 
     private func remove(
         _ name: VersionName,
         from record: inout ObjectRecord,
-        _ ballot: Ballot,
-        _ pages: inout PageSet
+        ballot: Ballot,
+        pages: inout PageSet
     ) -> Effect {
         let version = pages.version(name, of: record)
         let subject = version.flatMap { $0.isMarker ? nil : $0 }
@@ -141,7 +141,7 @@ package struct DeleteChange: RegisterChange, PagedChange {
     private func hide(
         _ record: inout ObjectRecord,
         behind marker: Version,
-        _ ballot: Ballot
+        ballot: Ballot
     ) -> Effect {
         assert(marker.isMarker, "Only a delete marker hides versions.")
         if let refusal = self.condition.refusal(on: record.current) {

@@ -56,14 +56,20 @@ package struct ExpireChange: PagedChange {
     ) throws(RecordError) -> ChangeDecision<Outcome> {
         let record = try ObjectRecord(value)
         var due = self.rules.dueEntries(in: record, of: self.key, at: self.clock)
-        let decision = self.remove(due, from: record, ballot, &pages)
+        let decision = self.remove(due, from: record, ballot: ballot, pages: &pages)
             .checked(after: value, at: ballot)
         // A record of the largest size has no room for a marker; the other entries can be removed.
         guard case .keep(let outcome) = decision, outcome.refusal == .tooManyVersions,
             due.current != nil
         else { return decision }
         due.current = nil
-        return self.remove(due, from: record, ballot, &pages, after: .tooManyVersions).checked(
+        return self.remove(
+            due,
+            from: record,
+            ballot: ballot,
+            pages: &pages,
+            after: .tooManyVersions
+        ).checked(
             after: value,
             at: ballot
         )
@@ -72,8 +78,8 @@ package struct ExpireChange: PagedChange {
     private func remove(
         _ due: DueEntries,
         from record: ObjectRecord,
-        _ ballot: Ballot,
-        _ pages: inout PageSet,
+        ballot: Ballot,
+        pages: inout PageSet,
         after refusal: WriteRefusal? = nil
     ) -> ChangeDecision<Outcome> {
         var removal = Removal(record: record, ballot: ballot)
@@ -82,7 +88,7 @@ package struct ExpireChange: PagedChange {
             guard let version = record.versions.first(where: { $0.id == id }) else { continue }
             removal.remove(\.versions) { $0.drop(version, at: $1) }
         }
-        if due.needsPages { self.removeArchived(&removal, &pages) }
+        if due.needsPages { self.removeArchived(&removal, pages: &pages) }
         if let id = due.current, let current = record.current, current.id == id {
             removal.remove(\.objects) { record, ballot in
                 guard let marker = self.marker else {
@@ -109,7 +115,7 @@ package struct ExpireChange: PagedChange {
         )
     }
 
-    private func removeArchived(_ removal: inout Removal, _ pages: inout PageSet) {
+    private func removeArchived(_ removal: inout Removal, pages: inout PageSet) {
         assert(removal.record.archive != nil, "The key has pages.")
         let (due, next) = self.rules.dueVersions(
             in: removal.record,

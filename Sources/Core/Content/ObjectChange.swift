@@ -199,7 +199,7 @@ extension ObjectRecord {
 
     /// The decision to write the record: a tombstone if it is empty.
     func decision<Outcome>(_ outcome: Outcome) -> ChangeDecision<Outcome> {
-        self.decision(self.body, outcome)
+        self.decision(self.body, outcome: outcome)
     }
 
     /// The decision to write a record that has grown; if it would exceed `bytesMax`, nothing is
@@ -211,12 +211,12 @@ extension ObjectRecord {
     ) -> ChangeDecision<Outcome> {
         let body = self.body
         guard (body?.count ?? 0) <= bytesMax else { return .keep(refusal) }
-        return self.decision(body, outcome)
+        return self.decision(body, outcome: outcome)
     }
 
     private func decision<Outcome>(
         _ body: [UInt8]?,
-        _ outcome: Outcome
+        outcome: Outcome
     ) -> ChangeDecision<Outcome> {
         .write(
             body: body,

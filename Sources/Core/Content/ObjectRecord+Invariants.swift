@@ -64,7 +64,6 @@ extension ObjectRecord {
     /// Whether the ids of all entries are distinct.
     fileprivate var areEntriesDistinct: Bool {
         Set(self.holders.map(\.id)).count == self.holders.count
-
     }
 
     /// Checks fields that only grow, and the pending rename.

@@ -98,5 +98,4 @@ extension ObjectRecord {
             $0.upload != nil && $0.upload == version.upload && $0.etag == version.etag
         }
     }
-
 }

@@ -56,7 +56,7 @@ extension AcceptorRow {
     /// Accepts a value although a higher ballot was promised; the promise stays.
     package mutating func acceptBelowPromise(
         _ ballot: Ballot,
-        _ value: RegisterValue,
+        value: RegisterValue,
         generation: UInt64,
         rules: AcceptorRules
     ) -> RegisterReply {

@@ -75,7 +75,7 @@ package struct CombinedChange: RegisterChange {
         )
         evaluation: for (index, change) in self.changes.enumerated()
         where !self.withdrawn.contains(index) {
-            switch Self.evaluate(change, index, &draft, base: value, ballot) {
+            switch Self.evaluate(change, index: index, draft: &draft, base: value, ballot: ballot) {
             case .next: continue
             case .end: break evaluation
             case .retry(let above): return .retry(above: above)
@@ -133,10 +133,10 @@ package struct CombinedChange: RegisterChange {
     /// Evaluates one change on the intermediate value.
     private static func evaluate<Change: RegisterChange>(
         _ change: Change,
-        _ index: Int,
-        _ draft: inout Evaluation,
+        index: Int,
+        draft: inout Evaluation,
         base: RegisterValue?,
-        _ ballot: Ballot
+        ballot: Ballot
     ) -> Step {
         assert(draft.results[index] == nil, "A change is evaluated once.")
         assert(draft.bytes < Self.bytesMax, "Intermediate values are bounded.")

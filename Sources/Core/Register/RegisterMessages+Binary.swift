@@ -18,9 +18,7 @@ extension RegisterRequest: BinaryRecord {
         case 2:
             let ballot = try Ballot(from: &reader)
             let generation: UInt64 = try reader.read()
-            let next = try reader.readOptional { reader throws(RecordError) in
-                try Ballot(from: &reader)
-            }
+            let next = try reader.readOptional(Ballot.init(from:))
             guard next.map({ $0 > ballot }) ?? true else { throw .invalid("next ballot") }
             self = .accept(
                 ballot,

@@ -38,8 +38,8 @@ extension RegisterProposer {
             while true {
                 if let completion = try self.giveUp(
                     &progress,
-                    &rounds,
-                    options,
+                    rounds: &rounds,
+                    options: options,
                     hasBallot: given != nil
                 ) {
                     return CombinedResult(completion, lost: rounds.lost)
@@ -47,7 +47,13 @@ extension RegisterProposer {
                 guard let prepared = try await self.ballot(for: progress, given: &given, &rounds)
                 else { continue }
                 let proposal: Proposal
-                switch await self.step(&progress, &rounds, prepared, options, beforeAccept) {
+                switch await self.step(
+                    &progress,
+                    rounds: &rounds,
+                    prepared: prepared,
+                    options: options,
+                    beforeAccept
+                ) {
                 case .finish(let completion):
                     return CombinedResult(completion, lost: rounds.lost)
                 case .retry(let unused):
@@ -75,7 +81,7 @@ extension RegisterProposer {
                 case .fenced(let least): progress.refuse(.error(.fenced(generation: least)))
                 case .conflict:
                     rounds.lose(at: self.replicas.uptime)
-                    if let completion = try await self.resolve(&progress, rounds) {
+                    if let completion = try await self.resolve(&progress, rounds: rounds) {
                         return CombinedResult(completion, lost: rounds.lost)
                     }
                 case .noMajority: break
@@ -99,9 +105,9 @@ extension RegisterProposer {
     /// accept also promises a ballot for the caller's next change.
     private func step(
         _ progress: inout Progress,
-        _ rounds: inout Rounds,
-        _ prepared: PreparedBallot,
-        _ options: ChangeOptions,
+        rounds: inout Rounds,
+        prepared: PreparedBallot,
+        options: ChangeOptions,
         _ beforeAccept: (Ballot, CombinedChange.Outcome) async -> Set<Int>
     ) async -> Step {
         switch progress.step(
@@ -155,8 +161,8 @@ extension RegisterProposer {
     /// most ``Rounds/resolveMax`` rounds.
     private func giveUp(
         _ progress: inout Progress,
-        _ rounds: inout Rounds,
-        _ options: ChangeOptions,
+        rounds: inout Rounds,
+        options: ChangeOptions,
         hasBallot: Bool
     ) throws(RegisterError) -> Progress.Completion? {
         assert(options.lostMax.map { $0 > 0 } ?? true, "At least one attempt may be lost.")
@@ -240,7 +246,7 @@ extension RegisterProposer {
     /// - Returns: the result of the operation, if an attempt took effect.
     private func resolve(
         _ progress: inout Progress,
-        _ rounds: Rounds
+        rounds: Rounds
     ) async throws(RegisterError) -> Progress.Completion? {
         var (newest, unchanged) = (Ballot.zero, 0)
         for read in 0..<Self.resolvingReadsMax where progress.hasSent {
@@ -283,7 +289,7 @@ extension RegisterProposer {
             given = nil
             if !self.hasMoved(progress.key, from: prepared.group) { return prepared }
         }
-        switch try await self.prepareOnce(progress.key, &rounds) {
+        switch try await self.prepareOnce(progress.key, rounds: &rounds) {
         case .prepared(let prepared):
             return prepared
         case .noMajority(let needed, let answered):

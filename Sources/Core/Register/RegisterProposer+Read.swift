@@ -41,7 +41,7 @@ extension RegisterProposer {
             deadline: deadline,
             above: .zero
         )
-        var found = try await self.readWithRepair(key, generation: generation, &rounds)
+        var found = try await self.readWithRepair(key, generation: generation, rounds: &rounds)
         rounds.majorityAnswered()
         while true {
             if let found { return found }
@@ -49,7 +49,7 @@ extension RegisterProposer {
                 if let committed = try await self.recommitLocked(
                     key,
                     generation: generation,
-                    &rounds
+                    rounds: &rounds
                 ) {
                     return committed
                 }
@@ -57,7 +57,7 @@ extension RegisterProposer {
             } else if rounds.isOver(at: self.replicas.uptime) {
                 throw .contended
             }
-            found = try await self.readWithRepair(key, generation: generation, &rounds)
+            found = try await self.readWithRepair(key, generation: generation, rounds: &rounds)
         }
     }
 
@@ -65,11 +65,15 @@ extension RegisterProposer {
     private func recommitLocked(
         _ key: RegisterKey,
         generation: UInt64,
-        _ rounds: inout Rounds
+        rounds: inout Rounds
     ) async throws(RegisterError) -> RegisterState? {
         defer { self.replicas.endReadRepair(key) }
         let seen = rounds.newest
-        let committed = try await self.prepareAndRecommitOnce(key, generation: generation, &rounds)
+        let committed = try await self.prepareAndRecommitOnce(
+            key,
+            generation: generation,
+            rounds: &rounds
+        )
         assert(
             committed.map { $0.ballot > seen } ?? true,
             "A recommit lies above every ballot seen."
@@ -83,13 +87,13 @@ extension RegisterProposer {
     private func readWithRepair(
         _ key: RegisterKey,
         generation: UInt64,
-        _ rounds: inout Rounds
+        rounds: inout Rounds
     ) async throws(RegisterError) -> RegisterState? {
         var (newest, unchanged) = (Ballot.zero, 0)
         for attempt in 0..<Self.readAttemptsMax {
-            let tally = try await self.readQuorum(key, isRepeated: attempt > 0, &rounds)
+            let tally = try await self.readQuorum(key, isRepeated: attempt > 0, rounds: &rounds)
             if let agreed = tally.agreed { return agreed }
-            if let repaired = try await self.repair(key, tally, generation: generation) {
+            if let repaired = try await self.repair(key, tally: tally, generation: generation) {
                 return repaired
             }
             let seen = tally.newest?.ballot ?? .zero
@@ -128,7 +132,7 @@ extension RegisterProposer {
     private func readQuorum(
         _ key: RegisterKey,
         isRepeated: Bool,
-        _ rounds: inout Rounds
+        rounds: inout Rounds
     ) async throws(RegisterError) -> ReadTally {
         var isFirst = !isRepeated
         let began = self.replicas.uptime
@@ -166,7 +170,7 @@ extension RegisterProposer {
     /// reply.
     private func repair(
         _ key: RegisterKey,
-        _ tally: ReadTally,
+        tally: ReadTally,
         generation: UInt64
     ) async throws(RegisterError) -> RegisterState? {
         assert(tally.agreed == nil, "A ballot that a majority shows needs no repair.")

@@ -11,7 +11,7 @@ extension RegisterProposer {
     /// Draws a ballot and requests the promises of all replicas, once.
     func prepareOnce(
         _ key: RegisterKey,
-        _ rounds: inout Rounds
+        rounds: inout Rounds
     ) async throws(RegisterError) -> PrepareRound {
         let group = try self.replicas.group(of: key)
         // The accept that creates a manifest has the lowest ballot: all others start above it.
@@ -53,7 +53,7 @@ extension RegisterProposer {
         _ rounds: inout Rounds
     ) async throws(RegisterError) -> PreparedBallot {
         while true {
-            switch try await self.prepareOnce(key, &rounds) {
+            switch try await self.prepareOnce(key, rounds: &rounds) {
             case .prepared(let prepared):
                 return prepared
             case .conflict:
@@ -79,9 +79,9 @@ extension RegisterProposer {
         while true {
             if let committed = try await self.recommitOnce(
                 key,
-                try await self.prepare(key, &rounds),
+                prepared: try await self.prepare(key, &rounds),
                 generation: generation,
-                &rounds
+                rounds: &rounds
             ) {
                 return committed
             }
@@ -95,15 +95,15 @@ extension RegisterProposer {
     func prepareAndRecommitOnce(
         _ key: RegisterKey,
         generation: UInt64,
-        _ rounds: inout Rounds
+        rounds: inout Rounds
     ) async throws(RegisterError) -> RegisterState? {
-        switch try await self.prepareOnce(key, &rounds) {
+        switch try await self.prepareOnce(key, rounds: &rounds) {
         case .prepared(let prepared):
             return try await self.recommitOnce(
                 key,
-                prepared,
+                prepared: prepared,
                 generation: generation,
-                &rounds
+                rounds: &rounds
             )
         case .conflict: return nil
         case .noMajority(let needed, let answered):
@@ -119,9 +119,9 @@ extension RegisterProposer {
     /// - Returns: nil if another proposer has a higher ballot, or too few replicas have replied.
     private func recommitOnce(
         _ key: RegisterKey,
-        _ prepared: PreparedBallot,
+        prepared: PreparedBallot,
         generation: UInt64,
-        _ rounds: inout Rounds
+        rounds: inout Rounds
     ) async throws(RegisterError) -> RegisterState? {
         let group = prepared.group
         let replies = await self.replicas.gather(

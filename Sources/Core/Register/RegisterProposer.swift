@@ -47,7 +47,8 @@ package struct RegisterProposer<Replicas: RegisterReplicas>: Sendable {
             above: .zero
         )
         do throws(RegisterError) {
-            guard case .prepared(let prepared) = try await self.prepareOnce(key, &rounds) else {
+            guard case .prepared(let prepared) = try await self.prepareOnce(key, rounds: &rounds)
+            else {
                 return nil
             }
             return prepared

@@ -64,9 +64,7 @@ package struct RowBallot: Hashable, Sendable, BinaryRecord {
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         self.row = try reader.readBytes(limit: RegisterKey.longestRow)
-        self.accepted = try reader.readOptional { reader throws(RecordError) in
-            try Ballot(from: &reader)
-        }
+        self.accepted = try reader.readOptional(Ballot.init(from:))
     }
 
     package func encode(into writer: inout ByteWriter) {
@@ -97,9 +95,7 @@ package struct BallotPage: Hashable, Sendable, BinaryRecord {
     }
 
     package init(from reader: inout ByteReader) throws(RecordError) {
-        self.rows = try reader.readList(limit: Self.rowsMax) { reader throws(RecordError) in
-            try RowBallot(from: &reader)
-        }
+        self.rows = try reader.readList(limit: Self.rowsMax, RowBallot.init(from:))
         self.isTruncated = try reader.readBool()
         guard !self.isTruncated || !self.rows.isEmpty else { throw .invalid("empty page") }
     }

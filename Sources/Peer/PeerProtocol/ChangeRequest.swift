@@ -59,9 +59,7 @@ package struct ChangeRequest: Hashable, Sendable, BinaryRecord {
         self.key = try RegisterKey(from: &reader)
         self.generation = try reader.read()
         self.deadline = try reader.read()
-        self.ceiling = try reader.readOptional { reader throws(RecordError) in
-            try Ballot(from: &reader)
-        }
+        self.ceiling = try reader.readOptional(Ballot.init(from:))
         let tag: UInt8 = try reader.read()
         guard let kind = Kind(rawValue: tag) else { throw .unknownTag(tag) }
         self.kind = kind

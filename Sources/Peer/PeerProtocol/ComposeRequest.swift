@@ -22,9 +22,7 @@ package struct ChunkPiece: Hashable, Sendable, BinaryRecord {
         let upper = Int(try reader.read(UInt32.self))
         guard lower < upper, upper <= Limit.chunkBytes else { throw .invalid("piece of a chunk") }
         self.range = lower..<upper
-        self.sources = try reader.readList(limit: Limit.nodes) {
-            reader throws(RecordError) in try NodeID(from: &reader)
-        }
+        self.sources = try reader.readList(limit: Limit.nodes, NodeID.init(from:))
     }
 
     package func encode(into writer: inout ByteWriter) {
@@ -56,9 +54,7 @@ package struct ComposeRequest: Hashable, Sendable, BinaryRecord {
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         self.target = try ChunkName(from: &reader)
-        self.pieces = try reader.readList(limit: Self.piecesMax) {
-            reader throws(RecordError) in try ChunkPiece(from: &reader)
-        }
+        self.pieces = try reader.readList(limit: Self.piecesMax, ChunkPiece.init(from:))
         guard Self.areValid(self.pieces) else { throw .invalid("pieces of a chunk") }
     }
 

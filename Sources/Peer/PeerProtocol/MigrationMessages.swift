@@ -87,9 +87,7 @@ package struct InstallRequest: Hashable, Sendable, BinaryRecord {
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         self.partition = try PartitionID(from: &reader)
-        self.rows = try reader.readList(limit: HeldRowsRequest.keysMax) {
-            reader throws(RecordError) in try InstalledRow(from: &reader)
-        }
+        self.rows = try reader.readList(limit: HeldRowsRequest.keysMax, InstalledRow.init(from:))
     }
 
     package func encode(into writer: inout ByteWriter) {
@@ -116,9 +114,7 @@ package struct FencePage: Hashable, Sendable, BinaryRecord {
     }
 
     package init(from reader: inout ByteReader) throws(RecordError) {
-        self.fences = try reader.readList(limit: Self.fencesMax) { reader throws(RecordError) in
-            try BucketFence(from: &reader)
-        }
+        self.fences = try reader.readList(limit: Self.fencesMax, BucketFence.init(from:))
         self.isTruncated = try reader.readBool()
         guard !self.isTruncated || !self.fences.isEmpty else { throw .invalid("empty page") }
     }

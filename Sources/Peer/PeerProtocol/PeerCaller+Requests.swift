@@ -12,9 +12,9 @@ extension PeerCaller {
     @discardableResult
     private func execute(
         _ request: PeerRequest,
-        _ node: NodeID,
-        _ epoch: UInt64?,
-        _ timeout: Duration
+        node: NodeID,
+        under epoch: UInt64?,
+        within timeout: Duration
     ) async throws(PeerCallError) -> UInt64 {
         try await self.request(request, node, epoch, timeout) {
             if case .done(let number) = $0 { number } else { nil }
@@ -40,7 +40,7 @@ extension PeerCaller {
         of node: NodeID,
         within timeout: Duration
     ) async throws(PeerCallError) -> (newest: ClusterFormat, cluster: ClusterFormat) {
-        let number = try await self.execute(.format, node, nil, timeout)
+        let number = try await self.execute(.format, node: node, under: nil, within: timeout)
         return (ClusterFormat(UInt8(number & 0xFF)), ClusterFormat(UInt8(clamping: number >> 8)))
     }
 
@@ -49,7 +49,7 @@ extension PeerCaller {
         of node: NodeID,
         within timeout: Duration
     ) async throws(PeerCallError) -> UInt64 {
-        try await self.execute(.clock, node, nil, timeout)
+        try await self.execute(.clock, node: node, under: nil, within: timeout)
     }
 
     /// The sizes of the node's rows: see ``PeerReply/usage(_:)``.
@@ -81,7 +81,7 @@ extension PeerCaller {
         on node: NodeID,
         within timeout: Duration
     ) async throws(PeerCallError) {
-        try await self.execute(.pushLayout(layout), node, nil, timeout)
+        try await self.execute(.pushLayout(layout), node: node, under: nil, within: timeout)
     }
 
     /// Announces the start of the local node, which says that it comes after `previous`.
@@ -106,7 +106,7 @@ extension PeerCaller {
     package func send(_ heartbeat: Heartbeat, to node: NodeID, within timeout: Duration)
         async throws(PeerCallError)
     {
-        try await self.execute(.heartbeat(heartbeat), node, nil, timeout)
+        try await self.execute(.heartbeat(heartbeat), node: node, under: nil, within: timeout)
     }
 
     /// Whether the node's coordinator has the operation in flight.
@@ -115,7 +115,7 @@ extension PeerCaller {
         on node: NodeID,
         within timeout: Duration
     ) async throws(PeerCallError) -> Bool {
-        try await self.execute(.inFlight(operation), node, nil, timeout) == 1
+        try await self.execute(.inFlight(operation), node: node, under: nil, within: timeout) == 1
     }
 }
 
@@ -241,7 +241,12 @@ extension PeerCaller {
         under epoch: UInt64? = nil,
         within timeout: Duration
     ) async throws(PeerCallError) {
-        try await self.execute(.fence(bucket, generation: generation), node, epoch, timeout)
+        try await self.execute(
+            .fence(bucket, generation: generation),
+            node: node,
+            under: epoch,
+            within: timeout
+        )
     }
 
     /// At most ``FencePage/fencesMax``.
@@ -251,7 +256,7 @@ extension PeerCaller {
         under epoch: UInt64? = nil,
         within timeout: Duration
     ) async throws(PeerCallError) {
-        try await self.execute(.raiseFences(fences), node, epoch, timeout)
+        try await self.execute(.raiseFences(fences), node: node, under: epoch, within: timeout)
     }
 
     package func floors(
@@ -272,7 +277,12 @@ extension PeerCaller {
         under epoch: UInt64? = nil,
         within timeout: Duration
     ) async throws(PeerCallError) {
-        try await self.execute(.raiseFloors(partition, floors), node, epoch, timeout)
+        try await self.execute(
+            .raiseFloors(partition, floors),
+            node: node,
+            under: epoch,
+            within: timeout
+        )
     }
 }
 
@@ -286,7 +296,7 @@ extension PeerCaller {
         on node: NodeID,
         within timeout: Duration
     ) async throws(PeerCallError) {
-        try await self.execute(.writeChunk(name, chunk), node, nil, timeout)
+        try await self.execute(.writeChunk(name, chunk), node: node, under: nil, within: timeout)
     }
 
     /// Like ``writeChunk(_:as:on:within:)``, with the accept that creates the chunk's manifest.
@@ -300,7 +310,12 @@ extension PeerCaller {
         under epoch: UInt64,
         within timeout: Duration
     ) async throws(PeerCallError) -> Bool {
-        try await self.execute(.writeChunkAndManifest(name, chunk, manifest), node, epoch, timeout)
+        try await self.execute(
+            .writeChunkAndManifest(name, chunk, manifest),
+            node: node,
+            under: epoch,
+            within: timeout
+        )
             == 1
     }
 
@@ -325,7 +340,7 @@ extension PeerCaller {
         on node: NodeID,
         within timeout: Duration
     ) async throws(PeerCallError) -> UInt64 {
-        try await self.execute(.pullChunk(request), node, nil, timeout)
+        try await self.execute(.pullChunk(request), node: node, under: nil, within: timeout)
     }
 
     package func composeChunk(
@@ -348,7 +363,12 @@ extension PeerCaller {
         on node: NodeID,
         within timeout: Duration
     ) async throws(PeerCallError) -> UInt64 {
-        try await self.execute(.dropManifest(manifest, keeping: runs), node, nil, timeout)
+        try await self.execute(
+            .dropManifest(manifest, keeping: runs),
+            node: node,
+            under: nil,
+            within: timeout
+        )
     }
 
     /// Deletes the node's copies of these chunks, at most ``Limit/chunkNames``.
@@ -360,7 +380,7 @@ extension PeerCaller {
         on node: NodeID,
         within timeout: Duration
     ) async throws(PeerCallError) -> UInt64 {
-        try await self.execute(.dropCopies(chunks), node, nil, timeout)
+        try await self.execute(.dropCopies(chunks), node: node, under: nil, within: timeout)
     }
 
     /// Those of the chunks that the node's index does not have; at most ``Limit/chunkNames``.

@@ -155,9 +155,7 @@ extension PeerReply {
         case .failure: self = .failure(try PeerFailure(from: &reader))
         case .digestList:
             self = .digests(
-                try reader.readList(limit: RowDigest.ranges) {
-                    reader throws(RecordError) in try RowDigest(from: &reader)
-                }
+                try reader.readList(limit: RowDigest.ranges, RowDigest.init(from:))
             )
         case .ballotPage: self = .ballots(try BallotPage(from: &reader))
         case .equalRows:
@@ -172,9 +170,7 @@ extension PeerReply {
         case .composedChunk: self = .composed(try ComposedChunk(from: &reader))
         case .heldRowList:
             self = .heldRows(
-                try reader.readList(limit: HeldRowsRequest.keysMax) {
-                    reader throws(RecordError) in try ReplicaRow(from: &reader)
-                }
+                try reader.readList(limit: HeldRowsRequest.keysMax, ReplicaRow.init(from:))
             )
         case .installed:
             self = .installed(

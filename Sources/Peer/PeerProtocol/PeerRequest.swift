@@ -224,9 +224,7 @@ extension PeerRequest {
         case .dropManifest:
             self = .dropManifest(
                 try ManifestID(from: &reader),
-                keeping: try reader.readList(limit: Limit.segmentRuns) {
-                    reader throws(RecordError) in try SegmentRun(from: &reader)
-                }
+                keeping: try reader.readList(limit: Limit.segmentRuns, SegmentRun.init(from:))
             )
         case .pushLayout: self = .pushLayout(try LayoutRecord(from: &reader))
         case .describe: self = .describe
@@ -234,9 +232,7 @@ extension PeerRequest {
         case .clock: self = .clock
         case .digests:
             self = .digests(
-                try reader.readOptional {
-                    reader throws(RecordError) in try PartitionID(from: &reader)
-                }
+                try reader.readOptional(PartitionID.init(from:))
             )
         case .ballots: self = .ballots(try BallotRequest(from: &reader))
         case .compareRows:
@@ -247,9 +243,7 @@ extension PeerRequest {
             let start = try NodeIncarnation(from: &reader)
             self = .announce(
                 start,
-                after: try reader.readOptional {
-                    reader throws(RecordError) in try NodeIncarnation(from: &reader)
-                }
+                after: try reader.readOptional(NodeIncarnation.init(from:))
             )
         case .heartbeat: self = .heartbeat(try Heartbeat(from: &reader))
         case .inFlight: self = .inFlight(try InFlightOperation(from: &reader))
@@ -266,9 +260,7 @@ extension PeerRequest {
         case .admin: self = .admin(try reader.readBytes(limit: Self.adminBytesMax))
         case .haveChunks: self = .haveChunks(try Self.names(&reader))
         case .listChunks:
-            let after = try reader.readOptional {
-                reader throws(RecordError) in try ChunkName(from: &reader)
-            }
+            let after = try reader.readOptional(ChunkName.init(from:))
             let limit = Int(try reader.read(UInt32.self))
             guard (1...Limit.chunkNames).contains(limit) else { throw .invalid("limit of names") }
             self = .listChunks(after: after, limit: limit)
@@ -278,15 +270,11 @@ extension PeerRequest {
         case .install: self = .install(try InstallRequest(from: &reader))
         case .fences:
             self = .fences(
-                after: try reader.readOptional {
-                    reader throws(RecordError) in try BucketID(from: &reader)
-                }
+                after: try reader.readOptional(BucketID.init(from:))
             )
         case .raiseFences:
             self = .raiseFences(
-                try reader.readList(limit: FencePage.fencesMax) {
-                    reader throws(RecordError) in try BucketFence(from: &reader)
-                }
+                try reader.readList(limit: FencePage.fencesMax, BucketFence.init(from:))
             )
         case .floors: self = .floors(try PartitionID(from: &reader))
         case .raiseFloors:
@@ -308,9 +296,7 @@ extension PeerRequest {
     }
 
     static func names(_ reader: inout ByteReader) throws(RecordError) -> [ChunkName] {
-        try reader.readList(limit: Limit.chunkNames) {
-            reader throws(RecordError) in try ChunkName(from: &reader)
-        }
+        try reader.readList(limit: Limit.chunkNames, ChunkName.init(from:))
     }
 
     private static func blocks(_ reader: inout ByteReader) throws(RecordError) -> Range<Int> {

@@ -25,9 +25,7 @@ package struct PullRequest: Hashable, Sendable, BinaryRecord {
     package init(from reader: inout ByteReader) throws(RecordError) {
         self.source = try ChunkName(from: &reader)
         self.target = try ChunkName(from: &reader)
-        self.sources = try reader.readList(limit: Limit.nodes) {
-            reader throws(RecordError) in try NodeID(from: &reader)
-        }
+        self.sources = try reader.readList(limit: Limit.nodes, NodeID.init(from:))
     }
 
     package func encode(into writer: inout ByteWriter) {
@@ -50,9 +48,7 @@ package struct NodeDescription: Hashable, Sendable, BinaryRecord {
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         self.node = try LayoutNode(from: &reader)
-        self.layout = try reader.readOptional {
-            reader throws(RecordError) in try LayoutRecord(from: &reader)
-        }
+        self.layout = try reader.readOptional(LayoutRecord.init(from:))
     }
 
     package func encode(into writer: inout ByteWriter) {

@@ -272,9 +272,7 @@ package struct ScanPage: Hashable, Sendable, BinaryRecord {
     }
 
     package init(from reader: inout ByteReader) throws(RecordError) {
-        self.rows = try reader.readList(limit: Limit.scanRows) {
-            reader throws(RecordError) in try ScannedRow(from: &reader)
-        }
+        self.rows = try reader.readList(limit: Limit.scanRows, ScannedRow.init(from:))
         self.next = try reader.readOptional {
             reader throws(RecordError) in try reader.readBytes(limit: ScanRequest.longestMarker)
         }

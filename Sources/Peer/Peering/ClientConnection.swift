@@ -98,13 +98,13 @@ final class ClientConnection: ConnectionEnd {
     func receive(_ part: FrameDecoder.Part, on connection: FrameConnection) throws(FrameError) {
         switch part {
         case .data(let stream, let piece):
-            guard try self.isOpen(stream, .data) else { return }
+            guard try self.isOpen(stream, kind: .data) else { return }
             try self.receive(piece, of: stream)
         case .frame(.reply, let stream, let payload):
-            guard try self.isOpen(stream, .reply) else { return }
-            try self.open(stream, payload, on: connection)
+            guard try self.isOpen(stream, kind: .reply) else { return }
+            try self.open(stream, payload: payload, on: connection)
         case .frame(.credit, let stream, var payload):
-            guard try self.isOpen(stream, .credit) else { return }
+            guard try self.isOpen(stream, kind: .credit) else { return }
             let bytes = Int(payload.readInteger(as: UInt32.self) ?? 0)
             guard connection.grant(bytes, stream: stream) else {
                 throw .unknownStream(kind: .credit, stream: stream)
@@ -122,14 +122,14 @@ final class ClientConnection: ConnectionEnd {
     ///
     /// Those of an abandoned call may still arrive and are ignored; frames of a stream that was
     /// never opened are an error.
-    private func isOpen(_ stream: UInt64, _ kind: FrameKind) throws(FrameError) -> Bool {
+    private func isOpen(_ stream: UInt64, kind: FrameKind) throws(FrameError) -> Bool {
         guard stream <= self.lastStream else { throw .unknownStream(kind: kind, stream: stream) }
         return self.streams[stream] != nil
     }
 
     private func open(
         _ stream: UInt64,
-        _ payload: ByteBuffer,
+        payload: ByteBuffer,
         on connection: FrameConnection
     ) throws(FrameError) {
         // A reply comes once, and after all of the request.
@@ -138,7 +138,7 @@ final class ClientConnection: ConnectionEnd {
         }
         let message = try IncomingMessage(stream: stream, payload: payload)
         self.instruments.received(message.prefix)
-        if message.isComplete { return self.finish(stream, message.whole, reservedBytes: 0) }
+        if message.isComplete { return self.finish(stream, reply: message.whole, reservedBytes: 0) }
         let reply = IncomingStream(message)
         self.streams[stream]?.reply = reply
         guard reply.bytesToReserve > 0 else { return }
@@ -159,10 +159,10 @@ final class ClientConnection: ConnectionEnd {
             throw .unknownStream(kind: .data, stream: stream)
         }
         guard let reply = self.streams[stream]?.reply, reply.message.isComplete else { return }
-        self.finish(stream, reply.message.whole, reservedBytes: reply.reservedBytes)
+        self.finish(stream, reply: reply.message.whole, reservedBytes: reply.reservedBytes)
     }
 
-    private func finish(_ stream: UInt64, _ reply: consuming PeerMessage, reservedBytes: Int) {
+    private func finish(_ stream: UInt64, reply: consuming PeerMessage, reservedBytes: Int) {
         guard let state = self.streams.removeValue(forKey: stream) else { return }
         self.budget.release(reservedBytes)
         if let owner = self.owner {

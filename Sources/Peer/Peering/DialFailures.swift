@@ -34,7 +34,7 @@ struct DialFailures: Sendable {
     }
 
     /// A handshake has succeeded: the count begins anew.
-    mutating func reset(_ address: PeerAddress, _ expected: NodeID?) {
+    mutating func reset(_ address: PeerAddress, expected: NodeID?) {
         self.failures.remove(Target(address: address, expected: expected))
     }
 }

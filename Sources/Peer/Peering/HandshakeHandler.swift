@@ -49,7 +49,7 @@ final class HandshakeHandler: ChannelInboundHandler, RemovableChannelHandler {
             let (handler, context) = bound.value
             handler.fail(.timedOut, context)
         }
-        self.send(self.handshake.opening, context)
+        self.send(self.handshake.opening, context: context)
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
@@ -63,7 +63,7 @@ final class HandshakeHandler: ChannelInboundHandler, RemovableChannelHandler {
             }
             guard self.pending.readableBytes == self.handshake.expectedBytes else { continue }
             if self.isListener, bytes.readableBytes > 0 {
-                return self.fail(.extraBytes(bytes.readableBytes), context)
+                return self.fail(.extraBytes(bytes.readableBytes), context: context)
             }
             self.step(context)
         }
@@ -78,19 +78,19 @@ final class HandshakeHandler: ChannelInboundHandler, RemovableChannelHandler {
         self.pending = ByteBuffer()
         do throws(HandshakeError) {
             switch try self.handshake.receive(&message) {
-            case .send(let bytes): self.send(bytes, context)
+            case .send(let bytes): self.send(bytes, context: context)
             case .finished(let peer, let last):
-                self.send(last, context)
-                self.finish(.success(peer), context)
+                self.send(last, context: context)
+                self.finish(.success(peer), context: context)
             }
-        } catch { self.fail(error, context) }
+        } catch { self.fail(error, context: context) }
     }
 
     func channelInactive(context: ChannelHandlerContext) {
         let isRefused = !self.isListener && self.receivedBytes == HandshakeHello.byteCount
         self.finish(
             .failure(isRefused ? .secretRefused : .closed(receivedBytes: self.receivedBytes)),
-            context
+            context: context
         )
         context.fireChannelInactive()
     }
@@ -99,14 +99,14 @@ final class HandshakeHandler: ChannelInboundHandler, RemovableChannelHandler {
         context.close(promise: nil)
     }
 
-    private func fail(_ error: HandshakeError, _ context: ChannelHandlerContext) {
-        self.finish(.failure(error), context)
+    private func fail(_ error: HandshakeError, context: ChannelHandlerContext) {
+        self.finish(.failure(error), context: context)
         context.close(promise: nil)
     }
 
     private func finish(
         _ result: Result<AuthenticatedPeer, HandshakeError>,
-        _ context: ChannelHandlerContext
+        context: ChannelHandlerContext
     ) {
         guard !self.isDone else { return }
         self.isDone = true
@@ -115,7 +115,7 @@ final class HandshakeHandler: ChannelInboundHandler, RemovableChannelHandler {
         self.completion(result, context.channel)
     }
 
-    private func send(_ bytes: [UInt8], _ context: ChannelHandlerContext) {
+    private func send(_ bytes: [UInt8], context: ChannelHandlerContext) {
         guard !bytes.isEmpty else { return }
         context.writeAndFlush(self.wrapOutboundOut(ByteBuffer(bytes: bytes)), promise: nil)
     }

@@ -35,7 +35,6 @@ struct IncomingStream {
     mutating func receive(_ piece: ByteBuffer) throws(FrameError) {
         try self.message.receive(piece)
     }
-
 }
 
 extension IncomingMessage {

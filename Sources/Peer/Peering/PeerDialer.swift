@@ -74,7 +74,7 @@ final class PeerDialer: Sendable {
                                 throw HandshakeError.unexpectedNode(peer.node)
                             }
                             try accept(peer, channel)
-                            self.failures.withLock { $0.reset(address, expected) }
+                            self.failures.withLock { $0.reset(address, expected: expected) }
                             self.wasRefused.store(false, ordering: .relaxed)
                             dialed.succeed(peer.node)
                         } catch HandshakeError.secretRefused where keys.count > 1 {
@@ -86,7 +86,7 @@ final class PeerDialer: Sendable {
                                 accept: accept
                             ).cascade(to: dialed)
                         } catch {
-                            self.failed(address, expected, error)
+                            self.failed(address, expected: expected, error: error)
                             dialed.fail(error)
                             channel.close(promise: nil)
                         }
@@ -117,7 +117,7 @@ final class PeerDialer: Sendable {
         )
     }
 
-    private func failed(_ address: PeerAddress, _ expected: NodeID?, _ error: any Error) {
+    private func failed(_ address: PeerAddress, expected: NodeID?, error: any Error) {
         self.instruments.failed()
         if error as? HandshakeError == .secretRefused {
             self.wasRefused.store(true, ordering: .relaxed)
@@ -179,14 +179,14 @@ extension PeerDialer {
             guard elapsed > self.slowRequest else { return }
             self.logger.debug(
                 "slow peer request",
-                metadata: Self.metadata(call, node, elapsed)
+                metadata: Self.metadata(call, node: node, elapsed: elapsed)
             )
         // The caller no longer needs the reply, often because other replicas were faster.
         case .failure(.cancelled): break
         case .failure(let error):
             self.logger.debug(
                 "peer request failed",
-                metadata: Self.metadata(call, node, elapsed)
+                metadata: Self.metadata(call, node: node, elapsed: elapsed)
                     .merging(["error": "\(error)"]) { $1 }
             )
         }
@@ -194,8 +194,8 @@ extension PeerDialer {
 
     private static func metadata(
         _ call: PendingCall,
-        _ node: NodeID,
-        _ elapsed: TimeAmount
+        node: NodeID,
+        elapsed: TimeAmount
     ) -> Logger.Metadata {
         let kind = MessageKind(rawValue: call.request.kind).map { "\($0)" }
         var metadata: Logger.Metadata = [

@@ -58,7 +58,7 @@ final class PeerLink: ClientConnection.Owner, @unchecked Sendable {
             await suspended { self.submit(Call(pending: pending, receiver: .task($0))) }
         } onCancel: {
             pending.cancel()
-            self.loop.execute { self.giveUp(ObjectIdentifier(pending), .cancelled) }
+            self.loop.execute { self.giveUp(ObjectIdentifier(pending), error: .cancelled) }
         }
         return try result.get()
     }
@@ -83,7 +83,7 @@ final class PeerLink: ClientConnection.Owner, @unchecked Sendable {
     }
 
     private func start(_ call: Call) {
-        if call.pending.isCancelled { return self.finish(call, .failure(.cancelled)) }
+        if call.pending.isCancelled { return self.finish(call, result: .failure(.cancelled)) }
         let start = self.state.start(
             ObjectIdentifier(call.pending),
             call,
@@ -92,20 +92,20 @@ final class PeerLink: ClientConnection.Owner, @unchecked Sendable {
         )
         self.setTimer()
         switch start {
-        case .fail(let error): self.finish(call, .failure(error))
+        case .fail(let error): self.finish(call, result: .failure(error))
         case .connect: self.connect()
         case .wait: break
         case .send: if let connection = self.state.connection { self.hasRoom(connection) }
         }
     }
 
-    private func giveUp(_ id: ObjectIdentifier, _ error: NetworkError) {
+    private func giveUp(_ id: ObjectIdentifier, error: NetworkError) {
         guard let entry = self.state.end(id) else { return }
         if let (connection, stream) = entry.stream { connection.abandon(stream) }
-        self.finish(entry.call, .failure(error))
+        self.finish(entry.call, result: .failure(error))
     }
 
-    private func finish(_ call: Call, _ result: CallResult) {
+    private func finish(_ call: Call, result: CallResult) {
         self.dialer.ended(call.pending, to: self.node, result)
         switch call.receiver {
         case .task(let wakeup): wakeup.resume(returning: result)
@@ -114,13 +114,13 @@ final class PeerLink: ClientConnection.Owner, @unchecked Sendable {
     }
 
     private func fail(_ unsent: [Call]) {
-        for call in unsent { self.finish(call, .failure(.unreachable)) }
+        for call in unsent { self.finish(call, result: .failure(.unreachable)) }
     }
 
     // MARK: Events of the connection
 
     func didEnd(_ id: ObjectIdentifier, _ result: CallResult) {
-        if let entry = self.state.end(id) { self.finish(entry.call, result) }
+        if let entry = self.state.end(id) { self.finish(entry.call, result: result) }
     }
 
     func hasRoom(_ connection: ClientConnection) {
@@ -221,7 +221,7 @@ final class PeerLink: ClientConnection.Owner, @unchecked Sendable {
 
     private func expire() {
         self.timer = nil
-        for (id, error) in self.state.expired(at: .now()) { self.giveUp(id, error) }
+        for (id, error) in self.state.expired(at: .now()) { self.giveUp(id, error: error) }
         self.state.resetTimer()
         self.setTimer()
     }

@@ -98,7 +98,7 @@ package final class PeerNetwork: Network, SeedConnector {
         let loop = self.lanes[lane]
         let dialed = self.dialer.dial(address, on: loop, expected: nil) { peer, channel in
             guard peer.node != self.dialer.settings.own else { return channel.close(promise: nil) }
-            self.learn(peer.node, address)
+            self.learn(peer.node, address: address)
             let isTaken = self.link(to: peer.node, lane).adopt(channel, to: peer)
             if !isTaken { channel.close(promise: nil) }
         }
@@ -149,7 +149,7 @@ package final class PeerNetwork: Network, SeedConnector {
         return self.learned.withLock { $0[node] }
     }
 
-    private func learn(_ node: NodeID, _ address: PeerAddress) {
+    private func learn(_ node: NodeID, address: PeerAddress) {
         self.learned.withLock { learned in
             guard learned[node] != nil || learned.count < Limit.nodes else { return }
             learned[node] = address

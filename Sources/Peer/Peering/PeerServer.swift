@@ -154,7 +154,7 @@ package final class PeerServer: Sendable {
             !connections.isShutDown && connections.open.count < self.settings.connectionsMax
         }
         guard mayEnter, let entry = self.handshakes.admit(channel) else {
-            self.refused(.tooManyConnections, channel)
+            self.refused(.tooManyConnections, channel: channel)
             return channel.close(promise: nil)
         }
         let generation = self.settings.secrets.generation
@@ -176,13 +176,13 @@ package final class PeerServer: Sendable {
             case .success where generation != self.settings.secrets.generation:
                 channel.close(promise: nil)
             case .success(let peer): self.serve(peer, on: channel)
-            case .failure(let error): self.refused(error, channel)
+            case .failure(let error): self.refused(error, channel: channel)
             }
         }
         try channel.pipeline.syncOperations.addHandler(handler)
     }
 
-    private func refused(_ error: HandshakeError, _ channel: any Channel) {
+    private func refused(_ error: HandshakeError, channel: any Channel) {
         // Health checks of load balancers connect and send nothing: no warning.
         let isProbe = error == .closed(receivedBytes: 0)
         if !isProbe { self.instruments.failed() }

@@ -1,6 +1,5 @@
 package import Runtime
 package import StoreModel
-import Wire
 
 /// Settings of the connections between nodes.
 ///

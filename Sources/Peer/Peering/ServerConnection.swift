@@ -62,10 +62,10 @@ final class ServerConnection: ConnectionEnd {
         case .data(let stream, let piece):
             try self.receive(piece, of: stream, on: connection)
         case .frame(.request, let stream, let payload):
-            try self.open(stream, payload, of: nil, on: connection)
+            try self.open(stream, payload: payload, of: nil, on: connection)
         case .frame(.requestWithID, let stream, var payload):
             let context = payload.readInteger(as: UInt64.self).map { RequestContext(id: $0) }
-            try self.open(stream, payload, of: context, on: connection)
+            try self.open(stream, payload: payload, of: context, on: connection)
         case .frame(.credit, let stream, var payload):
             let bytes = Int(payload.readInteger(as: UInt32.self) ?? 0)
             guard connection.grant(bytes, stream: stream) else {
@@ -82,7 +82,7 @@ final class ServerConnection: ConnectionEnd {
 
     private func open(
         _ stream: UInt64,
-        _ payload: ByteBuffer,
+        payload: ByteBuffer,
         of context: RequestContext?,
         on connection: FrameConnection
     ) throws(FrameError) {

@@ -1,5 +1,4 @@
 package import AdminAPI
-package import Configuration
 package import FoundationEssentials
 package import Logging
 package import Runtime

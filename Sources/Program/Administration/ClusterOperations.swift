@@ -79,14 +79,14 @@ struct ClusterOperations: Sendable {
     }
 
     private func member(_ name: String) throws(AdminError) -> LayoutNode {
-        try LayoutCandidates.find(name, in: self.members, "member")
+        try LayoutCandidates.find(name, in: self.members, kind: "member")
     }
 
     // MARK: Secrets
 
     func rotate(_ request: RotationRequest) async throws(AdminError) -> RotationReport {
         let (members, challenge) = (self.members, SecretFile.random(32).text)
-        func execute(_ step: RotatingSecret.Step, _ fingerprint: String?, on node: LayoutNode)
+        func execute(_ step: RotatingSecret.Step, fingerprint: String?, on node: LayoutNode)
             async throws(AdminError) -> RotatingSecret.State
         {
             try await self.relay.send(
@@ -100,11 +100,13 @@ struct ClusterOperations: Sendable {
             )
         }
         var states: [RotatingSecret.State] = []
-        for node in members { states.append(try await execute(.check, nil, on: node)) }
-        try Self.check(states, of: members, request)
-        for node in members { _ = try await execute(.accept, states[0].fingerprint, on: node) }
+        for node in members { states.append(try await execute(.check, fingerprint: nil, on: node)) }
+        try Self.check(states, of: members, request: request)
         for node in members {
-            _ = try await execute(.revoke, states[0].fingerprint, on: node)
+            _ = try await execute(.accept, fingerprint: states[0].fingerprint, on: node)
+        }
+        for node in members {
+            _ = try await execute(.revoke, fingerprint: states[0].fingerprint, on: node)
             if request.secret == .cluster { try? await Task.sleep(for: Self.reconnectPause) }
         }
         return RotationReport(
@@ -117,7 +119,7 @@ struct ClusterOperations: Sendable {
     private static func check(
         _ states: [RotatingSecret.State],
         of members: [LayoutNode],
-        _ request: RotationRequest
+        request: RotationRequest
     ) throws(AdminError) {
         let groups = Dictionary(grouping: zip(members, states), by: \.1.fingerprint).values.map {
             $0.map(\.0.name).joined(separator: ",")
@@ -137,5 +139,4 @@ struct ClusterOperations: Sendable {
                 + " (repeat this once it has been unused for 5 minutes, or add --force)"
         )
     }
-
 }

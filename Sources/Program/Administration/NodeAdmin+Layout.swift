@@ -109,15 +109,19 @@ struct LayoutCandidates {
     func resolve(_ change: LayoutChangeRequest) throws(AdminError) -> MembershipChange {
         switch (change.add, change.remove, change.replace, change.set, change.forget) {
         case (let name?, nil, nil, nil, nil):
-            return .add(try Self.find(name, in: self.waiting, "waiting node"))
+            return .add(try Self.find(name, in: self.waiting, kind: "waiting node"))
         case (nil, let name?, nil, nil, nil): return .remove(try self.member(name).id)
         case (nil, nil, let replacement?, nil, nil):
             let old = try self.member(replacement.old)
-            let new = try Self.find(replacement.new ?? old.name, in: self.waiting, "waiting node")
+            let new = try Self.find(
+                replacement.new ?? old.name,
+                in: self.waiting,
+                kind: "waiting node"
+            )
             return .replace(old.id, by: new)
         case (nil, nil, nil, let update?, nil): return .update(try self.updated(by: update))
         case (nil, nil, nil, nil, let name?):
-            return .forget(try Self.find(name, in: self.former, "former member").id)
+            return .forget(try Self.find(name, in: self.former, kind: "former member").id)
         default:
             throw AdminError(
                 .invalid,
@@ -149,14 +153,14 @@ struct LayoutCandidates {
     }
 
     private func member(_ name: String) throws(AdminError) -> LayoutNode {
-        try Self.find(name, in: self.members, "member")
+        try Self.find(name, in: self.members, kind: "member")
     }
 
     /// The only node with this name, id prefix (at least 4 digits) or address.
     static func find(
         _ name: String,
         in nodes: [LayoutNode],
-        _ kind: String
+        kind: String
     ) throws(AdminError) -> LayoutNode {
         var found = nodes.filter { $0.name == name || $0.address == name }
         if found.isEmpty, name.utf8.count >= 4 {

@@ -51,7 +51,7 @@ struct NodeRelay: Sendable {
         } catch {
             throw AdminError(.unavailable, "\(node.name) does not respond")
         }
-        let reply = try? JSONDecoder().decode(Reply<Value>.self, from: Data(bytes))
+        let reply = try? AdminJSON.decode(Reply<Value>.self, from: Data(bytes))
         guard let value = reply?.value else {
             throw AdminError(
                 .conflict,
@@ -83,7 +83,7 @@ struct NodeRelay: Sendable {
     func answer(_ bytes: [UInt8]) async -> [UInt8] {
         let admin = self.monitor.admin
         do throws(AdminError) {
-            switch try? JSONDecoder().decode(Request.self, from: Data(bytes)) {
+            switch try? AdminJSON.decode(Request.self, from: Data(bytes)) {
             case .status?: return Self.encode(Reply(value: await self.monitor.status()))
             case .introduce(let address)?:
                 admin.introductions.add(address)
@@ -114,6 +114,6 @@ struct NodeRelay: Sendable {
 
     /// Empty, which the receiver refuses, for a number that is not finite.
     private static func encode(_ value: some Encodable) -> [UInt8] {
-        Array((try? JSONEncoder().encode(value)) ?? Data())
+        Array((try? AdminJSON.encode(value)) ?? Data())
     }
 }

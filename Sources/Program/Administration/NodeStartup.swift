@@ -142,5 +142,4 @@ package final class NodeStartup: Sendable {
         }
         return .ready
     }
-
 }

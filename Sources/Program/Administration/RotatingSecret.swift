@@ -56,7 +56,9 @@ package final class RotatingSecret: Sendable {
         let valid: [Secret]
         do throws(AdminError) {
             valid =
-                try file.map { file throws(AdminError) in try Self.read(file, kind) } ?? [secret]
+                try file.map { file throws(AdminError) in try Self.read(file, kind: kind) } ?? [
+                    secret
+                ]
         } catch {
             throw Failure(error.message, .usage)
         }
@@ -81,7 +83,7 @@ package final class RotatingSecret: Sendable {
                 "the secret is given as text: set \(setting) instead, and restart the node"
             )
         }
-        let wanted = try Self.read(file, self.kind)
+        let wanted = try Self.read(file, kind: self.kind)
         let found = Self.fingerprint(of: wanted, challenge)
         guard step == .check || found == fingerprint else {
             throw AdminError(.conflict, "\(file.path) has changed meanwhile: run the command again")
@@ -112,7 +114,7 @@ package final class RotatingSecret: Sendable {
         }
     }
 
-    private static func read(_ file: File, _ kind: SecretKind) throws(AdminError) -> [Secret] {
+    private static func read(_ file: File, kind: SecretKind) throws(AdminError) -> [Secret] {
         var secrets: [Secret] = []
         let previous = file.path + ".previous"
         let least = kind == .cluster ? 16 : 8

@@ -103,10 +103,10 @@ final class CertificateFiles: Sendable {
 
     private static func read(_ settings: NodeConfiguration.TLS) throws(Unusable) -> Pair {
         let (certificate, key) = (settings.certificate, settings.key)
-        let chain = try self.parse(certificate, "PEM certificate") {
+        let chain = try self.parse(certificate, kind: "PEM certificate") {
             try NIOSSLCertificate.fromPEMBytes($0)
         }
-        let privateKey = try self.parse(key, "PEM private key without a passphrase") {
+        let privateKey = try self.parse(key, kind: "PEM private key without a passphrase") {
             try NIOSSLPrivateKey(bytes: $0, format: .pem)
         }
         var configuration = TLSConfiguration.makeServerConfiguration(
@@ -127,7 +127,7 @@ final class CertificateFiles: Sendable {
 
     private static func parse<Value>(
         _ path: String,
-        _ kind: String,
+        kind: String,
         _ parse: ([UInt8]) throws -> Value
     ) throws(Unusable) -> Value {
         guard let bytes = FileManager.default.contents(atPath: path) else {

@@ -35,7 +35,7 @@ struct DataDirectory: Sendable {
         let lockPath = path + "/lock"
         let lock: PlainFile
         do { lock = try PlainFile(lockPath, O_RDWR | O_CREAT) } catch {
-            throw Self.failure(path, error)
+            throw Self.failure(path, error: error)
         }
         guard flock(lock.descriptor, LOCK_EX | LOCK_NB) == 0 else {
             let holder = (try? String(contentsOfFile: lockPath, encoding: .utf8)) ?? ""
@@ -50,7 +50,7 @@ struct DataDirectory: Sendable {
         do throws(SystemError) {
             try lock.write("\(getpid())\n")
             try DirectoryFormat.create(in: path)
-        } catch { throw Self.failure(path, error) }
+        } catch { throw Self.failure(path, error: error) }
         let directory = DataDirectory(path: path, ballast: ballast, lock: lock)
         for part in [directory.rows, directory.chunks] {
             try PlainFile.createDirectory(part, mode: 0o700)
@@ -58,7 +58,7 @@ struct DataDirectory: Sendable {
         return directory
     }
 
-    private static func failure(_ path: String, _ error: SystemError) -> Failure {
+    private static func failure(_ path: String, error: SystemError) -> Failure {
         switch error.number {
         case EACCES, EPERM:
             let owner = (try? PlainFile.status(of: path)).map { "\($0.owner)" } ?? "unknown"

@@ -58,8 +58,13 @@ package enum NodeProcess {
             ?? RootKeyFile.readOrCreate(in: directory.path, print: configuration.printsNewRootKey)
         let background = TaskBackground()
         let environment = Environment.system(background: background)
-        let engine = try await self.openEngine(directory, configuration)
-        let node = try await self.openNode(directory, engine, environment, configuration)
+        let engine = try await self.openEngine(directory, configuration: configuration)
+        let node = try await self.openNode(
+            directory,
+            engine: engine,
+            environment: environment,
+            configuration: configuration
+        )
 
         // Connections between nodes.
         let peering = try configuration.peering(of: node)
@@ -84,7 +89,7 @@ package enum NodeProcess {
         let clusterSecret = try configuration.clusterSecret(of: peering) {
             background.run { await server.value.reauthenticate() }
         }
-        let peers = try await self.bound("peer", configuration.peer.listen) {
+        let peers = try await self.bound("peer", address: configuration.peer.listen) {
             try await PeerServer.start(
                 peering,
                 group: group,
@@ -192,9 +197,9 @@ package enum NodeProcess {
 
     private static func openNode(
         _ directory: DataDirectory,
-        _ engine: RocksEngine,
-        _ environment: Environment,
-        _ configuration: NodeConfiguration
+        engine: RocksEngine,
+        environment: Environment,
+        configuration: NodeConfiguration
     ) async throws -> StorageNode {
         do {
             return try await StorageNode.open(
@@ -209,7 +214,7 @@ package enum NodeProcess {
 
     private static func openEngine(
         _ directory: DataDirectory,
-        _ configuration: NodeConfiguration
+        configuration: NodeConfiguration
     ) async throws -> RocksEngine {
         let path = directory.rows
         let syncs = SyncInstruments(.rows)
@@ -237,7 +242,7 @@ package enum NodeProcess {
     /// Adds the setting and the address to errors of `start`.
     private static func bound<Server>(
         _ name: String,
-        _ address: SocketName,
+        address: SocketName,
         _ start: () async throws -> Server
     ) async throws -> Server {
         do { return try await start() } catch {

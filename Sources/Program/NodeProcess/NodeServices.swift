@@ -1,16 +1,6 @@
 import Configuration
-import Coordinator
-import Logging
-import Maintenance
-import Membership
-import MetadataClient
-import ObjectStore
 import Peering
-import Placement
-import Runtime
 import ServiceLifecycle
-import StoreModel
-import Synchronization
 
 /// Closes the peer port at graceful shutdown.
 struct PeerService: Service {

@@ -5,7 +5,6 @@ import Membership
 import MetadataClient
 import MetadataStore
 import Node
-import Placement
 import Register
 import Runtime
 import SimulatedRuntime

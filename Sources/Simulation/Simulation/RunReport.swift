@@ -1,4 +1,3 @@
-import Coordinator
 package import MetadataClient
 
 /// Result of a run.

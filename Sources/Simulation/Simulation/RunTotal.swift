@@ -1,4 +1,3 @@
-import Coordinator
 import MetadataClient
 
 /// Sum of the results of many runs.

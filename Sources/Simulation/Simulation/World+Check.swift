@@ -1,5 +1,3 @@
-import Coordinator
-import SimulatedRuntime
 import StorageNode
 
 extension World {

@@ -3,7 +3,6 @@ import NIOCore
 import Runtime
 import StoreModel
 import Synchronization
-import Wire
 
 /// Appending records to the active volume.
 extension ChunkStore {
@@ -20,7 +19,7 @@ extension ChunkStore {
         let volume = try await self.allocate(for: record)
         defer { volume.users.leave() }
         do throws(ChunkStoreError) {
-            try await self.write(record, to: volume, cache)
+            try await self.write(record, to: volume, cache: cache)
             try await self.insert(record, in: volume, replacing: old, isMove: isMove)
         } catch {
             await self.abandon(record, in: volume)
@@ -53,7 +52,7 @@ extension ChunkStore {
             self.count(row, in: volume)
             guard isThere else { return }
             try await self.erase([old])
-            if !isMove { self.reportRepair(record.name, row) }
+            if !isMove { self.reportRepair(record.name, row: row) }
         }
     }
 
@@ -81,7 +80,7 @@ extension ChunkStore {
     private func write(
         _ record: PendingRecord,
         to volume: Volume,
-        _ cache: CacheUse
+        cache: CacheUse
     ) async throws(ChunkStoreError) {
         if record.isCoalesced { return try await self.sync(volume, record) }
         let cache = Self.cacheUse(cache, bytes: record.chunk.blocks.readableBytes)

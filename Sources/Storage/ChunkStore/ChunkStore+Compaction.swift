@@ -107,7 +107,7 @@ extension ChunkStore {
         defer { self.endWriting(name) }
         guard
             try await self.row(name) == row,
-            let slice = await self.slice(row, 0..<row.chunk.table.count, .passing),
+            let slice = await self.slice(row, blocks: 0..<row.chunk.table.count, cache: .passing),
             let chunk = try? StoredChunk(header: row.chunk, blocks: slice.blocks)
         else { return }
         try await self.append(PendingRecord(name, chunk), replacing: row, .passing, isMove: true)

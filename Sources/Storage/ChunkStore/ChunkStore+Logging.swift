@@ -35,19 +35,19 @@ extension ChunkStore {
     }
 
     /// Logs a chunk whose bytes are not those that were written.
-    func reportDamage(_ name: ChunkName, _ row: IndexRow?) {
+    func reportDamage(_ name: ChunkName, row: IndexRow?) {
         guard let suppressed = self.damageLog.admit() else { return }
         self.logger.warning(
             "damaged chunk found: it is not served, and replaced from another node",
-            metadata: Self.metadata(name, row, suppressed: suppressed)
+            metadata: Self.metadata(name, row: row, suppressed: suppressed)
         )
     }
 
-    func reportRepair(_ name: ChunkName, _ row: IndexRow) {
+    func reportRepair(_ name: ChunkName, row: IndexRow) {
         guard let suppressed = self.repairLog.admit() else { return }
         self.logger.info(
             "damaged chunk replaced",
-            metadata: Self.metadata(name, row, suppressed: suppressed)
+            metadata: Self.metadata(name, row: row, suppressed: suppressed)
         )
     }
 
@@ -67,7 +67,7 @@ extension ChunkStore {
 
     private static func metadata(
         _ name: ChunkName,
-        _ row: IndexRow?,
+        row: IndexRow?,
         suppressed: Int
     ) -> Logger.Metadata {
         var metadata: Logger.Metadata = ["chunk": "\(name)", "suppressed": "\(suppressed)"]

@@ -33,11 +33,11 @@ extension ChunkStore {
             guard !blocks.isEmpty, blocks.clamped(to: all) == blocks else {
                 throw .noSuchBlocks(blocks)
             }
-            if let slice = await self.slice(row, blocks, cache) { return slice }
+            if let slice = await self.slice(row, blocks: blocks, cache: cache) { return slice }
             // The record is damaged, or was just dropped or replaced; the next lookup tells which.
         }
         self.state.withLock { $0.statistics.damagedReads += 1 }
-        self.reportDamage(name, seen)
+        self.reportDamage(name, row: seen)
         throw .damaged
     }
 
@@ -57,8 +57,8 @@ extension ChunkStore {
     /// - Returns: nil unless every block is what was written.
     func slice(
         _ row: IndexRow,
-        _ blocks: Range<Int>,
-        _ cache: CacheUse
+        blocks: Range<Int>,
+        cache: CacheUse
     ) async -> ChunkSlice? {
         guard let volume = self.acquire(row.place.volume) else { return nil }
         defer { volume.users.leave() }
@@ -116,7 +116,7 @@ extension ChunkStore {
     /// Whether the record is on disk as written: its header and all blocks.
     ///
     /// Reading a chunk does not need the header, but rebuilding a lost index does.
-    func isIntact(_ name: ChunkName, _ row: IndexRow) async -> Bool {
+    func isIntact(_ name: ChunkName, row: IndexRow) async -> Bool {
         guard let volume = self.acquire(row.place.volume) else { return false }
         defer { volume.users.leave() }
         let bytes = row.shape.headerBytes
@@ -129,6 +129,6 @@ extension ChunkStore {
             ),
             found.name == name, found.shape == row.shape
         else { return false }
-        return await self.slice(row, 0..<row.chunk.table.count, .passing) != nil
+        return await self.slice(row, blocks: 0..<row.chunk.table.count, cache: .passing) != nil
     }
 }

@@ -32,9 +32,7 @@ struct ScrubMark: Hashable, Sendable, BinaryRecord {
 
     init(from reader: inout ByteReader) throws(RecordError) {
         self.passBytes = try reader.read()
-        self.last = try reader.readOptional {
-            reader throws(RecordError) in try ChunkName(from: &reader)
-        }
+        self.last = try reader.readOptional(ChunkName.init(from:))
     }
 
     func encode(into writer: inout ByteWriter) {
@@ -67,8 +65,8 @@ extension ChunkStore {
                     throw self.fail("a row of the chunk index is damaged")
                 }
                 for (name, row) in page.rows where !step.isFull(bytes) {
-                    if try await self.isDamaged(name, row) {
-                        self.reportDamage(name, row)
+                    if try await self.isDamaged(name, row: row) {
+                        self.reportDamage(name, row: row)
                         step.damaged.append(name)
                     }
                     step.bytes += row.recordBytes
@@ -89,12 +87,12 @@ extension ChunkStore {
 
     private func isDamaged(
         _ name: ChunkName,
-        _ row: IndexRow
+        row: IndexRow
     ) async throws(ChunkStoreError) -> Bool {
-        if await self.isIntact(name, row) { return false }
+        if await self.isIntact(name, row: row) { return false }
         // Dropped or replaced since the page was read?
         guard try await self.row(name) == row else { return false }
-        return await !self.isIntact(name, row)
+        return await !self.isIntact(name, row: row)
     }
 }
 

@@ -109,7 +109,7 @@ package final class ChunkStore: Sendable {
         await self.beginWriting(name)
         defer { self.endWriting(name) }
         let existing = try await self.row(name)
-        if let existing, await self.isIntact(name, existing) { return false }
+        if let existing, await self.isIntact(name, row: existing) { return false }
         let record = PendingRecord(name, chunk, attachment: existing == nil ? attachment : nil)
         try await self.append(record, replacing: existing, cache)
         return record.attachment != nil

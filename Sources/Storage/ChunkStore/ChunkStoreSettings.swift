@@ -1,5 +1,3 @@
-import StoreModel
-
 /// Sizes of volumes, and bounds of the store.
 package struct ChunkStoreSettings: Hashable, Sendable {
     /// Smallest ``volumeBytes`` that fits the largest chunk, in bytes.

@@ -67,14 +67,14 @@ final class GroupCommit: Sendable {
         switch turn {
         case .done(let failure?): throw failure
         case .done(nil): return
-        case .lead: try await self.lead(record, write)
+        case .lead: try await self.lead(record, write: write)
         }
     }
 
     /// Writes and syncs for all writers that wait by now.
     ///
     /// A failed write fails all of them that have left records to the leader.
-    private func lead(_ own: PendingRecord?, _ write: Write) async throws(Failure) {
+    private func lead(_ own: PendingRecord?, write: Write) async throws(Failure) {
         let group = self.state.withLock { state in
             state.count += 1
             defer { state.waiting = [] }

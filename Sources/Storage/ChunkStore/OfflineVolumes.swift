@@ -36,7 +36,7 @@ package struct OfflineVolumes: Sendable {
                 self.unreadable.append("\(name) (\(error))")
                 continue
             }
-            await self.scan(file, number)
+            await self.scan(file, volume: number)
             await file.close()
         }
     }
@@ -72,7 +72,7 @@ package struct OfflineVolumes: Sendable {
         return try StoredChunk(header: header.chunk, blocks: blocks).content()
     }
 
-    private mutating func scan(_ file: any DiskFile, _ volume: UInt32) async {
+    private mutating func scan(_ file: any DiskFile, volume: UInt32) async {
         let (name, size) = (VolumeHeader.fileName(volume), try? await file.size())
         // A crash can leave a volume that has no record yet.
         if let size, size <= VolumeHeader.byteCount { return }

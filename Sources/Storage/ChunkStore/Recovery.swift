@@ -93,7 +93,7 @@ struct Recovery {
         for name in names {
             guard let number = VolumeHeader.number(ofFile: name) else { continue }
             let row = rows.removeValue(forKey: number)
-            guard let volume = try await self.open(name, number, row) else { continue }
+            guard let volume = try await self.open(name, number: number, row: row) else { continue }
             self.volumes[number] = volume
         }
         for number in rows.keys.sorted() { self.changes.delete(.node, ChunkKey.volume(number)) }
@@ -127,8 +127,8 @@ struct Recovery {
     /// - Returns: nil if the creation of the volume was not finished; its file is removed.
     private func open(
         _ name: String,
-        _ number: UInt32,
-        _ row: VolumeRow?
+        number: UInt32,
+        row: VolumeRow?
     ) async throws(ChunkStoreError) -> RecoveredVolume? {
         let (file, size, bytes) = try await onDisk { () async throws(DiskError) in
             let file = try await self.disk.open(name)
@@ -216,13 +216,13 @@ struct Recovery {
         while true {
             let page = try await self.index.page(from: start, to: nil, limit: Self.pageRows)
             if page.isDamaged { return false }
-            for (name, row) in page.rows { self.add(name, row) }
+            for (name, row) in page.rows { self.add(name, row: row) }
             guard let last = page.last else { return true }
             start = last + [0]
         }
     }
 
-    private mutating func add(_ name: ChunkName, _ row: IndexRow) {
+    private mutating func add(_ name: ChunkName, row: IndexRow) {
         let place = row.place
         guard let volume = self.volumes[place.volume] else {
             self.missing[place.volume, default: 0] += 1
@@ -245,7 +245,7 @@ struct Recovery {
     private mutating func clearIndex() async throws(ChunkStoreError) {
         // Checkpoints first: after a crash in between, the next recovery continues.
         var batch = RowBatch()
-        for number in self.volumes.keys.sorted() { self.resetCheckpoint(number, &batch) }
+        for number in self.volumes.keys.sorted() { self.resetCheckpoint(number, into: &batch) }
         try await self.index.commit(batch, durable: true)
         while true {
             let page = try await onEngine { () async throws(EngineError) in
@@ -263,7 +263,7 @@ struct Recovery {
     }
 
     /// Has the whole volume scanned.
-    private mutating func resetCheckpoint(_ number: UInt32, _ batch: inout RowBatch) {
+    private mutating func resetCheckpoint(_ number: UInt32, into batch: inout RowBatch) {
         guard var volume = self.volumes[number] else { return }
         volume.checkpoint = UInt64(VolumeHeader.byteCount)
         volume.end = volume.checkpoint

@@ -97,7 +97,7 @@ extension MetadataStore {
     /// Whether the row's detached segment list was found damaged.
     ///
     /// Few requests read the list; the row counts as damaged for all of them.
-    func isKnownDamaged(_ row: AcceptorRow, _ key: [UInt8]) -> Bool {
+    func isKnownDamaged(_ row: AcceptorRow, key: [UInt8]) -> Bool {
         row.value?.detachedList != nil && self.stored.withLock { $0.damaged.contains(key) }
     }
 
@@ -112,14 +112,14 @@ extension MetadataStore {
         guard case .promised(let accepted, let value?) = reply, value.detachedList != nil else {
             return reply
         }
-        guard let whole = try await self.joined(row, key.row) else { return nil }
+        guard let whole = try await self.joined(row, key: key.row) else { return nil }
         return .promised(accepted: accepted, value: whole.value)
     }
 
     /// - Returns: an empty row if there is none, nil if there is one but it is damaged.
     func wholeRow(_ key: [UInt8]) async throws(MetadataError) -> AcceptorRow? {
         guard let value = try await self.tombstoneStore.value(of: key) else { return AcceptorRow() }
-        if let row = try await self.wholeRow(key, value) { return row }
+        if let row = try await self.wholeRow(key, value: value) { return row }
         #if INJECTED_BUGS
         if self.injects(.corruptRowIsAbsent) { return AcceptorRow() }
         #endif
@@ -132,14 +132,14 @@ extension MetadataStore {
     /// does not match proves damage only if the row is unchanged afterwards.
     func wholeRow(
         _ key: [UInt8],
-        _ value: [UInt8]
+        value: [UInt8]
     ) async throws(MetadataError) -> AcceptorRow? {
         var value = value
         for _ in 0..<Self.rereadsMax {
             guard let row = try? AcceptorRow(sealed: value, under: key) else { return nil }
             if row.value?.detachedList == nil { return row }
-            if self.isKnownDamaged(row, key) { return nil }
-            if let whole = try await self.joined(row, key) { return whole }
+            if self.isKnownDamaged(row, key: key) { return nil }
+            if let whole = try await self.joined(row, key: key) { return whole }
             guard let now = try await self.tombstoneStore.value(of: key) else {
                 return AcceptorRow()
             }
@@ -152,7 +152,7 @@ extension MetadataStore {
     /// The row with its segment list attached; nil if the list is missing or damaged.
     func joined(
         _ row: AcceptorRow,
-        _ key: [UInt8]
+        key: [UInt8]
     ) async throws(MetadataError) -> AcceptorRow? {
         guard let value = row.value, let name = value.detachedList else { return row }
         let stored = try await onEngine { () async throws(EngineError) in

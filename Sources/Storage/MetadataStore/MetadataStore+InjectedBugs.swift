@@ -11,7 +11,7 @@ extension MetadataStore {
     func applyWithBugs(
         _ request: RegisterRequest,
         to row: inout AcceptorRow,
-        _ key: RegisterKey,
+        key: RegisterKey,
         isInstall: Bool
     ) -> RegisterReply {
         var rules = self.rules(for: key)
@@ -21,7 +21,12 @@ extension MetadataStore {
         if isInstall, self.injects(.migrationIgnoresPromises),
             case .accept(let ballot, let value, let generation, _) = request
         {
-            return row.acceptBelowPromise(ballot, value, generation: generation, rules: rules)
+            return row.acceptBelowPromise(
+                ballot,
+                value: value,
+                generation: generation,
+                rules: rules
+            )
         }
         return row.apply(request, rules: rules)
     }

@@ -55,7 +55,8 @@ extension MetadataStore {
 }
 
 /// Reads the state of a node from its engine, before there is a store.
-private enum StateLoader {
+private struct StateLoader {
+    let engine: any KeyValueEngine
     /// Rows of one page.
     private static let pageRows = 1_000
 
@@ -102,45 +103,18 @@ private enum StateLoader {
             state.raiseCeiling(to: ceiling)
         }
         state.format = try await ClusterFormat(storedIn: engine, newest: newestFormat)
-        try await Self.eachRow(in: engine, .node, NodeRow.fences, NodeRow.fencesEnd) {
-            key,
-            value throws(MetadataError) in
-            guard
-                let bucket = try? NodeRow.bucket(ofFence: key),
-                let fence = try? Fence(sealed: value, under: key)
-            else { throw .damaged("fence") }
+        let loader = StateLoader(engine: engine)
+        try await loader.each("fence", under: NodeRow.fences) { (bucket, fence: Fence) in
             state.raiseFence(of: bucket, to: fence.generation)
         }
-        try await Self.eachRow(in: engine, .node, NodeRow.floors, NodeRow.floorsEnd) {
-            key,
-            value throws(MetadataError) in
-            guard
-                let domain = try? NodeRow.subject(of: key, FloorDomain.self),
-                let floor = try? Ballot(sealed: value, under: key)
-            else { throw .damaged("floor") }
-            state.raiseFloor(of: domain, to: floor)
+        try await loader.each("floor", under: NodeRow.floors) { state.raiseFloor(of: $0, to: $1) }
+        try await loader.each("incarnation of another node", under: NodeRow.starts) {
+            state.observe($1, of: $0)
         }
-        try await Self.eachRow(in: engine, .node, NodeRow.starts, NodeRow.startsEnd) {
-            key,
-            value throws(MetadataError) in
-            guard
-                let node = try? NodeRow.subject(of: key, NodeID.self),
-                let progress = try? NodeProgress(sealed: value, under: key)
-            else { throw .damaged("incarnation of another node") }
-            state.observe(progress, of: node)
+        try await loader.each("incarnation of this node", under: NodeRow.ownStarts) {
+            state.history.add($0, $1)
         }
-        try await Self.eachRow(in: engine, .node, NodeRow.ownStarts, NodeRow.ownStartsEnd) {
-            key,
-            value throws(MetadataError) in
-            guard
-                let incarnation = try? NodeRow.subject(of: key, Incarnation.self),
-                let number = try? StartNumber(sealed: value, under: key)
-            else { throw .damaged("incarnation of this node") }
-            state.history.add(incarnation, number)
-        }
-        try await Self.eachRow(in: engine, .node, NodeRow.joining, NodeRow.joiningEnd) {
-            key,
-            _ throws(MetadataError) in
+        try await loader.eachRow(under: NodeRow.joining) { key, _ throws(MetadataError) in
             guard let partition = try? NodeRow.subject(of: key, PartitionID.self) else {
                 throw .damaged("joined partition")
             }
@@ -149,26 +123,40 @@ private enum StateLoader {
         return state
     }
 
-    /// Reads rows in order, page by page.
-    private static func eachRow(
-        in engine: any KeyValueEngine,
-        _ family: ColumnFamily,
-        _ start: [UInt8],
-        _ end: [UInt8]?,
+    /// Decodes the node rows with a tag; `what` names them in the error about a damaged one.
+    private func each<Key: BinaryRecord, Value: BinaryRecord>(
+        _ what: String,
+        under tag: [UInt8],
+        _ body: (Key, Value) -> Void
+    ) async throws(MetadataError) {
+        try await self.eachRow(under: tag) { row, bytes throws(MetadataError) in
+            guard let key = try? NodeRow.subject(of: row, Key.self),
+                let value = try? Value(sealed: bytes, under: row)
+            else { throw .damaged(what) }
+            body(key, value)
+        }
+    }
 
+    /// Reads the node rows with a tag in order, page by page.
+    private func eachRow(
+        under tag: [UInt8],
         _ body: ([UInt8], [UInt8]) throws(MetadataError) -> Void
     ) async throws(MetadataError) {
-        var start = start
+        var start = tag
         while true {
             let page = try await onEngine { () async throws(EngineError) in
-                try await engine.scan(family, from: start, to: end, limit: Self.pageRows)
+                try await self.engine.scan(
+                    .node,
+                    from: start,
+                    to: [tag[0] + 1],
+                    limit: Self.pageRows
+                )
             }
             for (key, value) in page { try body(key, value) }
             guard page.count == Self.pageRows, let last = page.last else { return }
             start = last.key + [0]
         }
     }
-
 }
 
 extension Identity {

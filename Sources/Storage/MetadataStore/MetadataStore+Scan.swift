@@ -17,7 +17,7 @@ extension MetadataStore {
             try await self.engine.scan(.rows, from: start, to: end, limit: limit)
         }
         var stored: [StoredRow] = []
-        for (key, value) in rows { stored.append(try await self.stored(key, value)) }
+        for (key, value) in rows { stored.append(try await self.stored(key, value: value)) }
         return stored
     }
 
@@ -45,7 +45,7 @@ extension MetadataStore {
                     key,
                     value in
                     if let step = skip(&iteration.state, key) { return step }
-                    guard let row = self.completeRow(Array(key), Array(value)) else {
+                    guard let row = self.completeRow(Array(key), value: Array(value)) else {
                         iteration.unfinished = (Array(key), Array(value))
                         return .stop
                     }
@@ -54,7 +54,7 @@ extension MetadataStore {
             }
             guard let (key, value) = iteration.unfinished else { break }
             iteration.unfinished = nil
-            switch visit(&iteration.state, try await self.stored(key, value)) {
+            switch visit(&iteration.state, try await self.stored(key, value: value)) {
             case .next: iteration.next = key + [0]
             case .seek(let next): iteration.next = next
             case .stop: break
@@ -73,7 +73,7 @@ extension MetadataStore {
     }
 
     /// The row; nil if it has a detached segment list.
-    private func completeRow(_ key: [UInt8], _ value: [UInt8]) -> StoredRow? {
+    private func completeRow(_ key: [UInt8], value: [UInt8]) -> StoredRow? {
         guard let row = try? AcceptorRow(sealed: value, under: key) else {
             return self.damaged(key)
         }
@@ -148,7 +148,7 @@ extension MetadataStore {
             for entry in entries {
                 let key = row(entry.key)
                 guard let value = try await self.tombstoneStore.value(of: key) else { continue }
-                let stored = try await self.stored(key, value)
+                let stored = try await self.stored(key, value: value)
                 if isWanted(stored.content) { rows.append(stored) }
             }
             if !rows.isEmpty { return rows }
@@ -158,9 +158,9 @@ extension MetadataStore {
 
     private func stored(
         _ key: [UInt8],
-        _ value: [UInt8]
+        value: [UInt8]
     ) async throws(MetadataError) -> StoredRow {
-        if let row = try await self.wholeRow(key, value) {
+        if let row = try await self.wholeRow(key, value: value) {
             return StoredRow(key: key, content: .row(row))
         }
         return self.damaged(key)

@@ -37,7 +37,12 @@ extension MetadataStore {
                 self.usage.withLock { $0.end(key, from: old, to: isWritten ? new : old) }
             }
         }
-        try await self.change(index, in: key.partition, before.accepted, after.accepted) {
+        try await self.change(
+            index,
+            in: key.partition,
+            before: before.accepted,
+            after: after.accepted
+        ) {
             () async throws(MetadataError) in
             if await log?.commit(batch, of: key, after, in: self) == true { return }
             try await self.commit(batch, promising: after.promised)
@@ -111,7 +116,7 @@ extension MetadataStore {
             batch.updateIndexes(of: key, from: before, to: row)
             batch.delete(.partitions, index)
             batch.put(.node, NodeRow.floor(domain), floor.sealed(under: NodeRow.floor(domain)))
-            try await self.change(index, in: key.partition, before.accepted, .zero) {
+            try await self.change(index, in: key.partition, before: before.accepted, after: .zero) {
                 () async throws(MetadataError) in
                 try await self.commit(batch)
             }
@@ -168,7 +173,7 @@ extension MetadataStore {
 
     func repairIndex(
         _ key: RegisterKey,
-        _ row: AcceptorRow
+        row: AcceptorRow
     ) async throws(MetadataError) {
         guard row.accepted != .zero else { return }
         let index = PartitionRow.key(of: key.row, in: key.partition)
@@ -182,8 +187,8 @@ extension MetadataStore {
     private func change(
         _ index: [UInt8],
         in partition: PartitionID,
-        _ before: Ballot,
-        _ after: Ballot,
+        before: Ballot,
+        after: Ballot,
         _ body: () async throws(MetadataError) -> Void
     ) async throws(MetadataError) {
         self.digests.begin(index, in: partition, before: before)

@@ -130,16 +130,24 @@ package final class MetadataStore: Sendable {
             {
                 return .awaitsFloor
             }
-            return .reply(try await self.execute(request, key, before, isInstall: isInstall, log))
+            return .reply(
+                try await self.execute(
+                    request,
+                    key: key,
+                    before: before,
+                    isInstall: isInstall,
+                    log: log
+                )
+            )
         }
     }
 
     private func execute(
         _ request: RegisterRequest,
-        _ key: RegisterKey,
-        _ before: AcceptorRow,
+        key: RegisterKey,
+        before: AcceptorRow,
         isInstall: Bool,
-        _ log: RedoLog?
+        log: RedoLog?
     ) async throws(MetadataError) -> RegisterReply {
         if case .erase(let tombstone) = request {
             return try await self.erase(key, before, at: tombstone)
@@ -147,7 +155,7 @@ package final class MetadataStore: Sendable {
         let (request, detachedList) = self.split(request, of: key)
         var row = before
         #if INJECTED_BUGS
-        let reply = self.applyWithBugs(request, to: &row, key, isInstall: isInstall)
+        let reply = self.applyWithBugs(request, to: &row, key: key, isInstall: isInstall)
         #else
         let reply = row.apply(request, rules: self.rules(for: key))
         #endif
@@ -173,7 +181,7 @@ package final class MetadataStore: Sendable {
             try await self.replace(key, before, row, detachedList: detachedList, log)
         } else if case .repair = request {
             // The row is intact; its index entry may be damaged.
-            try await self.repairIndex(key, row)
+            try await self.repairIndex(key, row: row)
         }
         return shown
     }
@@ -226,7 +234,9 @@ extension MetadataStore {
         guard let value = try await self.tombstoneStore.lockedValue(of: key) else {
             return AcceptorRow()
         }
-        if let row = try? AcceptorRow(sealed: value, under: key), !self.isKnownDamaged(row, key) {
+        if let row = try? AcceptorRow(sealed: value, under: key),
+            !self.isKnownDamaged(row, key: key)
+        {
             return row
         }
         #if INJECTED_BUGS

@@ -1,4 +1,3 @@
-import ChunkStore
 import Metrics
 import PeerProtocol
 import Wire

@@ -70,7 +70,7 @@ enum AttachedManifests {
             do throws(MetadataError) {
                 _ = try await Self.create(
                     name.manifest,
-                    manifest,
+                    value: manifest,
                     in: rows,
                     by: layout,
                     under: layout?.epoch ?? 0
@@ -84,7 +84,7 @@ enum AttachedManifests {
     /// Executes the accept that creates a manifest; nil if the node is no replica of it.
     fileprivate static func create(
         _ manifest: ManifestID,
-        _ value: RegisterValue,
+        value: RegisterValue,
         in rows: MetadataStore,
         by layout: Layout?,
         under epoch: UInt64,

@@ -1,6 +1,5 @@
 import MetadataStore
 import PeerProtocol
-import Placement
 import Register
 import StoreModel
 

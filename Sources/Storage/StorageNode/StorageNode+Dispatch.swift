@@ -17,7 +17,7 @@ extension StorageNode {
     ) async throws(PeerFailure) -> PeerReply {
         switch request {
         case .register(let key, let request):
-            return try await self.registerReply(key, request, under: epoch)
+            return try await self.registerReply(key, request: request, under: epoch)
         case .scan(let request) where request.subject == .chunkManifests:
             return try await self.chunkManifestReply(request)
         case .scan(let request): return try await self.scanReply(request)
@@ -93,7 +93,7 @@ extension StorageNode {
     /// before there is one.
     private func registerReply(
         _ key: RegisterKey,
-        _ request: RegisterRequest,
+        request: RegisterRequest,
         under epoch: UInt64
     ) async throws(PeerFailure) -> PeerReply {
         if key != .layout { try self.checkReplica(of: key.partition) }

@@ -1,4 +1,3 @@
-import Logging
 import MetadataStore
 import PeerProtocol
 import Placement

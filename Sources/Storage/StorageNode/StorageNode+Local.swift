@@ -1,6 +1,5 @@
 import MetadataStore
 package import PeerProtocol
-import Placement
 package import StoreModel
 
 extension StorageNode: LocalStorage {

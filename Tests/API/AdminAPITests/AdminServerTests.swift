@@ -67,7 +67,8 @@ struct AdminServerTests {
             let (plain, entitled) = (
                 ["Host": "localhost"], ["Host": "localhost", "Authorization": "Bearer t0ken"]
             )
-            #expect(try await node.status("GET", "/v1/layout", plain) == 200)
+            let report = try await node.status("GET", "/v1/layout", plain)
+            #expect(report == 200)
             for target in ["/v1/keys", "/v1/buckets/photos"] {
                 #expect(try await node.status("GET", target, plain) == 401)
                 #expect(try await node.status("GET", target, entitled) == 200)

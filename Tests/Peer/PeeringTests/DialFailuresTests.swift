@@ -22,7 +22,7 @@ struct DialFailuresTests {
         #expect(failures.count(self.address, NodeID(high: 1, low: 2), "silent") == 1)
         #expect(failures.count(self.address, nil, "wrong secret") == 1)
         for _ in 0..<3 { _ = failures.count(self.address, nil, "wrong secret") }
-        failures.reset(self.address, nil)
+        failures.reset(self.address, expected: nil)
         #expect(failures.count(self.address, nil, "wrong secret") == 1)
     }
 

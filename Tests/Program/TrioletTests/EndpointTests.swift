@@ -31,6 +31,19 @@ struct EndpointTests {
         }
     }
 
+    @Test("Names of fields become snake case, and names of zones stay as they are")
+    func json() throws {
+        struct Report: Codable, Equatable {
+            var nodesUp = 1, zones = ["rack_a": true, "rackB": false]
+        }
+        let data = try AdminJSON.encode(Report())
+        #expect(
+            String(decoding: data, as: UTF8.self)
+                == #"{"nodes_up":1,"zones":{"rackB":false,"rack_a":true}}"#
+        )
+        #expect(try AdminJSON.decode(Report.self, from: data) == Report())
+    }
+
     @Test("A name cannot leave its segment of the path")
     func target() {
         #expect(Endpoints.revoke.target(of: ["a/b", "c?d"]) == "/v1/keys/a%2Fb/grants/c%3Fd")

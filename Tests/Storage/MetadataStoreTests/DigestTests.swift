@@ -272,7 +272,7 @@ struct DigestTests {
             let kept = try await subject.engine.scan(
                 .node,
                 from: NodeRow.ownStarts,
-                to: NodeRow.ownStartsEnd,
+                to: NodeRow.format,
                 limit: .max
             )
             #expect(kept.count == IncarnationHistory.startsMax)

@@ -195,5 +195,4 @@ struct PromiseTests {
             #expect(try await store.execute(Self.accept(10), on: keys[0]) == .accepted)
         }
     }
-
 }

@@ -131,5 +131,4 @@ struct AttachmentTests {
             #expect(try await Self.row(on: Self.restart(machine, simulator)) == Self.created)
         }
     }
-
 }

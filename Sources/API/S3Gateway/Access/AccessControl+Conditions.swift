@@ -29,8 +29,8 @@ extension AccessControl {
         try await self.checkReading(
             of: request.object,
             version: request.version(),
-            request,
-            request.policyContext(version: nil)
+            request: request,
+            context: request.policyContext(version: nil)
         )
     }
 
@@ -42,8 +42,8 @@ extension AccessControl {
     func checkReading(
         of name: ObjectName,
         version: VersionName?,
-        _ request: GatewayRequest,
-        _ context: PolicyContext
+        request: GatewayRequest,
+        context: PolicyContext
     ) async throws(S3Error) {
         guard let access = try request.sender.bound(by: request.access) else { return }
         let (action, authority) = (
@@ -54,9 +54,9 @@ extension AccessControl {
         context["s3:VersionId"] = version.map { [$0.description] }
         let authorization = try access.authorization(
             action,
-            authority,
+            authority: authority,
             key: name.key,
-            context
+            context: context
         )
         guard authorization.verdict == .open else { return }
         let object: any ObjectHandle

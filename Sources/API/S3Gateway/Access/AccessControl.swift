@@ -25,7 +25,7 @@ final class AccessControl: StoreClient {
     /// - Throws: `AccessDenied`, or `NoSuchBucket`.
     func authorize(
         _ request: GatewayRequest,
-        _ operation: S3Operation
+        operation: S3Operation
     ) async throws(S3Error) -> GatewayRequest {
         let version = request.target["versionId"]
         let (action, authority) = (
@@ -43,16 +43,21 @@ final class AccessControl: StoreClient {
         guard !operation.traits.contains(.authorizedByHandler) else {
             if operation == .deleteObjects, request.sender.user == nil, !access.hasPolicy {
                 // No key can be allowed without this: the body need not be waited for.
-                _ = try access.authorization(action, authority, key: nil, PolicyContext())
+                _ = try access.authorization(
+                    action,
+                    authority: authority,
+                    key: nil,
+                    context: PolicyContext()
+                )
             }
             return request.with(.none, access: access)
         }
         let authorization = try access.authorization(
             action,
             also: operation.furtherActions(request, hasVersion: version != nil),
-            authority,
+            authority: authority,
             key: request.resource.key,
-            try request.policyContext(version: version, of: operation)
+            context: try request.policyContext(version: version, of: operation)
         )
         let authorized = request.with(authorization, access: access)
         try await self.checkCondition(of: operation, authorized)
@@ -66,16 +71,20 @@ final class AccessControl: StoreClient {
     /// Authorizes reading the source of a part copy, by the same rules as GetObject.
     func authorizeSource(
         _ source: CopySource,
-        _ request: GatewayRequest
+        request: GatewayRequest
     ) async throws(S3Error) -> Authorization {
-        try Self.authorization(toRead: source, try await self.access(to: source, request), request)
+        try Self.authorization(
+            toRead: source,
+            access: try await self.access(to: source, request),
+            request: request
+        )
     }
 
     /// `access` is that of the source's bucket, or nil for the root user.
     static func authorization(
         toRead source: CopySource,
-        _ access: BucketAccess?,
-        _ request: GatewayRequest,
+        access: BucketAccess?,
+        request: GatewayRequest,
         as operation: S3Operation = .getObject,
         also further: [String] = []
     ) throws(S3Error) -> Authorization {
@@ -86,9 +95,9 @@ final class AccessControl: StoreClient {
         return try access.authorization(
             action,
             also: further,
-            authority,
+            authority: authority,
             key: source.key,
-            try request.policyContext(version: source.version)
+            context: try request.policyContext(version: source.version)
         )
     }
 
@@ -118,8 +127,8 @@ final class AccessControl: StoreClient {
         of key: ObjectKey,
         version: String?,
         ifMatch etag: String?,
-        _ request: GatewayRequest,
-        _ context: PolicyContext
+        request: GatewayRequest,
+        context: PolicyContext
     ) throws(S3Error) {
         guard let access = try request.sender.bound(by: request.access) else { return }
         let hasVersion = version != nil
@@ -130,7 +139,7 @@ final class AccessControl: StoreClient {
         var context = context
         context["s3:VersionId"] = version.map { [$0] }
         context["s3:if-match"] = etag.map { [$0] }
-        _ = try access.authorization(action, authority, key: key, context)
+        _ = try access.authorization(action, authority: authority, key: key, context: context)
     }
 
     private static let ownerHeaders = [
@@ -221,7 +230,7 @@ final class AccessControl: StoreClient {
         let users = try await self.users(knowing: named)
         var list = AccessList(owner: owner, isOwnerLimited: true)
         for grant in named {
-            let grantee = try Self.grantee(grant.name, users)
+            let grantee = try Self.grantee(grant.name, users: users)
             if grantee == .user(owner), grant.permission == .fullControl {
                 list.isOwnerLimited = false
             } else {
@@ -247,7 +256,7 @@ final class AccessControl: StoreClient {
 
     private static func grantee(
         _ name: AccessHeaders.Named.Name,
-        _ users: UserDirectory
+        users: UserDirectory
     ) throws(S3Error) -> Grantee {
         switch name {
         case .id(let id):

@@ -1,4 +1,3 @@
-import ObjectStore
 import S3Protocol
 import StoreModel
 
@@ -39,7 +38,9 @@ enum AccessHeaders: Hashable, Sendable {
         for (header, permission) in Self.permissions {
             guard let text = headers.first(header) else { continue }
             for part in text.split(separator: ",") {
-                grants.append(Named(name: try Self.name(part, header), permission: permission))
+                grants.append(
+                    Named(name: try Self.name(part, header: header), permission: permission)
+                )
             }
         }
         guard let canned else { return grants.isEmpty ? nil : .grants(grants) }
@@ -56,7 +57,7 @@ enum AccessHeaders: Hashable, Sendable {
     }
 
     /// `id="…"`, `uri="…"` or `emailAddress="…"`.
-    private static func name(_ part: Substring, _ header: String) throws(S3Error) -> Named.Name {
+    private static func name(_ part: Substring, header: String) throws(S3Error) -> Named.Name {
         let sides = part.split(separator: "=", maxSplits: 1)
         guard sides.count == 2 else {
             throw .invalidArgument("Argument format not recognized", header, String(part))

@@ -66,11 +66,11 @@ final class BucketAccess: Sendable {
     func authorization(
         _ action: String,
         also furtherActions: [String] = [],
-        _ authority: S3Operation.Authority,
+        authority: S3Operation.Authority,
         key: ObjectKey?,
-        _ context: PolicyContext
+        context: PolicyContext
     ) throws(S3Error) -> Authorization {
-        var request = self.request(action, key, context)
+        var request = self.request(action, key: key, context: context)
         request.furtherActions = furtherActions
         var authorization = Authorization(
             sender: self.sender.recordID,
@@ -85,7 +85,7 @@ final class BucketAccess: Sendable {
         if case .object = authority, let policy = self.policy, self.dependsOnTags {
             // Decisions that depend on tags are made when the object is known. Without an object
             // there are no tags.
-            guard !self.withBudget({ policy.deniesRegardlessOfTags(request, &$0) }) else {
+            guard !self.withBudget({ policy.deniesRegardlessOfTags(request, budget: &$0) }) else {
                 throw self.denial
             }
             authorization.deferred = .init(access: self, request: request)
@@ -123,7 +123,7 @@ final class BucketAccess: Sendable {
     ]
 
     private func mayList(_ context: PolicyContext) -> Bool {
-        switch self.decision(on: self.request("s3:ListBucket", nil, context)) {
+        switch self.decision(on: self.request("s3:ListBucket", key: nil, context: context)) {
         case .allowed: true
         case .denied: false
         case .silent:
@@ -162,8 +162,8 @@ final class BucketAccess: Sendable {
 
     private func request(
         _ action: String,
-        _ key: ObjectKey?,
-        _ context: PolicyContext
+        key: ObjectKey?,
+        context: PolicyContext
     ) -> BucketPolicy.DecisionRequest {
         let resource = "arn:aws:s3:::\(self.bucket.name)"
         return BucketPolicy.DecisionRequest(

@@ -23,7 +23,7 @@ extension GatewayRequest {
             context["s3:\(header.name)"] = [header.value]
         }
         if case .user(let verified, let user) = self.sender {
-            self.add(verified, user, to: &context)
+            self.add(verified, user: user, to: &context)
         }
         for name in ["prefix", "delimiter"] {
             context["s3:\(name)"] = self.target[name].map { [$0] }
@@ -84,8 +84,7 @@ extension GatewayRequest {
             && self.headers.first("x-amz-tagging-directive") != "REPLACE" ? [.tags] : []
     }
 
-    private func add(_ verified: VerifiedSignature, _ user: S3User, to context: inout PolicyContext)
-    {
+    private func add(_ verified: VerifiedSignature, user: S3User, to context: inout PolicyContext) {
         context["aws:userid"] = [user.id]
         context["aws:username"] = [user.displayName]
         context["aws:PrincipalAccount"] = [user.account]

@@ -1,5 +1,4 @@
 import S3Protocol
-import StoreModel
 
 /// The sender of a request.
 enum Principal: Sendable {

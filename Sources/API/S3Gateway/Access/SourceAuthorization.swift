@@ -28,7 +28,11 @@ struct SourceAuthorization: Sendable {
         self.request = request
         self.operation = operation
         self.access = try await control.access(to: source, request)
-        self.reading = try AccessControl.authorization(toRead: source, self.access, request)
+        self.reading = try AccessControl.authorization(
+            toRead: source,
+            access: self.access,
+            request: request
+        )
     }
 
     /// Throws `AccessDenied` unless the sender may read the object and create its like.
@@ -62,9 +66,9 @@ struct SourceAuthorization: Sendable {
         _ = try target.authorization(
             action,
             also: further,
-            authority,
+            authority: authority,
             key: self.request.resource.key,
-            context
+            context: context
         )
     }
 
@@ -72,8 +76,8 @@ struct SourceAuthorization: Sendable {
     private func checkReadingTags(of object: ObjectSummary) throws(S3Error) {
         try AccessControl.authorization(
             toRead: self.source,
-            self.access,
-            self.request,
+            access: self.access,
+            request: self.request,
             as: self.operation == .copyObject ? .getObjectTagging : .getObject,
             also: self.operation == .copyObject ? [] : ["s3:GetObjectTagging"]
         ).check(.read, on: object)

@@ -45,19 +45,27 @@ package actor FormReader: BodySource {
             guard let content = try await self.step() else { continue }
             self.received += UInt64(content.readableBytes)
             guard self.received <= self.sizes.upperBound else {
-                throw self.wrongSize(.entityTooLarge, "MaxSizeAllowed", self.sizes.upperBound)
+                throw self.wrongSize(
+                    .entityTooLarge,
+                    name: "MaxSizeAllowed",
+                    limit: self.sizes.upperBound
+                )
             }
             return content
         }
         guard self.received >= self.sizes.lowerBound else {
-            throw self.wrongSize(.entityTooSmall, "MinSizeAllowed", self.sizes.lowerBound)
+            throw self.wrongSize(
+                .entityTooSmall,
+                name: "MinSizeAllowed",
+                limit: self.sizes.lowerBound
+            )
         }
         // The rest of the form is ignored, but it must arrive.
         while try await self.raw.next() != nil {}
         return nil
     }
 
-    private func wrongSize(_ code: S3Error.Code, _ name: String, _ limit: UInt64) -> S3Error {
+    private func wrongSize(_ code: S3Error.Code, name: String, limit: UInt64) -> S3Error {
         S3Error(
             code,
             nil,

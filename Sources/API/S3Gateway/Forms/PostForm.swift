@@ -1,4 +1,3 @@
-import ObjectStore
 import S3Protocol
 import StoreModel
 
@@ -27,7 +26,7 @@ struct PostForm: Sendable {
         if let filename {
             // Policies are compared with the expanded fields.
             expanded = try fields.map { field throws(S3Error) in
-                HeaderField(field.name, try Self.expand(field.value, filename))
+                HeaderField(field.name, try Self.expand(field.value, filename: filename))
             }
         }
         guard let key = expanded.first("key") else { throw .missingField("key") }
@@ -43,7 +42,7 @@ struct PostForm: Sendable {
     }
 
     /// Replaces the variable in one value.
-    private static func expand(_ value: String, _ filename: String) throws(S3Error) -> String {
+    private static func expand(_ value: String, filename: String) throws(S3Error) -> String {
         let variable = "${filename}"
         let places = value.ranges(of: variable).count
         guard places > 0 else { return value }

@@ -7,13 +7,18 @@ import StoreModel
 extension MultipartOperations {
     func completeUpload(
         _ request: GatewayRequest,
-        _ identity: ResponseIdentity
+        identity: ResponseIdentity
     ) async throws(S3Error) -> GatewayResponse {
         let condition = try TargetCondition(request.headers)
         let upload = try request.upload()
         let expected = try CompletionChecks(request.headers)
         let list = try await self.completedParts(request)
-        var complete = Self.completion(of: upload, list, condition, expected)
+        var complete = Self.completion(
+            of: upload,
+            list: list,
+            condition: condition,
+            expected: expected
+        )
         complete.token = request.invocationID
         var subject = request.uploadSubject
         subject.condition = condition.header
@@ -26,7 +31,7 @@ extension MultipartOperations {
             switch outcome {
             case .refused(let refusal):
                 throw S3Error(refusal, upload: upload.id, size: expected.size)
-            case .completed(let summary): return Self.content(summary, request)
+            case .completed(let summary): return Self.content(summary, request: request)
             }
         }
     }
@@ -46,9 +51,9 @@ extension MultipartOperations {
 
     private static func completion(
         of upload: UploadName,
-        _ list: CompletedParts,
-        _ condition: TargetCondition,
-        _ expected: CompletionChecks
+        list: CompletedParts,
+        condition: TargetCondition,
+        expected: CompletionChecks
     ) -> CompleteUploadRequest {
         let claims = list.parts.map { PartClaim($0.number, etag: $0.etag, checksums: $0.checksums) }
         return CompleteUploadRequest(
@@ -68,7 +73,7 @@ extension MultipartOperations {
 
     private static func content(
         _ summary: ObjectSummary,
-        _ request: GatewayRequest
+        request: GatewayRequest
     ) -> KeepAliveResponse.Content {
         var headers = ResponseHeaders()
         headers.addNewVersion(summary.name)
@@ -129,7 +134,7 @@ private struct CompletionChecks: Sendable {
             }
             if kind.isComposite, !claim.checksums.contains(where: { $0.algorithm == own.algorithm })
             {
-                throw Self.missing(kind, part)
+                throw Self.missing(kind, part: part)
             }
             found.append((own.value, part.size))
         }
@@ -191,7 +196,7 @@ private struct CompletionChecks: Sendable {
         )
     }
 
-    private static func missing(_ kind: ChecksumKind, _ part: PartSummary) -> S3Error {
+    private static func missing(_ kind: ChecksumKind, part: PartSummary) -> S3Error {
         S3Error(
             .invalidRequest,
             "The upload was created using a \(kind.algorithm.headerSuffix) checksum. The complete "

@@ -35,14 +35,15 @@ extension MultipartOperations {
                 .invalidRequest,
                 "The parts of this object are not known. Use GetObject instead."
             )
-        case .part(let part): return try await self.response(part, of: found.whole, request)
+        case .part(let part):
+            return try await self.response(part, of: found.whole, request: request)
         }
     }
 
     private func response(
         _ part: ReadablePart,
         of whole: FoundPart.Whole,
-        _ request: GatewayRequest
+        request: GatewayRequest
     ) async throws(S3Error) -> GatewayResponse {
         let response = try PartResponse(part, of: whole, request.headers, at: request.now)
         var headers = response.headers
@@ -128,12 +129,18 @@ extension GatewayRequest {
         switch whole {
         case .object(let object):
             let action = object.name == nil ? "s3:GetObject" : "s3:GetObjectVersion"
-            try self.authorization(action, access, version: object.name).check(.read, on: object)
+            try self.authorization(action, access: access, version: object.name).check(
+                .read,
+                on: object
+            )
         case .upload(let upload):
             let keepsVersions = access.bucket.settings.versioning != .never
             let read = keepsVersions ? "s3:GetObjectVersion" : "s3:GetObject"
             for action in [read, "s3:GetIncompleteUpload"] {
-                try self.authorization(action, access, version: nil).check(.read, on: upload.object)
+                try self.authorization(action, access: access, version: nil).check(
+                    .read,
+                    on: upload.object
+                )
             }
         }
     }
@@ -141,21 +148,21 @@ extension GatewayRequest {
     /// Throws unless the sender may list the keys and uploads of the bucket.
     fileprivate func checkMayList() throws(S3Error) {
         guard let access = try self.sender.bound(by: self.access) else { return }
-        guard try self.authorization("s3:GetObject", access, version: nil).mayList else {
+        guard try self.authorization("s3:GetObject", access: access, version: nil).mayList else {
             throw S3Error(.accessDenied)
         }
     }
 
     private func authorization(
         _ action: String,
-        _ access: BucketAccess,
+        access: BucketAccess,
         version: VersionName?
     ) throws(S3Error) -> Authorization {
         try access.authorization(
             action,
-            .object(.read),
+            authority: .object(.read),
             key: self.resource.key,
-            try self.policyContext(version: version?.description)
+            context: try self.policyContext(version: version?.description)
         )
     }
 }

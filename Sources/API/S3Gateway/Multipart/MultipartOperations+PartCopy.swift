@@ -6,7 +6,7 @@ import StoreModel
 extension MultipartOperations {
     func uploadPartCopy(
         _ request: GatewayRequest,
-        _ identity: ResponseIdentity
+        identity: ResponseIdentity
     ) async throws(S3Error) -> GatewayResponse {
         try RefusedCopyHeaders.checkPart(request.headers)
         let directives = try PartCopyDirectives(request.headers)
@@ -18,8 +18,17 @@ extension MultipartOperations {
         let upload = try await self.upload(name, request)
         var subject = request.uploadSubject
         subject.source = directives.source
-        let authorization = try await self.accessControl.authorizeSource(directives.source, request)
-        let copy = Self.partCopy(directives, request, number, upload, authorization)
+        let authorization = try await self.accessControl.authorizeSource(
+            directives.source,
+            request: request
+        )
+        let copy = Self.partCopy(
+            directives,
+            request: request,
+            number: number,
+            upload: upload,
+            authorization: authorization
+        )
         let keepAlive = KeepAliveResponse(self.store, self.settings, request, identity)
         return try await keepAlive.respond(root: "CopyPartResult", stopping: .withClient) {
             [subject] () async throws(S3Error) in
@@ -41,10 +50,10 @@ extension MultipartOperations {
 
     private static func partCopy(
         _ directives: PartCopyDirectives,
-        _ request: GatewayRequest,
-        _ number: PartNumber,
-        _ upload: UploadSummary,
-        _ authorization: Authorization
+        request: GatewayRequest,
+        number: PartNumber,
+        upload: UploadSummary,
+        authorization: Authorization
     ) -> CopyPartRequest {
         let source = ObjectName(directives.source.bucket, directives.source.key)
         let now = request.now

@@ -13,10 +13,10 @@ extension AccessControl {
         if request.resource.key == nil {
             list = try await self.bucket(request).settings.access
         } else {
-            let summary = try await self.openedObject(request, .readAccess).summary
+            let summary = try await self.openedObject(request, permission: .readAccess).summary
             list = request.authorization.list(of: summary)
         }
-        return .xml(Self.document(list, await self.credentials.users()))
+        return .xml(Self.document(list, users: await self.credentials.users()))
     }
 
     func setAccessList(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
@@ -38,7 +38,7 @@ extension AccessControl {
         var owner = settings.access.owner
         var opened: VersionID?
         if request.resource.key != nil {
-            let summary = try await self.openedObject(request, .writeAccess).summary
+            let summary = try await self.openedObject(request, permission: .writeAccess).summary
             owner = summary.access.owner
             opened = summary.version
         }
@@ -52,7 +52,6 @@ extension AccessControl {
             )
         } else {
             list = try await self.list(parsing: body, owner: owner)
-
         }
         try Self.check(list, PublicAccessBlock(of: settings))
         let version = try request.version()
@@ -111,7 +110,7 @@ extension AccessControl {
         return try await self.list(named, owner: owner)
     }
 
-    private static func document(_ list: AccessList, _ users: UserDirectory) -> [UInt8] {
+    private static func document(_ list: AccessList, users: UserDirectory) -> [UInt8] {
         var grants = list.grants
         // Last, as in Ceph; S3 guarantees no order.
         if !list.isOwnerLimited { grants.append(Grant(.user(list.owner), .fullControl)) }
@@ -120,7 +119,7 @@ extension AccessControl {
             writer.element("AccessControlList") { writer in
                 for grant in grants {
                     writer.element("Grant") { writer in
-                        Self.write(grant.grantee, users, into: &writer)
+                        Self.write(grant.grantee, users: users, into: &writer)
                         writer.element("Permission", grant.permission.name)
                     }
                 }
@@ -130,7 +129,7 @@ extension AccessControl {
 
     private static func write(
         _ grantee: Grantee,
-        _ users: UserDirectory,
+        users: UserDirectory,
         into writer: inout XMLWriter
     ) {
         let isUser = if case .user = grantee { true } else { false }

@@ -1,4 +1,3 @@
-import NIOHTTP1
 import ObjectStore
 import S3Protocol
 import StoreModel
@@ -8,7 +7,7 @@ extension BucketOperations {
     func listObjects(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
         let marker = request.target["marker"] ?? ""
         let query = try ListQuery(request, marker: marker)
-        let page = try await self.page(query, request)
+        let page = try await self.page(query, request: request)
         let users = await self.credentials.users()
         let document = XMLWriter.document("ListBucketResult") { writer in
             writer.element("Name", request.bucket.text)
@@ -32,7 +31,7 @@ extension BucketOperations {
         var after = start.flatMap { $0.isEmpty ? nil : Array($0.utf8) }
         if let token { after = try ContinuationToken.bytes(token) }
         let query = try ListQuery(request, after: after)
-        let page = try await self.page(query, request)
+        let page = try await self.page(query, request: request)
         let isOwnerShown = request.target["fetch-owner"] == "true"
         let users = isOwnerShown ? await self.credentials.users() : nil
         let document = XMLWriter.document("ListBucketResult") { writer in
@@ -51,7 +50,7 @@ extension BucketOperations {
         return .xml(document)
     }
 
-    private func page(_ query: ListQuery, _ request: GatewayRequest) async throws(S3Error)
+    private func page(_ query: ListQuery, request: GatewayRequest) async throws(S3Error)
         -> ListPage
     {
         try await self.withS3Errors(request.subject) { () throws(ClusterError) in

@@ -145,7 +145,10 @@ private struct VersionsQuery {
         if let next = page.next {
             let key = self.parameters.marker(after: next.name)
             writer.element("NextKeyMarker", self.parameters.shown(key))
-            writer.element("NextVersionIdMarker", ifPresent: Self.version(next, page)?.description)
+            writer.element(
+                "NextVersionIdMarker",
+                ifPresent: Self.version(next, page: page)?.description
+            )
         }
         writer.element("MaxKeys", String(self.limit))
         writer.element("Delimiter", ifPresent: self.parameters.delimiter.map(self.parameters.shown))
@@ -159,7 +162,7 @@ private struct VersionsQuery {
     /// marker on unchanged.
     private static func version(
         _ next: ListVersionsRequest.Marker,
-        _ page: VersionPage
+        page: VersionPage
     ) -> VersionName? {
         guard next.version == nil, case .version(let last)? = page.entries.last,
             last.key.bytes == next.name

@@ -193,7 +193,6 @@ final class BucketOperations: StoreClient {
         writer.element("LocationConstraint", attributes: [("xmlns", XMLWriter.namespace)], region)
         return .xml(writer.bytes)
     }
-
 }
 
 /// The page of buckets that the request selects.

@@ -26,12 +26,12 @@ extension CopyOperations {
             of: key,
             version: nil,
             ifMatch: etag,
-            request,
-            request.policyContext(version: nil)
+            request: request,
+            context: request.policyContext(version: nil)
         )
         var subject = request.subject
         subject.source = source
-        var rename = Self.renameRequest(key, request, authorization)
+        var rename = Self.renameRequest(key, request: request, authorization: authorization)
         rename.token = request.renameToken
         subject.condition = RenameConditions.first(of: request.headers)
         _ = try await self.withS3Errors(subject, redactedFor: authorization.reading) {
@@ -43,8 +43,8 @@ extension CopyOperations {
 
     private static func renameRequest(
         _ key: ObjectKey,
-        _ request: GatewayRequest,
-        _ authorization: SourceAuthorization
+        request: GatewayRequest,
+        authorization: SourceAuthorization
     ) -> RenameRequest {
         let target = request.object
         let now = request.now

@@ -19,7 +19,7 @@ final class CopyOperations: StoreClient {
 
     func copyObject(
         _ request: GatewayRequest,
-        _ identity: ResponseIdentity
+        identity: ResponseIdentity
     ) async throws(S3Error) -> GatewayResponse {
         try RefusedCopyHeaders.checkObject(request.headers)
         let directives = try CopyDirectives(request.headers)
@@ -35,7 +35,7 @@ final class CopyOperations: StoreClient {
             request,
             self.accessControl
         )
-        var copy = self.copyRequest(directives, request, authorization)
+        var copy = self.copyRequest(directives, request: request, authorization: authorization)
         copy.access = try await self.accessControl.newObjectAccess(request)
         let keepAlive = KeepAliveResponse(self.store, self.settings, request, identity)
         return try await keepAlive.respond(root: "CopyObjectResult", stopping: .withClient) {
@@ -46,7 +46,7 @@ final class CopyOperations: StoreClient {
                     try await self.store.copy(copy)
                 }
             }
-            Self.record(copied, request.record)
+            Self.record(copied, record: request.record)
             return KeepAliveResponse.Content(
                 headers: Self.headers(copied),
                 write: Self.write(copied)
@@ -56,8 +56,8 @@ final class CopyOperations: StoreClient {
 
     private func copyRequest(
         _ directives: CopyDirectives,
-        _ request: GatewayRequest,
-        _ authorization: SourceAuthorization
+        request: GatewayRequest,
+        authorization: SourceAuthorization
     ) -> CopyRequest {
         let source = ObjectName(directives.source.bucket, directives.source.key)
         let target = request.object
@@ -128,7 +128,7 @@ final class CopyOperations: StoreClient {
         return headers
     }
 
-    private static func record(_ copied: CopyResult, _ record: RequestRecord) {
+    private static func record(_ copied: CopyResult, record: RequestRecord) {
         record.update {
             $0.copyMode = copied.mode
             $0.chunksPulled = copied.chunksPulled

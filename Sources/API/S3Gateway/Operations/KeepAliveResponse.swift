@@ -68,7 +68,7 @@ final class KeepAliveResponse: Sendable {
         work: @escaping @Sendable () async throws(S3Error) -> Content
     ) async throws(S3Error) -> GatewayResponse {
         let (result, hasBegun) = await self.wait(for: work, stopping)
-        if hasBegun { return await self.finish(root, result) }
+        if hasBegun { return await self.finish(root, result: result) }
         let content = try result.get()
         return .xml(
             XMLWriter.document(root, content: content.write),
@@ -177,8 +177,7 @@ final class KeepAliveResponse: Sendable {
     }
 
     /// Ends the response that was begun.
-    private func finish(_ root: String, _ result: Result<Content, S3Error>) async -> GatewayResponse
-    {
+    private func finish(_ root: String, result: Result<Content, S3Error>) async -> GatewayResponse {
         var writer = XMLWriter(declaration: false)
         var failure: S3Error?
         switch result {

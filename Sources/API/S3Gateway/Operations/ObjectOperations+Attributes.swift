@@ -10,7 +10,7 @@ extension ObjectOperations {
     func objectAttributes(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
         let wanted = try ObjectAttribute.read(request.headers)
         let page = try PartsPage(request.headers)
-        let object = try await self.openedObject(request, .read)
+        let object = try await self.openedObject(request, permission: .read)
         let summary = object.summary
         var parts: PartList?
         // S3 lists the parts only of objects with composite checksums.
@@ -89,8 +89,8 @@ extension XMLWriter {
     /// and only counted otherwise.
     private mutating func parts(
         of summary: ObjectSummary,
-        _ parts: PartList?,
-        _ page: PartsPage
+        parts: PartList?,
+        page: PartsPage
     ) {
         let count = summary.parts.isEmpty ? parts?.count ?? 0 : summary.parts.parts
         guard count > 0 else { return }
@@ -137,7 +137,7 @@ extension XMLWriter {
                 writer.values(of: summary.checksums)
                 writer.element("ChecksumType", first.type.rawValue)
             }
-        case .parts: self.parts(of: summary, parts, page)
+        case .parts: self.parts(of: summary, parts: parts, page: page)
         case .storageClass: self.element("StorageClass", summary.storageClass.rawValue)
         case .size: self.element("ObjectSize", String(summary.size))
         }

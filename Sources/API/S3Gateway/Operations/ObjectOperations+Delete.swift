@@ -34,7 +34,7 @@ extension ObjectOperations {
             parsing: try await request.wholeBody(bytesMax: DeleteList.bodyBytes)
         )
         _ = try await self.bucket(request)
-        let results = try await self.delete(list.entries, request)
+        let results = try await self.delete(list.entries, request: request)
         let document = XMLWriter.document("DeleteResult") { writer in
             for (entry, result) in zip(list.entries, results) {
                 switch result {
@@ -71,7 +71,7 @@ extension ObjectOperations {
     }
 
     /// Deletes the authorized entries together; returns the results of all entries in order.
-    private func delete(_ entries: [DeleteList.Entry], _ request: GatewayRequest)
+    private func delete(_ entries: [DeleteList.Entry], request: GatewayRequest)
         async throws(S3Error) -> [Result<
             DeleteResult, S3Error
         >]
@@ -90,7 +90,9 @@ extension ObjectOperations {
                 if await request.exchange.body.isAbandoned() { throw S3Error(.requestTimeout) }
             }
             do throws(S3Error) {
-                deletions.append((place, try await self.deletion(entry, request, context)))
+                deletions.append(
+                    (place, try await self.deletion(entry, request: request, context: context))
+                )
                 results.append(.failure(S3Error(.internalError)))
             } catch {
                 results.append(.failure(error))
@@ -107,8 +109,8 @@ extension ObjectOperations {
     /// Authorizes an entry, and translates it for the store.
     private func deletion(
         _ entry: DeleteList.Entry,
-        _ request: GatewayRequest,
-        _ context: PolicyContext
+        request: GatewayRequest,
+        context: PolicyContext
     ) async throws(S3Error) -> DeleteRequest {
         let version = entry.version.flatMap { VersionName($0) }
         guard version != nil || entry.version == nil else { throw S3Error(.noSuchVersion) }
@@ -117,11 +119,16 @@ extension ObjectOperations {
             of: name.key,
             version: entry.version,
             ifMatch: entry.etag,
-            request,
-            context
+            request: request,
+            context: context
         )
         if entry.condition.comparesObject {
-            try await self.accessControl.checkReading(of: name, version: version, request, context)
+            try await self.accessControl.checkReading(
+                of: name,
+                version: version,
+                request: request,
+                context: context
+            )
         }
         return DeleteRequest(
             name: name,

@@ -43,7 +43,7 @@ extension ObjectOperations {
     private func getObjectOnce(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse?
     {
         // Authorized before conditions are evaluated, which reveal properties of the object.
-        let object = try await self.openedObject(request, .read)
+        let object = try await self.openedObject(request, permission: .read)
         let parts: PartList?
         do throws(ClusterError) { parts = try await object.parts(for: request) } catch {
             if error.code == .versionGone { return nil }

@@ -47,9 +47,9 @@ extension S3Service {
         )
         let summary = try await self.putFile(
             reader,
-            try await self.accessControl.authorize(posted, .putObject)
+            request: try await self.accessControl.authorize(posted, operation: .putObject)
         )
-        return Self.response(form.success, posted, summary)
+        return Self.response(form.success, request: posted, summary: summary)
     }
 
     private static func reader(of request: GatewayRequest) throws(S3Error) -> FormReader {
@@ -81,7 +81,7 @@ extension S3Service {
 
     private func putFile(
         _ reader: FormReader,
-        _ request: GatewayRequest
+        request: GatewayRequest
     ) async throws(S3Error) -> ObjectSummary {
         let headers = request.headers
         try RefusedHeaders.check(
@@ -96,8 +96,8 @@ extension S3Service {
 
     private static func response(
         _ success: PostForm.Success,
-        _ request: GatewayRequest,
-        _ summary: ObjectSummary
+        request: GatewayRequest,
+        summary: ObjectSummary
     ) -> GatewayResponse {
         let key = PercentEncoding.encode(request.object.key.bytes)
         var headers = ResponseHeaders(ofNew: summary)

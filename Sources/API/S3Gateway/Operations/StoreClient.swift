@@ -27,7 +27,7 @@ extension StoreClient {
     /// Opens the object of a request, and checks the sender's permission.
     func openedObject(
         _ request: GatewayRequest,
-        _ permission: Permission
+        permission: Permission
     ) async throws(S3Error) -> any ObjectHandle {
         let version = try request.version()
         do throws(S3Error) {

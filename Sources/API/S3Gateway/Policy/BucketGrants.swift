@@ -116,7 +116,7 @@ package struct BucketGrants: Sendable {
                 users = Set(known)
             }
             change(&users)
-            let statement = self.statement(permission, users.sorted())
+            let statement = self.statement(permission, users: users.sorted())
             switch (place, users.isEmpty) {
             case (let place?, true): self.statements.remove(at: place)
             case (let place?, false): self.statements[place] = statement
@@ -140,11 +140,11 @@ package struct BucketGrants: Sendable {
             case .list(let ids)? = principal["CanonicalUser"]
         else { return nil }
         let users = ids.compactMap { id in if case .text(let text) = id { text } else { nil } }
-        guard self.statement(permission, users) == self.statements[place] else { return nil }
+        guard self.statement(permission, users: users) == self.statements[place] else { return nil }
         return users
     }
 
-    private func statement(_ permission: Permission, _ users: [String]) -> JSONValue {
+    private func statement(_ permission: Permission, users: [String]) -> JSONValue {
         .object([
             "Sid": .text(permission.sid),
             "Effect": .text("Allow"),

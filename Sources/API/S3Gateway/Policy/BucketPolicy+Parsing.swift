@@ -124,7 +124,6 @@ extension BucketPolicy.Statement {
         self.resources = try elements.resources(of: bucket, hasVariables: hasVariables)
         self.conditions = try elements.conditions(hasVariables: hasVariables)
     }
-
 }
 
 extension BucketPolicy.PatternSet {

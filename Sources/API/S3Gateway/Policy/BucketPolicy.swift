@@ -59,7 +59,7 @@ struct BucketPolicy: Hashable, Sendable {
             _ text: [Wildcard.Element],
             in context: PolicyContext,
             isDenying: Bool,
-            _ budget: inout PolicyBudget
+            budget: inout PolicyBudget
         ) -> Bool {
             var isUndefined = false
             for pattern in self.patterns {
@@ -79,28 +79,36 @@ struct BucketPolicy: Hashable, Sendable {
     ///
     /// - Returns: `denied` also if the budget is exceeded.
     func decision(on request: DecisionRequest, _ budget: inout PolicyBudget) -> Decision {
-        if Self.denies(request, by: self.statements, &budget) { return .denied }
-        let isAllowed = Self.matches(request, self.statements.lazy.filter(\.isAllowing), &budget)
+        if Self.denies(request, by: self.statements, budget: &budget) { return .denied }
+        let isAllowed = Self.matches(
+            request,
+            statements: self.statements.lazy.filter(\.isAllowing),
+            budget: &budget
+        )
         return budget.isExceeded ? .denied : isAllowed ? .allowed : .silent
     }
 
     private static func denies(
         _ request: DecisionRequest,
         by statements: [Statement],
-        _ budget: inout PolicyBudget
+        budget: inout PolicyBudget
     ) -> Bool {
         ([request.action] + request.furtherActions).contains { action in
             var request = request
             request.action = action
-            return Self.matches(request, statements.lazy.filter { !$0.isAllowing }, &budget)
+            return Self.matches(
+                request,
+                statements: statements.lazy.filter { !$0.isAllowing },
+                budget: &budget
+            )
         } || budget.isExceeded
     }
 
     /// Whether one of the statements matches the request.
     private static func matches(
         _ request: DecisionRequest,
-        _ statements: some Sequence<Statement>,
-        _ budget: inout PolicyBudget
+        statements: some Sequence<Statement>,
+        budget: inout PolicyBudget
     ) -> Bool {
         let action = Wildcard.characters(request.action.lowercased())
         let resource = Wildcard.characters(request.resource)
@@ -114,13 +122,13 @@ struct BucketPolicy: Hashable, Sendable {
                         action,
                         in: context,
                         isDenying: isDenying,
-                        &budget
+                        budget: &budget
                     )
                     && statement.resources.contains(
                         resource,
                         in: context,
                         isDenying: isDenying,
-                        &budget
+                        budget: &budget
                     )
                     && statement.conditions.allSatisfy {
                         $0.holds(for: request, isDenying: isDenying, &budget)
@@ -132,8 +140,8 @@ struct BucketPolicy: Hashable, Sendable {
     var dependsOnTags: Bool { self.statements.contains(where: \.dependsOnTags) }
 
     /// Whether the request is denied regardless of tags.
-    func deniesRegardlessOfTags(_ request: DecisionRequest, _ budget: inout PolicyBudget) -> Bool {
-        Self.denies(request, by: self.statements.filter { !$0.dependsOnTags }, &budget)
+    func deniesRegardlessOfTags(_ request: DecisionRequest, budget: inout PolicyBudget) -> Bool {
+        Self.denies(request, by: self.statements.filter { !$0.dependsOnTags }, budget: &budget)
     }
 
     /// Whether a statement allows something to the public.
@@ -151,7 +159,6 @@ extension BucketPolicy.Statement {
     fileprivate var dependsOnTags: Bool {
         self.conditions.contains { $0.key.dependsOnTags }
     }
-
 }
 
 extension S3Error {

@@ -46,7 +46,7 @@ struct PolicyCondition: Hashable, Sendable {
             }
         }
         func holds(_ text: String) -> Bool {
-            let results = self.matches(text, request.context, &budget)
+            let results = self.matches(text, context: request.context, budget: &budget)
             if results.contains(true) { return !self.comparison.isNegated }
             return self.comparison.isNegated && (isDenying || !results.contains(nil))
         }
@@ -56,7 +56,7 @@ struct PolicyCondition: Hashable, Sendable {
 
     /// For each value of the condition, whether the text matches it; nil if a variable of the value
     /// has none in this request.
-    private func matches(_ text: String, _ context: PolicyContext, _ budget: inout PolicyBudget)
+    private func matches(_ text: String, context: PolicyContext, budget: inout PolicyBudget)
         -> [Bool?]
     {
         guard budget.spend(8 * (text.utf8.count + self.values.count)) else { return [] }
@@ -94,7 +94,9 @@ struct PolicyCondition: Hashable, Sendable {
                 guard case .pattern(let pattern) = value,
                     let elements = pattern.elements(in: context, &budget)
                 else { return nil }
-                if self.comparison.kind == .arn { return Self.matchesARN(found, elements, &budget) }
+                if self.comparison.kind == .arn {
+                    return Self.matchesARN(found, pattern: elements, budget: &budget)
+                }
                 guard ignoresCase else { return Wildcard.matches(elements, found, &budget) }
                 return budget.spend(32 * elements.count) && elements.flatMap(\.lowercased) == found
             }
@@ -103,8 +105,8 @@ struct PolicyCondition: Hashable, Sendable {
 
     private static func matchesARN(
         _ text: [Wildcard.Element],
-        _ pattern: [Wildcard.Element],
-        _ budget: inout PolicyBudget
+        pattern: [Wildcard.Element],
+        budget: inout PolicyBudget
     ) -> Bool {
         guard budget.spend(256 + text.count + pattern.count) else { return false }
         let sides = [pattern, text].map {

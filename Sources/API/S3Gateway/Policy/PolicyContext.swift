@@ -35,18 +35,18 @@ struct PolicyContext: Hashable, Sendable {
 
     /// Adds the tags that the object has.
     mutating func add(existingTags tags: [Tag]) {
-        self.add(tags, PolicyConditionKey.existingTag)
+        self.add(tags, prefix: PolicyConditionKey.existingTag)
     }
 
     /// Sets the tags that the request gives the object, replacing earlier ones.
     mutating func set(requestTags tags: [Tag]) {
         self.values = self.values.filter { !$0.key.hasPrefix(PolicyConditionKey.requestTag) }
         self[PolicyConditionKey.requestTagKeys] = tags.isEmpty ? nil : tags.map(\.key)
-        self.add(tags, PolicyConditionKey.requestTag)
+        self.add(tags, prefix: PolicyConditionKey.requestTag)
     }
 
     /// Tags whose keys differ only in case are values of one condition key.
-    private mutating func add(_ tags: [Tag], _ prefix: String) {
+    private mutating func add(_ tags: [Tag], prefix: String) {
         for tag in tags { self[prefix + tag.key, default: []].append(tag.value) }
     }
 

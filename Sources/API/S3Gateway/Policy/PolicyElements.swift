@@ -103,8 +103,8 @@ struct PolicyElements {
     func conditions(hasVariables: Bool) throws(S3Error) -> [PolicyCondition] {
         guard let value = self.values["Condition"] else { return [] }
         var conditions: [PolicyCondition] = []
-        for (name, keys) in try Self.members(value, "Condition") {
-            let keys = try Self.members(keys, name)
+        for (name, keys) in try Self.members(value, name: "Condition") {
+            let keys = try Self.members(keys, name: name)
             guard !keys.isEmpty, Set(keys.map { $0.name.lowercased() }).count == keys.count else {
                 throw .malformedPolicy(
                     "\(name) must have at least one condition key, and each key only once"
@@ -128,7 +128,7 @@ struct PolicyElements {
     /// The members of an object, sorted by name.
     private static func members(
         _ value: JSONValue,
-        _ name: String
+        name: String
     ) throws(S3Error) -> [(name: String, value: JSONValue)] {
         let elements = try PolicyElements(value, name)
         return elements.values.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }

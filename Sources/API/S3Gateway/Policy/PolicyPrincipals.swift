@@ -110,13 +110,15 @@ extension PolicyPrincipals {
         for (kind, names) in kinds.sorted(by: { $0.key < $1.key }) {
             guard let texts = names.texts else { throw Self.invalid(value) }
             for text in texts {
-                guard let name = Self.name(kind, text) else { throw Self.invalid(.text(text)) }
+                guard let name = Self.name(kind, text: text) else {
+                    throw Self.invalid(.text(text))
+                }
                 self.names.append(name)
             }
         }
     }
 
-    private static func name(_ kind: String, _ text: String) -> Name? {
+    private static func name(_ kind: String, text: String) -> Name? {
         if kind == "AWS" { return Name(aws: text) }
         guard !text.isEmpty, !text.contains("*") else { return nil }
         return switch kind {

@@ -58,7 +58,7 @@ package final class CheckedBody: BodySource {
         record: RequestRecord
     ) throws(S3Error) {
         let isChunked = sender.payload.isChunked
-        let announced = try Self.announced(headers, isChunked, isOptional: isOptional)
+        let announced = try Self.announced(headers, isChunked: isChunked, isOptional: isOptional)
         if let announced, announced > bytesMax {
             throw Self.tooLarge(announced, bytesMax: bytesMax)
         }
@@ -153,7 +153,7 @@ package final class CheckedBody: BodySource {
     /// The declared length of the content, which S3 requires in advance.
     private static func announced(
         _ headers: [HeaderField],
-        _ isChunked: Bool,
+        isChunked: Bool,
         isOptional: Bool
     ) throws(S3Error) -> UInt64? {
         let name = isChunked ? "x-amz-decoded-content-length" : "content-length"

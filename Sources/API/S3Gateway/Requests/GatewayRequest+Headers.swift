@@ -9,7 +9,7 @@ extension GatewayRequest {
     /// else.
     static func headers(
         _ headers: [HeaderField],
-        _ target: RequestTarget,
+        target: RequestTarget,
         from sender: Principal
     ) -> [HeaderField] {
         guard case .user(let verified, _) = sender, verified.isPresigned else {

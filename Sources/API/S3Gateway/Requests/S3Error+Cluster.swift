@@ -29,16 +29,16 @@ extension S3Error {
             return
         }
         let (code, message): (Code, String?) = Self.row(error.code)
-        self = S3Error(code, message, Self.elements(error.code, subject))
+        self = S3Error(code, message, Self.elements(error.code, subject: subject))
         if error.code == .quotaExceeded || error.code == .tooManyBuckets, !error.detail.isEmpty {
             self = S3Error(code, "Nothing was written: \(error.detail).")
         }
         if self.status >= 500 { self.cause = "\(error)" }
-        if let marker = error.marker { self.headers = Self.headers(error.code, marker) }
+        if let marker = error.marker { self.headers = Self.headers(error.code, marker: marker) }
     }
 
     /// Headers that identify the delete marker that an operation found.
-    private static func headers(_ code: ClusterError.Code, _ marker: FoundMarker) -> [Element] {
+    private static func headers(_ code: ClusterError.Code, marker: FoundMarker) -> [Element] {
         var headers = [
             Element("x-amz-delete-marker", "true"),
             Element("x-amz-version-id", marker.name.description),
@@ -116,7 +116,7 @@ extension S3Error {
         }
     }
 
-    private static func elements(_ code: ClusterError.Code, _ subject: ErrorSubject) -> [Element] {
+    private static func elements(_ code: ClusterError.Code, subject: ErrorSubject) -> [Element] {
         switch code {
         case .bucketNotFound, .bucketAlreadyOwned, .bucketNotEmpty:
             subject.bucket.map { [Element("BucketName", $0)] } ?? []
@@ -127,14 +127,14 @@ extension S3Error {
         case .versionNotFound:
             Self.elements(
                 ("Key", subject.source?.key.description ?? subject.key),
-                ("VersionId", subject.source?.version ?? subject.version)
+                subject: ("VersionId", subject.source?.version ?? subject.version)
             )
         case .versionIsMarker:
-            Self.elements(("Method", subject.method), ("ResourceType", "DeleteMarker"))
+            Self.elements(("Method", subject.method), subject: ("ResourceType", "DeleteMarker"))
         case .uploadNotFound: subject.upload.map { [Element("UploadId", $0)] } ?? []
         case .preconditionFailed: subject.condition.map { [Element("Condition", $0)] } ?? []
         case .uploadConflict:
-            Self.elements(("Condition", subject.condition), ("Key", subject.key))
+            Self.elements(("Condition", subject.condition), subject: ("Key", subject.key))
         default: []
         }
     }

@@ -177,7 +177,7 @@ package final class KeyDirectory: Credentials {
     private func read(_ reading: Reading) async {
         let outcome: Outcome
         do throws(ClusterError) {
-            outcome = .success(self.snapshot(try await self.readKeys(), reading.begun))
+            outcome = .success(self.snapshot(try await self.readKeys(), begun: reading.begun))
         } catch { outcome = .failure(error) }
         self.state.withLock { state in
             state.reading = nil
@@ -186,7 +186,7 @@ package final class KeyDirectory: Credentials {
         reading.outcome.fulfil(outcome)
     }
 
-    private func snapshot(_ keys: [AccessKey], _ begun: MonotonicInstant) -> Snapshot {
+    private func snapshot(_ keys: [AccessKey], begun: MonotonicInstant) -> Snapshot {
         let users = self.fixed.directory.adding(
             keys.map {
                 S3User(id: $0.user.id, displayName: $0.user.name, account: $0.user.account)

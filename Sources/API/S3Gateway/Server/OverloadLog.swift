@@ -20,7 +20,7 @@ final class OverloadLog: Sendable {
     func update(inFlight: Int) {
         let wasFull = self.isFull.load(ordering: .relaxed)
         let isFull = inFlight > (wasFull ? self.requestsMax / 2 : self.requestsMax)
-        guard isFull != wasFull, Self.set(self.isFull, isFull) else { return }
+        guard isFull != wasFull, Self.set(self.isFull, value: isFull) else { return }
         if isFull {
             self.logger.warning(
                 "request limit reached: refusing further requests with 503 SlowDown",
@@ -33,7 +33,8 @@ final class OverloadLog: Sendable {
 
     /// Updates whether ``LoadShedder`` limits each user.
     func update(isSlow: Bool) {
-        guard self.isSlow.load(ordering: .relaxed) != isSlow, Self.set(self.isSlow, isSlow) else {
+        guard self.isSlow.load(ordering: .relaxed) != isSlow, Self.set(self.isSlow, value: isSlow)
+        else {
             return
         }
         if isSlow {
@@ -47,7 +48,7 @@ final class OverloadLog: Sendable {
     }
 
     /// - Returns: false if another thread has made the change.
-    private static func set(_ flag: borrowing Atomic<Bool>, _ value: Bool) -> Bool {
+    private static func set(_ flag: borrowing Atomic<Bool>, value: Bool) -> Bool {
         flag.compareExchange(expected: !value, desired: value, ordering: .relaxed).exchanged
     }
 }

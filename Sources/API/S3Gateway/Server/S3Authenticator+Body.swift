@@ -1,5 +1,4 @@
 import HTTPServer
-import ObjectStore
 import Runtime
 import S3Protocol
 
@@ -10,8 +9,8 @@ extension S3Authenticator {
     /// slots of such bodies.
     func authenticate(
         _ request: SignableRequest,
-        _ exchange: HTTPExchange,
-        _ time: any TimeSource,
+        exchange: HTTPExchange,
+        time: any TimeSource,
         at now: CalendarTime
     ) async throws(S3Error) -> (sender: Principal, body: ReceivedBody?) {
         do throws(S3Error) {
@@ -25,7 +24,7 @@ extension S3Authenticator {
             guard self.bodies.take(for: client) else { throw S3Error(.slowDown) }
             defer { self.bodies.release(for: client) }
             let received = try await ReceivedBody.read(exchange.body, time)
-            let sender = try await self.sender(claim.accessKey, claim.scope) {
+            let sender = try await self.sender(claim.accessKey, scope: claim.scope) {
                 key throws(S3Error) in
                 try claim.verify(request, with: key, at: now, body: received.hash)
             }

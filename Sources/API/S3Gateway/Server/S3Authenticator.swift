@@ -25,21 +25,21 @@ final class S3Authenticator: Sendable {
         guard let claim = try SignatureClaim.find(in: request, region: self.region) else {
             return .anonymous(try Self.payload(request.headers))
         }
-        return try await self.sender(claim.accessKey, claim.scope) { key throws(S3Error) in
+        return try await self.sender(claim.accessKey, scope: claim.scope) { key throws(S3Error) in
             try claim.verify(request, with: key, at: now)
         }
     }
 
     /// The user who signed the policy of a form.
     func authenticate(_ claim: FormClaim) async throws(S3Error) -> Principal {
-        try await self.sender(claim.accessKey, claim.scope) { key throws(S3Error) in
+        try await self.sender(claim.accessKey, scope: claim.scope) { key throws(S3Error) in
             try claim.verify(with: key)
         }
     }
 
     func sender(
         _ accessKey: String,
-        _ scope: CredentialScope,
+        scope: CredentialScope,
         _ verify: (SigningKey) throws(S3Error) -> VerifiedSignature
     ) async throws(S3Error) -> Principal {
         let credential: Credential?

@@ -96,7 +96,11 @@ final class S3Instruments: Sendable {
             Counter(label: "s3_refused_total", dimensions: [("error", code)]).increment()
         }
         if let operation = fields.operation, operation.route.variant == .copy {
-            self.countCopy(operation == .copyObject ? "object" : "part", fields, duration: duration)
+            self.countCopy(
+                operation == .copyObject ? "object" : "part",
+                fields: fields,
+                duration: duration
+            )
         }
     }
 
@@ -111,7 +115,7 @@ final class S3Instruments: Sendable {
 
     private func countCopy(
         _ kind: String,
-        _ fields: RequestRecord.Fields,
+        fields: RequestRecord.Fields,
         duration: Duration
     ) {
         let isDone = fields.status == 200 && fields.error == nil

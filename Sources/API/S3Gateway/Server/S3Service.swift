@@ -6,7 +6,6 @@ package import ObjectStore
 package import Runtime
 import S3Protocol
 import StoreModel
-import Synchronization
 
 /// S3 API on top of an object store: authenticates, authorizes, executes and logs requests.
 ///
@@ -95,17 +94,23 @@ package final class S3Service: HTTPResponder {
         await RequestContext.$current.withValue(identity.context) {
             do throws(S3Error) {
                 guard inFlight <= self.settings.requestsMax else { throw S3Error(.slowDown) }
-                let request = try await self.read(head, exchange, record)
-                try await self.answer(request, identity, from: started)
+                let request = try await self.read(head, exchange: exchange, record: record)
+                try await self.answer(request, identity: identity, from: started)
             } catch {
-                await self.refuse(exchange, error, identity, record)
+                await self.refuse(exchange, error: error, identity: identity, record: record)
             }
         }
         let duration = self.environment.time.now.elapsed(since: started)
         record.update { fields in
             self.shedder.record(fields, from: started)
             self.instruments.count(fields, duration: duration)
-            self.log(fields, identity, exchange.client, head, duration: duration)
+            self.log(
+                fields,
+                identity: identity,
+                client: exchange.client,
+                head: head,
+                duration: duration
+            )
         }
     }
 
@@ -117,7 +122,7 @@ package final class S3Service: HTTPResponder {
     /// Answers a request if its user has a free slot.
     private func answer(
         _ request: GatewayRequest,
-        _ identity: ResponseIdentity,
+        identity: ResponseIdentity,
         from started: MonotonicInstant
     ) async throws(S3Error) {
         let share = self.shedder.share(at: started)
@@ -132,10 +137,16 @@ package final class S3Service: HTTPResponder {
         }
         defer { self.slots.release(for: user) }
         do throws(S3Error) {
-            try await self.perform(request, identity)
+            try await self.perform(request, identity: identity)
         } catch {
             let headers = await self.buckets.corsHeaders(request)
-            await self.refuse(request.exchange, error, identity, request.record, headers)
+            await self.refuse(
+                request.exchange,
+                error: error,
+                identity: identity,
+                record: request.record,
+                headers: headers
+            )
         }
     }
 
@@ -161,16 +172,16 @@ package final class S3Service: HTTPResponder {
         fields.status = error.status
         fields.error = error.code.rawValue
         fields.cause = "\(reason)"
-        self.log(fields, identity, client)
-        return self.response(error, identity)
+        self.log(fields, identity: identity, client: client)
+        return self.response(error, identity: identity)
     }
 
     // MARK: Parsing and dispatch
 
     private func read(
         _ head: HTTPRequestHead,
-        _ exchange: HTTPExchange,
-        _ record: RequestRecord
+        exchange: HTTPExchange,
+        record: RequestRecord
     ) async throws(S3Error) -> GatewayRequest {
         let headers = [HeaderField](head.headers)
         let hostCount = headers.count(named: "host")
@@ -196,8 +207,8 @@ package final class S3Service: HTTPResponder {
                     headers: headers,
                     sentTarget: head.uri
                 ),
-                exchange,
-                self.environment.time,
+                exchange: exchange,
+                time: self.environment.time,
                 at: received
             )
         if receivedBody != nil { record.recordContentBegin() }
@@ -216,7 +227,7 @@ package final class S3Service: HTTPResponder {
         return GatewayRequest(
             method: head.method,
             target: target,
-            headers: GatewayRequest.headers(headers, target, from: sender),
+            headers: GatewayRequest.headers(headers, target: target, from: sender),
             resource: resource,
             sender: sender,
             exchange: exchange,
@@ -229,7 +240,7 @@ package final class S3Service: HTTPResponder {
 
     private func perform(
         _ request: GatewayRequest,
-        _ identity: ResponseIdentity
+        identity: ResponseIdentity
     ) async throws(S3Error) {
         let operation = try S3Operation.route(
             request.method,
@@ -241,7 +252,7 @@ package final class S3Service: HTTPResponder {
             $0.operation = operation
             $0.isShort = operation.traits.contains(.short)
         }
-        let request = try await self.accessControl.authorize(request, operation)
+        let request = try await self.accessControl.authorize(request, operation: operation)
         try RefusedHeaders.check(
             request.headers,
             hasEncryptedDisks: self.settings.hasEncryptedDisks
@@ -258,12 +269,12 @@ package final class S3Service: HTTPResponder {
                 $0.cause = error?.cause
             }
         case .whole(var response):
-            self.complete(&response, identity)
+            self.complete(&response, identity: identity)
             if self.settings.hasEncryptedDisks {
                 DiskEncryption.report(in: &response, to: operation)
             }
             response.headers.add(contentsOf: await self.buckets.corsHeaders(request))
-            await self.send(response, on: request.exchange, request.record)
+            await self.send(response, on: request.exchange, record: request.record)
         }
     }
 
@@ -272,7 +283,7 @@ package final class S3Service: HTTPResponder {
     private func send(
         _ response: HTTPResponse,
         on exchange: HTTPExchange,
-        _ record: RequestRecord
+        record: RequestRecord
     ) async {
         let now = self.environment.time.now
         record.update {
@@ -293,21 +304,21 @@ package final class S3Service: HTTPResponder {
 
     private func refuse(
         _ exchange: HTTPExchange,
-        _ error: S3Error,
-        _ identity: ResponseIdentity,
-        _ record: RequestRecord,
-        _ headers: ResponseHeaders = [:]
+        error: S3Error,
+        identity: ResponseIdentity,
+        record: RequestRecord,
+        headers: ResponseHeaders = [:]
     ) async {
         record.update {
             $0.error = error.code.rawValue
             $0.cause = error.cause
         }
-        var response = self.response(error, identity)
+        var response = self.response(error, identity: identity)
         response.headers.add(contentsOf: headers)
-        await self.send(response, on: exchange, record)
+        await self.send(response, on: exchange, record: record)
     }
 
-    private func response(_ error: S3Error, _ identity: ResponseIdentity) -> HTTPResponse {
+    private func response(_ error: S3Error, identity: ResponseIdentity) -> HTTPResponse {
         var response = HTTPResponse(HTTPResponseStatus(statusCode: error.status))
         if error.code != .notModified {
             response.headers.add(name: "Content-Type", value: "application/xml")
@@ -326,12 +337,12 @@ package final class S3Service: HTTPResponder {
             response.headers.add(name: "Retry-After", value: "1")
             response.headers.add(name: "x-amz-retry-after", value: "1000")
         }
-        self.complete(&response, identity)
+        self.complete(&response, identity: identity)
         return response
     }
 
     /// Adds the headers that all responses have.
-    private func complete(_ response: inout HTTPResponse, _ identity: ResponseIdentity) {
+    private func complete(_ response: inout HTTPResponse, identity: ResponseIdentity) {
         let date = self.dates.text(at: self.now)
         identity.addHeaders(to: &response.headers, server: self.settings.serverName, date: date)
     }
@@ -339,9 +350,9 @@ package final class S3Service: HTTPResponder {
     /// Writes the log line of a request; `head` is nil if no request head could be parsed.
     private func log(
         _ fields: RequestRecord.Fields,
-        _ identity: ResponseIdentity,
-        _ client: ClientAddress,
-        _ head: HTTPRequestHead? = nil,
+        identity: ResponseIdentity,
+        client: ClientAddress,
+        head: HTTPRequestHead? = nil,
         duration: Duration = .zero
     ) {
         func write(to line: inout some LogFields) {

@@ -1,6 +1,4 @@
-import HTTPServer
 import NIOCore
-import NIOHTTP1
 import ObjectStore
 import S3Protocol
 import StoreModel

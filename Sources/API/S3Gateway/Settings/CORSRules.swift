@@ -1,6 +1,5 @@
 import HTTPServer
 import NIOHTTP1
-import ObjectStore
 import S3Protocol
 import StoreModel
 
@@ -201,7 +200,7 @@ extension BucketOperations {
             throw S3Error(
                 .accessForbidden,
                 "CORSResponse: CORS is not enabled for this bucket.",
-                Self.elements(request, method)
+                Self.elements(request, method: method)
             )
         }
         guard let response = rules.responseHeaders(origin: origin, method: method, headers: headers)
@@ -212,13 +211,13 @@ extension BucketOperations {
                     + "evalution of Origin, request method / Access-Control-Request-Method or "
                     + "Access-Control-Request-Headers are not whitelisted by the resource's CORS "
                     + "spec.",
-                Self.elements(request, method)
+                Self.elements(request, method: method)
             )
         }
         return .empty(.ok, headers: response)
     }
 
-    private static func elements(_ request: GatewayRequest, _ method: String) -> [S3Error.Element] {
+    private static func elements(_ request: GatewayRequest, method: String) -> [S3Error.Element] {
         [
             S3Error.Element("Method", method),
             S3Error.Element("ResourceType", request.resource.key == nil ? "BUCKET" : "OBJECT"),

@@ -10,7 +10,7 @@ extension ObjectOperations {
     static let taggingBytesMax = 128 << 10
 
     func objectTagging(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
-        let summary = try await self.openedObject(request, .read).summary
+        let summary = try await self.openedObject(request, permission: .read).summary
         return .xml(TagSet.document(summary.tags), headers: Self.headers(summary))
     }
 
@@ -20,11 +20,14 @@ extension ObjectOperations {
         var authorization = request.authorization
         authorization.set(requestTags: tags)
         let tagged = request.with(authorization, access: request.access)
-        return .empty(.ok, headers: Self.headers(try await self.setTags(tags, tagged)))
+        return .empty(.ok, headers: Self.headers(try await self.setTags(tags, request: tagged)))
     }
 
     func deleteObjectTagging(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
-        return .empty(.noContent, headers: Self.headers(try await self.setTags([], request)))
+        return .empty(
+            .noContent,
+            headers: Self.headers(try await self.setTags([], request: request))
+        )
     }
 
     /// The version that was read or changed.
@@ -36,11 +39,11 @@ extension ObjectOperations {
 
     private func setTags(
         _ tags: [Tag],
-        _ request: GatewayRequest
+        request: GatewayRequest
     ) async throws(S3Error) -> ObjectSummary {
         var opened: VersionID?
         if !request.sender.isRoot {
-            opened = try await self.openedObject(request, .write).summary.version
+            opened = try await self.openedObject(request, permission: .write).summary.version
         }
         let version = try request.version()
         return try await self.withS3Errors(request.subject) { [opened] () throws(ClusterError) in

@@ -55,7 +55,7 @@ extension S3Operation {
         effect: .createsObject,
         traits: [.reportsEncryption, .setsAccessAndTags]
     ) { gateway, request, identity throws(S3Error) in
-        try await gateway.copies.copyObject(request, identity)
+        try await gateway.copies.copyObject(request, identity: identity)
     }
 
     static let deleteObject = S3Operation(

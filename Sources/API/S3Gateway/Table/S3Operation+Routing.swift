@@ -46,7 +46,7 @@ extension S3Operation {
         var copy = route
         copy.variant = .copy
         guard let operation = (copySource == nil ? nil : Self.find(copy)) ?? Self.find(route) else {
-            throw Subresource.missing(method, resource, route.subresource)
+            throw Subresource.missing(method, resource: resource, subresource: route.subresource)
         }
         if let copySource, operation.route.variant != .copy {
             throw .invalidArgument(

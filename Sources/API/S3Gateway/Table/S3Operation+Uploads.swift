@@ -1,6 +1,5 @@
 import NIOHTTP1
 import S3Protocol
-import StoreModel
 
 /// Operations on multipart uploads.
 extension S3Operation {
@@ -41,7 +40,7 @@ extension S3Operation {
         effect: .preparesObject,
         traits: [.reportsEncryption]
     ) { gateway, request, identity throws(S3Error) in
-        try await gateway.multipart.uploadPartCopy(request, identity)
+        try await gateway.multipart.uploadPartCopy(request, identity: identity)
     }
 
     static let getPart = S3Operation(
@@ -64,7 +63,7 @@ extension S3Operation {
         effect: .createsObject,
         traits: [.reportsEncryption]
     ) { gateway, request, identity throws(S3Error) in
-        try await gateway.multipart.completeUpload(request, identity)
+        try await gateway.multipart.completeUpload(request, identity: identity)
     }
 
     static let abortMultipartUpload = S3Operation(

@@ -21,10 +21,10 @@ enum Subresource {
     /// The error for an operation that is not implemented, by the name that clients know.
     static func missing(
         _ method: HTTPMethod,
-        _ resource: RequestResource,
-        _ subresource: String?
+        resource: RequestResource,
+        subresource: String?
     ) -> S3Error {
-        if let name = Self.name(method, resource, subresource) {
+        if let name = Self.name(method, resource: resource, subresource: subresource) {
             return .notImplemented(name)
         }
         if let subresource {
@@ -38,8 +38,8 @@ enum Subresource {
 
     private static func name(
         _ method: HTTPMethod,
-        _ resource: RequestResource,
-        _ subresource: String?
+        resource: RequestResource,
+        subresource: String?
     ) -> String? {
         guard let subresource else { return nil }
         switch resource {

@@ -143,7 +143,7 @@ extension BucketRegistry {
         for subject in subjects {
             let isEmpty = try await listing.isEmpty(subject, at: fenced, by: layout) {
                 key throws(ClusterError) in
-                try await self.isDeleted(key, deleting)
+                try await self.isDeleted(key, deleting: deleting)
             }
             guard isEmpty else { return false }
         }
@@ -153,30 +153,35 @@ extension BucketRegistry {
     /// Decides a register, and returns whether it is a closed upload or a key without versions.
     private func isDeleted(
         _ key: RegisterKey,
-        _ deleting: BucketRecord
+        deleting: BucketRecord
     ) async throws(ClusterError) -> Bool {
         if case .upload(let bucket, let object, let id) = key {
             // The key first: it forgets a completion only after the upload is closed.
-            if try await self.recommit(.object(bucket, object), deleting, ObjectRecord.init(_:))
-                .hasClosed(id)
-            {
+            if try await self.recommit(
+                .object(bucket, object),
+                deleting: deleting,
+                ObjectRecord.init(_:)
+            )
+            .hasClosed(id) {
                 return true
             }
-            return try await self.recommit(key, deleting) { try UploadRecord($0)?.isClosed ?? true }
+            return try await self.recommit(key, deleting: deleting) {
+                try UploadRecord($0)?.isClosed ?? true
+            }
         }
-        var record = try await self.recommit(key, deleting, ObjectRecord.init(_:))
+        var record = try await self.recommit(key, deleting: deleting, ObjectRecord.init(_:))
         if let incoming = record.incoming {
             // A committed rename may have its version at neither key yet.
             let pending = PendingRename.incoming(incoming)
             try await self.metadata.end(pending, at: key, generation: deleting.generation)
-            record = try await self.recommit(key, deleting, ObjectRecord.init(_:))
+            record = try await self.recommit(key, deleting: deleting, ObjectRecord.init(_:))
         }
         return record.holders.isEmpty
     }
 
     private func recommit<Record>(
         _ key: RegisterKey,
-        _ deleting: BucketRecord,
+        deleting: BucketRecord,
         _ decode: (RegisterValue?) throws -> Record
     ) async throws(ClusterError) -> Record {
         let state: RegisterState

@@ -83,7 +83,7 @@ final class BucketRegistry: Sendable {
             BucketChange.set(active.id, setting)
         )
         guard case .set(let record) = changed.outcome else { throw ClusterError(.bucketNotFound) }
-        self.metadata.buckets.remember(name, record, since: began)
+        self.metadata.buckets.remember(name, record: record, since: began)
         // Also if the setting had this value: the request that set it may have failed to fence.
         guard setting.bindsWrites else { return }
         do throws(ClusterError) {

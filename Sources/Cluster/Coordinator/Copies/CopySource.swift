@@ -12,7 +12,7 @@ extension VersionArchive {
         _ version: VersionName?
     ) async throws(ClusterError) -> (ObjectLocation, Version) {
         do throws(ClusterError) {
-            return try await self.findVersion(name, version)
+            return try await self.findVersion(name, version: version)
         } catch { throw error.ofSource }
     }
 

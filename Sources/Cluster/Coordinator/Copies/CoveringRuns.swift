@@ -13,13 +13,13 @@ struct CoveringRuns: Hashable, Sendable {
         var start: UInt64 = 0
         for run in segments where start < range.upperBound {
             let end = start + run.length
-            if end > range.lowerBound { self.add(run, at: start, range) }
+            if end > range.lowerBound { self.add(run, at: start, range: range) }
             start = end
         }
         precondition(range.upperBound <= start, "The range lies within the object.")
     }
 
-    private mutating func add(_ run: SegmentRun, at start: UInt64, _ range: Range<UInt64>) {
+    private mutating func add(_ run: SegmentRun, at start: UInt64, range: Range<UInt64>) {
         let chunk = UInt64(run.chunkBytes)
         let lower = max(range.lowerBound, start) - start
         let upper = min(range.upperBound - start, run.length)

@@ -5,7 +5,6 @@ import MetadataClient
 import NIOCore
 import ObjectStore
 import PeerProtocol
-import Placement
 import Runtime
 import StoreModel
 
@@ -18,7 +17,7 @@ extension ObjectCopier {
     /// - Returns: nil if the source's content is gone.
     func copyByReference(
         _ content: SharedContent,
-        _ plan: Plan
+        plan: Plan
     ) async throws(ClusterError) -> CopyResult? {
         plan.progress.plan(.reference, chunks: 0, bytes: plan.version.size)
         async let promise = self.metadata.promise(plan.target.key)
@@ -32,7 +31,7 @@ extension ObjectCopier {
         self.manifests.begin(inFlightOperations)
         defer { self.manifests.end(inFlightOperations) }
         #if INJECTED_BUGS
-        let added = try await self.referenceWithBugs(content, wanted)
+        let added = try await self.referenceWithBugs(content, wanted: wanted)
         #else
         let added = try await self.manifests.addReference(to: content, for: wanted)
         #endif
@@ -48,7 +47,7 @@ extension ObjectCopier {
             _ = try? await self.manifests.addReference(reference)
         }
         #endif
-        return self.result(plan, stored, .reference)
+        return self.result(plan, stored: stored, mode: .reference)
     }
 
     /// Makes the target's replicas pull all chunks into a new manifest for the target.
@@ -60,7 +59,7 @@ extension ObjectCopier {
     ///   background.
     func copyIndependently(
         _ source: SharedContent,
-        _ plan: Plan
+        plan: Plan
     ) async throws(ClusterError) -> CopyResult? {
         try plan.progress.check()
         async let promise = self.metadata.promise(plan.target.key)
@@ -77,7 +76,7 @@ extension ObjectCopier {
             progress: plan.progress
         )
         let segments = pulls.pull(source.segments)
-        let (moved, reference) = try await self.pull(pulls, segments, into: writer)
+        let (moved, reference) = try await self.pull(pulls, segments: segments, into: writer)
         let stored = try await self.commit(
             plan,
             reference.content(segments),
@@ -86,8 +85,8 @@ extension ObjectCopier {
         )
         return self.result(
             plan,
-            stored,
-            .independent,
+            stored: stored,
+            mode: .independent,
             chunksPulled: pulls.chunkCount,
             bytesMoved: moved
         )
@@ -96,7 +95,7 @@ extension ObjectCopier {
     /// Pulls chunks, and creates the manifest that lists them.
     private func pull(
         _ pulls: ChunkPulls,
-        _ segments: [SegmentRun],
+        segments: [SegmentRun],
         into writer: ManifestWriter
     ) async throws(ClusterError) -> (bytesMoved: UInt64, ManifestReference) {
         let bytes = pulls.contentBytes
@@ -127,16 +126,20 @@ extension ObjectCopier {
     /// Copies the source's inline content into chunks, when it is too long to stay inline.
     ///
     /// This happens because buckets that keep versions have a lower limit for inline content.
-    func copyInline(_ bytes: [UInt8], _ plan: Plan) async throws(ClusterError) -> CopyResult {
+    func copyInline(_ bytes: [UInt8], plan: Plan) async throws(ClusterError) -> CopyResult {
         async let promise = self.metadata.promise(plan.target.key)
         let manifest = self.manifestWriter(plan)
         self.manifests.begin(manifest.inFlightOperations)
         defer { self.manifests.end(manifest.inFlightOperations) }
         let body = InlineBody(ByteBuffer(bytes: bytes))
-        let uploaded = try await self.writer.store(body, announced: UInt64(bytes.count), manifest)
+        let uploaded = try await self.writer.store(
+            body,
+            announced: UInt64(bytes.count),
+            writer: manifest
+        )
         let (content, reference) = uploaded.versionContent
         let stored = try await self.commit(plan, content, reference, from: await promise)
-        return self.result(plan, stored, .independent, bytesMoved: plan.version.size)
+        return self.result(plan, stored: stored, mode: .independent, bytesMoved: plan.version.size)
     }
 
     /// Creates the writer of a new manifest for the target.

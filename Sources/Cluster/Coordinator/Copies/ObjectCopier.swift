@@ -59,12 +59,17 @@ final class ObjectCopier: Sendable {
                 after: error
             )
             let mode: CopyRequest.Mode = request.mode == .independent ? .independent : .reference
-            return self.result(repeating: first.request, first.version, at: first.location, mode)
+            return self.result(
+                repeating: first.request,
+                version: first.version,
+                at: first.location,
+                mode: mode
+            )
         }
     }
 
     private func attempt(of request: CopyRequest) -> RequestTry? {
-        self.writer.idempotency.attempt(request.token, .copy, request.target) {
+        self.writer.idempotency.attempt(request.token, operation: .copy, name: request.target) {
             request.condition.encode(into: &$0)
             $0.write(request.source)
             $0.writeString(request.sourceVersion?.description ?? "")
@@ -77,12 +82,12 @@ final class ObjectCopier: Sendable {
             progress throws(ClusterError) in
             let cached = self.cachedBucket(for: request)
             do throws(ClusterError) {
-                return try await self.copy(request, to: cached, progress)
+                return try await self.copy(request, to: cached, progress: progress)
             } catch {
                 guard cached != nil, error.code == .bucketNotFound else { throw error }
             }
             // Nothing was written. The cached bucket is gone; another one may have its name.
-            return try await self.copy(request, to: nil, progress)
+            return try await self.copy(request, to: nil, progress: progress)
         }
     }
 
@@ -124,7 +129,7 @@ final class ObjectCopier: Sendable {
     private func copy(
         _ request: CopyRequest,
         to cached: BucketRecord?,
-        _ progress: CopyProgress
+        progress: CopyProgress
     ) async throws(ClusterError) -> CopyResult {
         let (bucket, found) = try await self.findBucketAndSource(of: request, cached: cached)
         let target = ObjectLocation(name: request.target, bucket: bucket)
@@ -180,10 +185,10 @@ final class ObjectCopier: Sendable {
             plan.progress.plan(.independent, chunks: 0, bytes: plan.version.size)
             if bytes.count > plan.target.bucket.inlineBytes {
                 try await self.revalidateBucket(plan)
-                return try await self.copyInline(bytes, plan)
+                return try await self.copyInline(bytes, plan: plan)
             }
             let stored = try await self.commit(plan, .inline(bytes), nil, from: nil)
-            return self.result(plan, stored, .independent)
+            return self.result(plan, stored: stored, mode: .independent)
         case .manifest(let manifest, let segments, let digest, _):
             let isSameClass = plan.version.storageClass == plan.request.storageClass
             if plan.request.mode != .independent, isSameClass {
@@ -193,13 +198,13 @@ final class ObjectCopier: Sendable {
                     segments: segments,
                     digest: digest
                 )
-                return try await self.copyByReference(content, plan)
+                return try await self.copyByReference(content, plan: plan)
             }
             try await self.revalidateBucket(plan)
             guard let content = try await self.manifests.content(of: plan.version) else {
                 return nil
             }
-            return try await self.copyIndependently(content, plan)
+            return try await self.copyIndependently(content, plan: plan)
         }
     }
 
@@ -260,13 +265,18 @@ final class ObjectCopier: Sendable {
 
     func result(
         _ plan: Plan,
-        _ stored: CommittedVersion,
-        _ mode: CopyRequest.Mode,
+        stored: CommittedVersion,
+        mode: CopyRequest.Mode,
         chunksPulled: Int = 0,
         bytesMoved: UInt64 = 0
     ) -> CopyResult {
         if let first = stored.firstTry {
-            return self.result(repeating: first, stored.version, at: plan.target, mode)
+            return self.result(
+                repeating: first,
+                version: stored.version,
+                at: plan.target,
+                mode: mode
+            )
         }
         var result = CopyResult(
             summary: stored.version.summary(asCurrentOf: plan.target, self.lifecycleDay),
@@ -281,9 +291,9 @@ final class ObjectCopier: Sendable {
     /// Builds the result of a retry from its first try, and reports no bytes as moved.
     private func result(
         repeating first: RecentRequest,
-        _ version: Version,
+        version: Version,
         at target: ObjectLocation,
-        _ mode: CopyRequest.Mode
+        mode: CopyRequest.Mode
     ) -> CopyResult {
         self.writer.idempotency.countRepetition(.copy)
         let summary = version.summary(asCurrentOf: target, self.lifecycleDay)

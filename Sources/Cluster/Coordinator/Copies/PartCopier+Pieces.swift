@@ -131,12 +131,12 @@ extension ChunkPiece {
     /// The pieces of a part that is stored as one chunk; nil if it is too long or has too many.
     static func ofShortPart(
         _ segments: [SegmentRun],
-        _ range: Range<UInt64>,
+        range: Range<UInt64>,
         bytesMax: UInt64
     ) -> [ChunkPiece]? {
         guard (1...bytesMax).contains(UInt64(range.count)) else { return nil }
         let most = ComposeRequest.piecesMax
-        let pieces = ChunkPiece.all(segments, range, most: most + 1)
+        let pieces = ChunkPiece.all(segments, range: range, most: most + 1)
         return pieces.count <= most ? pieces : nil
     }
 }

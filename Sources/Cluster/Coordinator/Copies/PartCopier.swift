@@ -3,7 +3,6 @@ import Manifests
 import MetadataClient
 import ObjectStore
 import PeerProtocol
-import Placement
 import Runtime
 import StoreModel
 
@@ -67,13 +66,13 @@ final class PartCopier: Sendable {
             to: request.upload.object,
             part: request.number
         ) { progress throws(ClusterError) in
-            try await self.copyPart(request, progress)
+            try await self.copyPart(request, progress: progress)
         }
     }
 
     private func copyPart(
         _ request: CopyPartRequest,
-        _ progress: CopyProgress
+        progress: CopyProgress
     ) async throws(ClusterError) -> CopyPartResult {
         async let found = outcome { () throws(ClusterError) in
             try await self.manifests.archive.findSource(request.source, request.sourceVersion)
@@ -87,7 +86,7 @@ final class PartCopier: Sendable {
                 request: request,
                 source: source,
                 version: version,
-                range: try Self.range(request, version.summary(in: source.bucket)),
+                range: try Self.range(request, version: version.summary(in: source.bucket)),
                 target: target,
                 upload: upload,
                 progress: progress,
@@ -98,7 +97,12 @@ final class PartCopier: Sendable {
             let room = try await self.metadata.admitPart(of: plan.size, at: place, from: lender)
             defer { room?.end(isStored: false) }
             if let part = try await self.copy(plan) {
-                let result = try await self.store(part, plan, at: place, await promise)
+                let result = try await self.store(
+                    part,
+                    plan: plan,
+                    at: place,
+                    promised: await promise
+                )
                 room?.end(isStored: true)
                 return result
             }
@@ -114,7 +118,7 @@ final class PartCopier: Sendable {
     /// The range of the source that is copied, once the source is checked.
     private static func range(
         _ request: CopyPartRequest,
-        _ version: ObjectSummary
+        version: ObjectSummary
     ) throws(ClusterError) -> Range<UInt64> {
         try request.sourceCheck(version)
         let range = request.range ?? 0..<version.size
@@ -129,9 +133,9 @@ final class PartCopier: Sendable {
 
     private func store(
         _ part: CopiedPart,
-        _ plan: Plan,
+        plan: Plan,
         at place: ObjectLocation,
-        _ promised: SharedBallot?
+        promised: SharedBallot?
     ) async throws(ClusterError) -> CopyPartResult {
         let own = part.segments.filter { $0.manifest == plan.upload.manifest }
         let storageClass = plan.upload.storageClass
@@ -190,7 +194,7 @@ final class PartCopier: Sendable {
         if plan.request.observe != nil { return try await self.stream(plan) }
         if let short = ChunkPiece.ofShortPart(
             content.segments,
-            plan.range,
+            range: plan.range,
             bytesMax: self.shortPartBytes
         ) {
             return try await self.compose(short, plan)

@@ -40,7 +40,7 @@ struct ReferencePlan: Hashable, Sendable {
     ///     entry counts with the size of its object.
     init(_ parts: [PartRecord], keptBytes: [ManifestID: UInt64] = [:]) {
         self.copies = Array(repeating: [], count: parts.count)
-        let barelyUsed = Self.barelyUsedSources(parts, keptBytes)
+        let barelyUsed = Self.barelyUsedSources(parts, keptBytes: keptBytes)
         var cut: CutChunk?
         for (place, part) in parts.enumerated() where part.size > 0 {
             guard let range = part.range, !barelyUsed.contains(range.manifest) else {
@@ -49,7 +49,7 @@ struct ReferencePlan: Hashable, Sendable {
                 if part.range != nil { self.copies[place] = .all }
                 continue
             }
-            self.add(part, at: place, &cut)
+            self.add(part, at: place, cut: &cut)
         }
         self.copy(cut)
     }
@@ -60,7 +60,7 @@ struct ReferencePlan: Hashable, Sendable {
         for (part, piece) in cut?.pieces ?? [] { self.copies[part].insert(piece) }
     }
 
-    private mutating func add(_ part: PartRecord, at place: Int, _ cut: inout CutChunk?) {
+    private mutating func add(_ part: PartRecord, at place: Int, cut: inout CutChunk?) {
         let pieces = PartPieces(part.segments, part.content)
         if let head = pieces.head, let first = part.segments.first {
             if cut?.name == first.chunk(0), let bytes = cut?.bytes, head.lowerBound == bytes {
@@ -89,7 +89,7 @@ struct ReferencePlan: Hashable, Sendable {
     /// Sources of which the parts use less than a quarter, over all parts.
     private static func barelyUsedSources(
         _ parts: [PartRecord],
-        _ keptBytes: [ManifestID: UInt64]
+        keptBytes: [ManifestID: UInt64]
     ) -> Set<ManifestID> {
         var ranges: [ManifestID: (objectBytes: UInt64, used: [Range<UInt64>])] = [:]
         for part in parts {

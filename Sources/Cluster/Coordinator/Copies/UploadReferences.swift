@@ -36,7 +36,7 @@ final class UploadReferences: Sendable {
         let wanted = ReferenceRequest(upload: upload.manifest)
         #if INJECTED_BUGS
         if self.manifests.metadata.settings.injects(.partRowBeforeReference) {
-            return self.manifests.referenceLater(content, wanted)
+            return self.manifests.referenceLater(content, wanted: wanted)
         }
         #endif
         let key = Key(upload: upload.manifest, source: content.manifest)

@@ -48,7 +48,6 @@ extension ObjectLister {
         let next = page.next.map(UploadRowName.parts)
         return UploadPage(entries: entries, next: next.map { .init($0.key, upload: $0.upload) })
     }
-
 }
 
 extension ListUploadsRequest {

@@ -1,5 +1,3 @@
-import Content
-import Manifests
 import MetadataClient
 import ObjectStore
 import PeerProtocol
@@ -80,7 +78,7 @@ extension ObjectLister {
 
     /// Each row counts for as many entries as it has versions.
     private func versionListing(of bucket: BucketRecord, _ name: BucketName) -> Listing {
-        var listing = self.listing(of: bucket, name) { VersionList($0)?.encoded }
+        var listing = self.listing(of: bucket, name: name) { VersionList($0)?.encoded }
         listing.weigh = { body in
             // A damaged row fails when it is decoded.
             var reader = ByteReader(body)

@@ -31,7 +31,7 @@ final class ObjectLister: Sendable {
         _ request: ListRequest,
         of bucket: BucketRecord
     ) async throws(ClusterError) -> ListPage {
-        let listing = self.listing(of: bucket, request.bucket) {
+        let listing = self.listing(of: bucket, name: request.bucket) {
             $0.current?.withoutContent.encoded
         }
         let page = try await listing.entries(
@@ -59,7 +59,7 @@ final class ObjectLister: Sendable {
     /// Keys for which that is nil are omitted.
     func listing(
         of bucket: BucketRecord,
-        _ name: BucketName,
+        name: BucketName,
         _ encode: @escaping @Sendable (ObjectRecord) -> [UInt8]?
     ) -> Listing {
         self.metadata.listing { key throws(ClusterError) in

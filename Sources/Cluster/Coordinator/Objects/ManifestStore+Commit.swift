@@ -38,7 +38,7 @@ extension ManifestStore {
         reference: ManifestReference?,
         from promised: SharedBallot?
     ) async throws(ClusterError) -> CommittedVersion {
-        let terms = self.terms(reference, promised)
+        let terms = self.terms(reference, promised: promised)
         do throws(ClusterError) {
             let outcome = try await self.metadata.makingRoom(at: target) {
                 () throws(ClusterError) in
@@ -75,7 +75,7 @@ extension ManifestStore {
         entry: ReferenceGuard? = nil,
         making make: (BucketRecord) -> Change
     ) async throws(ClusterError) -> Change.Outcome {
-        var terms = self.terms(reference, promised)
+        var terms = self.terms(reference, promised: promised)
         if let entry {
             terms.reference = ReferenceGuard(all: [entry, terms.reference].compactMap { $0 })
         }
@@ -89,7 +89,7 @@ extension ManifestStore {
 
     /// Releases a reference that no version will need, in the background.
     func discard(_ reference: ManifestReference, of target: ObjectLocation) {
-        self.metadata.environment.background.run { await self.abandon(reference, target) }
+        self.metadata.environment.background.run { await self.abandon(reference, target: target) }
     }
 
     private func discard(
@@ -101,7 +101,7 @@ extension ManifestStore {
         self.discard(reference, of: target)
     }
 
-    private func terms(_ reference: ManifestReference?, _ promised: SharedBallot?) -> WriteTerms {
+    private func terms(_ reference: ManifestReference?, promised: SharedBallot?) -> WriteTerms {
         WriteTerms(promised: promised, reference: reference.map { self.referenceGuard($0) })
     }
 }

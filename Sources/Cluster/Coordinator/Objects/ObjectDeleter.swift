@@ -34,7 +34,11 @@ final class ObjectDeleter: Sendable {
             modified: self.metadata.ballots.now(),
             access: AccessList(owner: request.owner)
         )
-        let attempt = self.idempotency.attempt(request.token, .delete, request.name) {
+        let attempt = self.idempotency.attempt(
+            request.token,
+            operation: .delete,
+            name: request.name
+        ) {
             request.condition.encode(into: &$0)
             $0.writeString(request.version?.description ?? "")
         }
@@ -47,7 +51,12 @@ final class ObjectDeleter: Sendable {
                 after: error
             )
             self.idempotency.countRepetition(.delete)
-            return try Self.result(.repeated(first.request), of: request, in: target.bucket, nil)
+            return try Self.result(
+                .repeated(first.request),
+                of: request,
+                in: target.bucket,
+                marker: nil
+            )
         }
         defer { room?.end(isStored: false) }
         let terms = WriteTerms(promised: promised)
@@ -69,7 +78,7 @@ final class ObjectDeleter: Sendable {
         }
         if case .hidden = outcome { room?.end(isStored: true) }
         if case .repeated = outcome { self.idempotency.countRepetition(.delete) }
-        return try Self.result(outcome, of: request, in: target.bucket, marker.id)
+        return try Self.result(outcome, of: request, in: target.bucket, marker: marker.id)
     }
 
     /// Checks disk space and quota for the delete marker, if the deletion adds one.
@@ -132,7 +141,7 @@ final class ObjectDeleter: Sendable {
             let first = requests[results.count]
             let versions = left.prefix(DeleteVersionsChange.countMax).prefix { $0.version != nil }
             if versions.count > 1 {
-                results += await self.deleteVersions(Array(versions), &retries)
+                results += await self.deleteVersions(Array(versions), retries: &retries)
             } else {
                 results.append(
                     await outcome { () async throws(ClusterError) in
@@ -151,7 +160,7 @@ final class ObjectDeleter: Sendable {
     /// - Precondition: 1 to ``DeleteVersionsChange/countMax`` requests; each names a version.
     private func deleteVersions(
         _ requests: [DeleteRequest],
-        _ retries: inout Int
+        retries: inout Int
     ) async -> [Result<DeleteResult, ClusterError>] {
         let now = self.metadata.ballots.now()
         let deletions = requests.map { request in
@@ -161,11 +170,16 @@ final class ObjectDeleter: Sendable {
         }
         do throws(ClusterError) {
             let (target, promised) = try await self.metadata.prepare(requests[0].name)
-            let outcomes = try await self.change(target, deletions, promised, &retries)
+            let outcomes = try await self.change(
+                target,
+                deletions: deletions,
+                promised: promised,
+                retries: &retries
+            )
             return zip(requests, outcomes).map { request, outcome in
                 Result { () throws(ClusterError) in
                     let outcome = try outcome.get()
-                    return try Self.result(outcome, of: request, in: target.bucket, nil)
+                    return try Self.result(outcome, of: request, in: target.bucket, marker: nil)
                 }
             }
         } catch { return requests.map { _ in .failure(error) } }
@@ -179,9 +193,9 @@ final class ObjectDeleter: Sendable {
     /// - Throws: what the first change throws.
     private func change(
         _ target: ObjectLocation,
-        _ deletions: [DeleteChange],
-        _ promised: SharedBallot?,
-        _ retries: inout Int
+        deletions: [DeleteChange],
+        promised: SharedBallot?,
+        retries: inout Int
     ) async throws(ClusterError) -> [Result<DeleteChange.Outcome, ClusterError>] {
         let all = DeleteVersionsChange(deletions)
         let first = try await self.archive.change(target, WriteTerms(promised: promised)) { _ in all
@@ -211,7 +225,7 @@ final class ObjectDeleter: Sendable {
         _ outcome: DeleteChange.Outcome,
         of request: DeleteRequest,
         in bucket: BucketRecord,
-        _ marker: VersionID?
+        marker: VersionID?
     ) throws(ClusterError) -> DeleteResult {
         let named = bucket.settings.versioning == .never ? nil : request.version
         switch outcome {
@@ -227,7 +241,7 @@ final class ObjectDeleter: Sendable {
                 case .markerDeleted: .markerDeleted
                 default: .deleted
                 }
-            return try Self.result(outcome, of: request, in: bucket, first.version)
+            return try Self.result(outcome, of: request, in: bucket, marker: first.version)
         case .needsPages: throw ClusterError(.internalError, "a deletion lacks its pages")
         case .refused(let refusal): throw ClusterError(refusal)
         }

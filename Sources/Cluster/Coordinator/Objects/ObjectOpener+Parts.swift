@@ -20,14 +20,19 @@ extension ObjectOpener {
             let (target, open) = try await self.metadata.findUpload(upload)
             guard let open else {
                 let record = try await self.metadata.record(target)
-                return try await self.completedPart(number, of: upload, target, record)
+                return try await self.completedPart(
+                    number,
+                    of: upload,
+                    target: target,
+                    record: record
+                )
             }
             let key = target.part(number, of: open.id).key
             let generation = target.bucket.generation
             let body = try await self.metadata.read(key, generation: generation).body
             let whole = FoundPart.Whole.upload(UploadSummary(open))
             if let body {
-                return FoundPart(whole, .part(try self.part(body, of: open, target)))
+                return FoundPart(whole, .part(try self.part(body, of: open, target: target)))
             }
             // Parts are removed after their upload is closed.
             if try await self.metadata.uploads.find(open.id, of: target) != nil {
@@ -40,7 +45,7 @@ extension ObjectOpener {
     private func part(
         _ body: [UInt8],
         of upload: Upload,
-        _ target: ObjectLocation
+        target: ObjectLocation
     ) throws(ClusterError) -> ReadablePart {
         let record: PartRecord
         do throws(RecordError) { record = try PartRecord(decoding: body) } catch {
@@ -71,8 +76,8 @@ extension ObjectOpener {
     private func completedPart(
         _ number: PartNumber,
         of upload: UploadName,
-        _ target: ObjectLocation,
-        _ record: ObjectRecord
+        target: ObjectLocation,
+        record: ObjectRecord
     ) async throws(ClusterError) -> FoundPart {
         guard let version = record.versions.first(where: { $0.upload == upload.id }) else {
             throw ClusterError(.uploadNotFound)

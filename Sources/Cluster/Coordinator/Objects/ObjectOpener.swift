@@ -19,7 +19,7 @@ final class ObjectOpener: Sendable {
         _ name: ObjectName,
         version: VersionName?
     ) async throws(ClusterError) -> any ObjectHandle {
-        let (target, version) = try await self.manifests.archive.findVersion(name, version)
+        let (target, version) = try await self.manifests.archive.findVersion(name, version: version)
         return self.reader(of: version, at: target)
     }
 

@@ -1,5 +1,4 @@
 import ChunkClient
-import Content
 import Manifests
 import MetadataClient
 import NIOCore

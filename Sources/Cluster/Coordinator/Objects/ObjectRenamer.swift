@@ -64,7 +64,7 @@ final class ObjectRenamer: Sendable {
             $0.writeConditions(of: token)
         }
         let source = ObjectName(request.bucket, request.source)
-        let attempt = self.idempotency.attempt(token, .rename, source) {
+        let attempt = self.idempotency.attempt(token, operation: .rename, name: source) {
             if !token.forbidsReuse { $0.write(parameters) }
         }
         return attempt.map { ($0, parameters) }
@@ -182,8 +182,8 @@ final class ObjectRenamer: Sendable {
             fence: plan.record.fence
         )
         async let promise = self.metadata.promise(plan.source.key)
-        let prepared = try await self.prepare(incoming, plan, reference)
-        return try await self.commit(prepared, plan, from: await promise)
+        let prepared = try await self.prepare(incoming, plan: plan, reference: reference)
+        return try await self.commit(prepared, plan: plan, from: await promise)
     }
 
     /// Records the incoming version at the target.
@@ -192,8 +192,8 @@ final class ObjectRenamer: Sendable {
     /// this step is unknown, the rename has certainly not happened.
     private func prepare(
         _ incoming: IncomingVersion,
-        _ plan: Plan,
-        _ reference: ManifestReference?
+        plan: Plan,
+        reference: ManifestReference?
     ) async throws(ClusterError) -> IncomingVersion {
         do throws(ClusterError) {
             let outcome = try await self.manifests.commit(
@@ -220,7 +220,7 @@ final class ObjectRenamer: Sendable {
             }
         } catch {
             guard error.code == .outcomeUnknown else { throw error }
-            self.resolveLater(incoming, plan)
+            self.resolveLater(incoming, plan: plan)
             throw ClusterError(.quorumUnavailable, cause: error)
         }
     }
@@ -231,7 +231,7 @@ final class ObjectRenamer: Sendable {
     ///   aborted.
     private func commit(
         _ incoming: IncomingVersion,
-        _ plan: Plan,
+        plan: Plan,
         from promised: SharedBallot?
     ) async throws(ClusterError) -> Version? {
         let versionID = incoming.version.id
@@ -255,15 +255,15 @@ final class ObjectRenamer: Sendable {
                 return change
             }
         } catch {
-            self.resolveLater(incoming, plan)
+            self.resolveLater(incoming, plan: plan)
             throw error
         }
         _ = await ahead
         if outcome == .moved {
-            await self.apply(versionID, plan)
+            await self.apply(versionID, plan: plan)
             return incoming.version
         }
-        await self.resolve(incoming, plan)
+        await self.resolve(incoming, plan: plan)
         switch outcome {
         case .moved, .changed: return nil
         case .repeated(let first): return try self.version(repeating: first, plan.request)
@@ -276,12 +276,12 @@ final class ObjectRenamer: Sendable {
     /// background.
     ///
     /// This is best effort: if it fails, later operations on the keys resolve the pending rename.
-    private func apply(_ versionID: VersionID, _ plan: Plan) async {
+    private func apply(_ versionID: VersionID, plan: Plan) async {
         let generation = plan.target.bucket.generation
         await self.metadata.environment.failpoint(.rename)
         let outcome = try? await self.metadata.changeDespiteFence(
             plan.target.key,
-            ApplyRenameChange(versionID, isCommitted: true),
+            change: ApplyRenameChange(versionID, isCommitted: true),
             generation: generation
         )
         guard outcome == .done else { return }
@@ -289,14 +289,14 @@ final class ObjectRenamer: Sendable {
             await self.metadata.environment.failpoint(.rename)
             _ = try? await self.metadata.changeDespiteFence(
                 plan.source.key,
-                ForgetRenameChange(versionID),
+                change: ForgetRenameChange(versionID),
                 generation: generation
             )
         }
     }
 
     /// Finishes or aborts a pending rename.
-    private func resolve(_ incoming: IncomingVersion, _ plan: Plan) async {
+    private func resolve(_ incoming: IncomingVersion, plan: Plan) async {
         // Best effort: the next operation on the target resolves it if this fails.
         try? await self.metadata.end(
             .incoming(incoming),
@@ -305,7 +305,7 @@ final class ObjectRenamer: Sendable {
         )
     }
 
-    private func resolveLater(_ incoming: IncomingVersion, _ plan: Plan) {
-        self.metadata.environment.background.run { await self.resolve(incoming, plan) }
+    private func resolveLater(_ incoming: IncomingVersion, plan: Plan) {
+        self.metadata.environment.background.run { await self.resolve(incoming, plan: plan) }
     }
 }

@@ -33,13 +33,18 @@ final class ObjectWriter: Sendable {
             } else {
                 try await self.metadata.prepare(request.name)
             }
-        let attempt = self.idempotency.attempt(request.token, .put, request.name) {
+        let attempt = self.idempotency.attempt(request.token, operation: .put, name: request.name) {
             request.condition.encode(into: &$0)
         }
         let repeatable = attempt.map {
             PutChange.Request(.put, $0, began: self.metadata.ballots.now())
         }
-        try await self.checkEarly(request.condition, attempt, target, promised)
+        try await self.checkEarly(
+            request.condition,
+            attempt: attempt,
+            target: target,
+            promised: promised
+        )
         let (room, retry) = try await self.reserve(for: request, attempt, at: target)
         defer { room?.end(isStored: false) }
         let body = room.metering(body, announced: request.announcedBytes)
@@ -53,7 +58,7 @@ final class ObjectWriter: Sendable {
         )
         self.manifests.begin(writer.inFlightOperations)
         defer { self.manifests.end(writer.inFlightOperations) }
-        let stored = try await self.store(body, announced: request.announcedBytes, writer)
+        let stored = try await self.store(body, announced: request.announcedBytes, writer: writer)
         if let retry, stored.etag != retry.etag {
             self.manifests.discard(writer)
             throw retry.refusal
@@ -85,7 +90,7 @@ final class ObjectWriter: Sendable {
             guard cached != nil, error.code == .bucketNotFound else { throw error }
         }
         room?.end(isStored: false)
-        return try await self.putAgain(put, request, attempt)
+        return try await self.putAgain(put, request: request, attempt: attempt)
     }
 
     /// Checks for free disk space, and reserves quota for the new version.
@@ -137,8 +142,8 @@ final class ObjectWriter: Sendable {
     ///   the client has to send it again.
     private func putAgain(
         _ put: PutChange,
-        _ request: PutRequest,
-        _ attempt: RequestTry?
+        request: PutRequest,
+        attempt: RequestTry?
     ) async throws(ClusterError) -> ObjectSummary {
         guard case .inline = put.version.content else {
             _ = try await self.metadata.writableBucket(request.name.bucket)
@@ -165,9 +170,9 @@ final class ObjectWriter: Sendable {
     /// prepare if that value is known to be current, and reads the register otherwise.
     private func checkEarly(
         _ condition: WriteCondition,
-        _ attempt: RequestTry?,
-        _ target: ObjectLocation,
-        _ promised: SharedBallot?
+        attempt: RequestTry?,
+        target: ObjectLocation,
+        promised: SharedBallot?
     ) async throws(ClusterError) {
         guard condition != .none else { return }
         let value =
@@ -191,7 +196,7 @@ final class ObjectWriter: Sendable {
         _ body: any BodySource,
         announced: UInt64?,
         bytesMax: UInt64 = Limit.objectBytes,
-        _ writer: ManifestWriter
+        writer: ManifestWriter
     ) async throws(ClusterError) -> UploadedContent<ManifestReference> {
         let upload = ContentUpload(
             replicas: self.manifests.chunks,
@@ -199,7 +204,7 @@ final class ObjectWriter: Sendable {
             inlineBytes: writer.target.bucket.inlineBytes,
             bytesMax: bytesMax,
             open: { () throws(ClusterError) in try await self.manifests.open(writer) },
-            creation: { self.manifests.creation(writer, $0) },
+            creation: { self.manifests.creation(writer, segments: $0) },
             finish: { segments, progress throws(ClusterError) in
                 try await self.manifests.finish(writer, segments, progress)
             }

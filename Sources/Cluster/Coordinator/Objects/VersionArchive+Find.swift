@@ -36,10 +36,10 @@ extension VersionArchive {
     /// - Throws: as ``version(_:of:)``, and `bucketNotFound`.
     func findVersion(
         _ name: ObjectName,
-        _ version: VersionName?
+        version: VersionName?
     ) async throws(ClusterError) -> (ObjectLocation, Version) {
         guard let cached = self.metadata.freshCachedBucket(of: name.bucket) else {
-            return try await self.findRevalidating(name, version)
+            return try await self.findRevalidating(name, version: version)
         }
         var target = ObjectLocation(name: name, bucket: cached)
         do throws(ClusterError) {
@@ -55,7 +55,7 @@ extension VersionArchive {
     }
 
     /// Reads the version and revalidates its bucket concurrently.
-    private func findRevalidating(_ name: ObjectName, _ version: VersionName?)
+    private func findRevalidating(_ name: ObjectName, version: VersionName?)
         async throws(ClusterError) -> (ObjectLocation, Version)
     {
         let (bucket, result) = try await self.metadata.withCachedBucket(

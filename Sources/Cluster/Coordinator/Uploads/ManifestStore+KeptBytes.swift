@@ -42,14 +42,16 @@ extension ManifestStore {
             unread.subtract(records.keys)
         }
         return Dictionary(
-            uniqueKeysWithValues: sources.map { ($0, Self.keptBytes(by: $0, records, unread)) }
+            uniqueKeysWithValues: sources.map {
+                ($0, Self.keptBytes(by: $0, records: records, unread: unread))
+            }
         )
     }
 
     private static func keptBytes(
         by source: ManifestID,
-        _ records: [ManifestID: ManifestRecord],
-        _ unread: Set<ManifestID>
+        records: [ManifestID: ManifestRecord],
+        unread: Set<ManifestID>
     ) -> UInt64 {
         var (bytes, seen, next): (UInt64, Set<ManifestID>, [ManifestID]) = (0, [source], [source])
         while let manifest = next.popLast() {

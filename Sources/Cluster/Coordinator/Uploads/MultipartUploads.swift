@@ -22,18 +22,21 @@ final class MultipartUploads: Sendable {
         self.metadata = manifests.metadata
         self.manifests = manifests
         self.idempotency = idempotency
-
     }
 
     func createUpload(
         _ request: CreateUploadRequest
     ) async throws(ClusterError) -> UploadSummary {
-        let attempt = self.idempotency.attempt(request.token, .createUpload, request.name)
+        let attempt = self.idempotency.attempt(
+            request.token,
+            operation: .createUpload,
+            name: request.name
+        )
         let drawn = UploadID(
             at: self.metadata.ballots.now(),
             random: self.metadata.environment.random.next()
         )
-        let (target, id, room) = try await self.choose(drawn, for: attempt, request.name)
+        let (target, id, room) = try await self.choose(drawn, for: attempt, name: request.name)
         defer { room?.end(isStored: false) }
         if id != drawn { self.idempotency.countRepetition(.createUpload) }
 
@@ -52,7 +55,7 @@ final class MultipartUploads: Sendable {
 
     /// Reads the bucket and the id that an earlier try has chosen, `drawn` if there is none, and
     /// admits the upload unless that try has opened it.
-    private func choose(_ drawn: UploadID, for attempt: RequestTry?, _ name: ObjectName)
+    private func choose(_ drawn: UploadID, for attempt: RequestTry?, name: ObjectName)
         async throws(ClusterError) -> (ObjectLocation, UploadID, QuotaReservation?)
     {
         guard let attempt else {
@@ -159,5 +162,4 @@ final class MultipartUploads: Sendable {
             throw ClusterError(.uploadNotFound)
         }
     }
-
 }

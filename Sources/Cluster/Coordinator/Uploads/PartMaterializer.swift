@@ -53,7 +53,7 @@ final class PartMaterializer: Sendable {
     func materialize(
         _ assembly: UploadAssembly,
         of upload: Upload,
-        _ target: ObjectLocation
+        target: ObjectLocation
     ) async throws(ClusterError) {
         let progress = self.table.begin(target.name, to: target.name)
         var pulls: [ChunkPulls] = []
@@ -81,22 +81,22 @@ final class PartMaterializer: Sendable {
                     progress: progress
                 )
                 pulls.append(pulling)
-                try await self.materialize(batch, of: upload, target, &pulling)
+                try await self.materialize(batch, of: upload, target: target, pulls: &pulling)
             }
             self.table.end(progress, nil)
         } catch {
             self.table.end(progress, error)
             // The sources of a closed upload may be deleted while they are copied.
-            if try await self.isOpen(upload, target) { throw error }
+            if try await self.isOpen(upload, target: target) { throw error }
         }
-        if try await !self.isOpen(upload, target) {
+        if try await !self.isOpen(upload, target: target) {
             self.dropLateChunks(of: upload.manifest, pulls)
         }
     }
 
     private func isOpen(
         _ upload: Upload,
-        _ target: ObjectLocation
+        target: ObjectLocation
     ) async throws(ClusterError) -> Bool {
         try await self.metadata.uploads.find(upload.id, of: target) != nil
     }
@@ -123,14 +123,14 @@ final class PartMaterializer: Sendable {
     private func materialize(
         _ batch: [Item],
         of upload: Upload,
-        _ target: ObjectLocation,
-        _ pulls: inout ChunkPulls
+        target: ObjectLocation,
+        pulls: inout ChunkPulls
     ) async throws(ClusterError) {
         let epoch = self.metadata.layouts.epoch
         var changes: [RegisterKey: (place: ObjectLocation, change: MaterializePartChange)] = [:]
         for item in batch {
             pulls.move(to: self.place(of: item, in: upload))
-            let copied = self.copy(item.pieces, of: item.part, &pulls)
+            let copied = self.copy(item.pieces, of: item.part, pulls: &pulls)
             let place = target.part(item.number, of: upload.id)
             changes[place.key] = (place, MaterializePartChange(item.part, as: copied))
         }
@@ -159,14 +159,14 @@ final class PartMaterializer: Sendable {
     private func copy(
         _ pieces: ReferencePlan.Pieces,
         of part: PartRecord,
-        _ pulls: inout ChunkPulls
+        pulls: inout ChunkPulls
     ) -> PartRecord {
         var copied = part
         let ranges = PartPieces(part.segments, part.content)
         if pieces == .all {
             let short = ChunkPiece.ofShortPart(
                 part.segments,
-                part.content,
+                range: part.content,
                 bytesMax: self.shortPartBytes
             )
             copied.segments =
@@ -175,12 +175,12 @@ final class PartMaterializer: Sendable {
                 }
         } else {
             if pieces.contains(.head), let head = ranges.head {
-                let run = pulls.compose(ChunkPiece.all(part.segments, head))
+                let run = pulls.compose(ChunkPiece.all(part.segments, range: head))
                 copied.segments = [run] + copied.segments.droppingFirstChunk()
                 copied.range?.skippedBytes = 0
             }
             if pieces.contains(.tail), let tail = ranges.tail {
-                let run = pulls.compose(ChunkPiece.all(part.segments, tail))
+                let run = pulls.compose(ChunkPiece.all(part.segments, range: tail))
                 copied.segments = copied.segments.droppingLastChunk() + [run]
             }
         }

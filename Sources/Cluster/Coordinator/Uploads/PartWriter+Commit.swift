@@ -5,7 +5,6 @@ import Manifests
 import MetadataClient
 import ObjectStore
 import Placement
-import Register
 import Runtime
 import StoreModel
 
@@ -28,7 +27,7 @@ extension PartWriter {
         _ terms: WriteTerms,
         keepsChunks: Bool = false
     ) async throws(ClusterError) -> PartRecord {
-        let stored = try await self.store(part, at: place, terms, keepsChunks: keepsChunks)
+        let stored = try await self.store(part, at: place, terms: terms, keepsChunks: keepsChunks)
         #if INJECTED_BUGS
         try await self.dropReplacedParts(of: upload, target)
         #endif
@@ -40,7 +39,7 @@ extension PartWriter {
         guard open != nil else {
             self.metadata.environment.background.run {
                 // Best effort: the orphan search removes what is left.
-                try? await self.cleaner.clear(upload.id, of: upload.manifest, target.key)
+                try? await self.cleaner.clear(upload.id, of: upload.manifest, key: target.key)
             }
             throw ClusterError(.uploadNotFound)
         }
@@ -51,7 +50,7 @@ extension PartWriter {
     private func store(
         _ part: PartRecord,
         at place: ObjectLocation,
-        _ terms: WriteTerms,
+        terms: WriteTerms,
         keepsChunks: Bool
     ) async throws(ClusterError) -> PartRecord {
         let change = PartChange(

@@ -3,7 +3,6 @@ import Maintenance
 import Manifests
 import MetadataClient
 import ObjectStore
-import Placement
 import Runtime
 import StoreModel
 
@@ -34,7 +33,7 @@ final class PartWriter: Sendable {
         let body = room.metering(body, announced: request.announcedBytes)
         // The promise travels while the body arrives.
         async let promise = self.metadata.promise(place.key)
-        let (part, writes, epoch) = try await self.receive(request, body, of: upload)
+        let (part, writes, epoch) = try await self.receive(request, body: body, of: upload)
         var stored: PartRecord
         do throws(ClusterError) {
             stored = try await self.commit(
@@ -77,7 +76,7 @@ final class PartWriter: Sendable {
     ///   disconnected. The chunks are dropped.
     private func receive(
         _ request: PutPartRequest,
-        _ body: any BodySource,
+        body: any BodySource,
         of upload: Upload
     ) async throws(ClusterError) -> (part: PartRecord, writes: ChunkWrites, epoch: UInt64) {
         let epoch = self.metadata.layouts.epoch

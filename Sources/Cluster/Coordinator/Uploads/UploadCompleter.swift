@@ -63,7 +63,11 @@ final class UploadCompleter: Sendable {
         _ request: CompleteUploadRequest
     ) async throws(ClusterError) -> CompleteUploadOutcome {
         let name = request.upload.object
-        let attempt = self.idempotency.attempt(request.token, .completeUpload, name) {
+        let attempt = self.idempotency.attempt(
+            request.token,
+            operation: .completeUpload,
+            name: name
+        ) {
             request.condition.encode(into: &$0)
             request.upload.id.encode(into: &$0)
             $0.writeList(request.parts) { $0.writeString($1.etag) }
@@ -72,7 +76,11 @@ final class UploadCompleter: Sendable {
             // Nothing changes the manifest of most uploads between its creation and its seal.
             var manifestChange: UInt64 = 1
             for _ in 0..<Self.attemptsMax {
-                if let outcome = try await self.completeOnce(request, attempt, &manifestChange) {
+                if let outcome = try await self.completeOnce(
+                    request,
+                    attempt: attempt,
+                    manifestChange: &manifestChange
+                ) {
                     return outcome
                 }
             }
@@ -88,15 +96,15 @@ final class UploadCompleter: Sendable {
     ///   has preempted this one.
     private func completeOnce(
         _ request: CompleteUploadRequest,
-        _ attempt: RequestTry?,
-        _ manifestChange: inout UInt64
+        attempt: RequestTry?,
+        manifestChange: inout UInt64
     ) async throws(ClusterError) -> CompleteUploadOutcome? {
         let layout = self.metadata.layouts.layout
         var plan = try await self.plan(request)
         plan.manifestChange = manifestChange
         if let layout, !layout.isJoint { plan.stableEpoch = layout.epoch }
         guard let upload = plan.upload else {
-            let object = try Self.completedObject(request, plan)
+            let object = try Self.completedObject(request, plan: plan)
             self.idempotency.countRepetition(.completeUpload)
             return .completed(object)
         }
@@ -130,7 +138,7 @@ final class UploadCompleter: Sendable {
         let room = try await self.metadata.admitVersion(of: 0, at: plan.target)
         defer { room?.end(isStored: false) }
         guard assembly.plan.isEmpty else {
-            try await self.materializer.materialize(assembly, of: upload, plan.target)
+            try await self.materializer.materialize(assembly, of: upload, target: plan.target)
             return nil
         }
         let version = Version(
@@ -160,7 +168,12 @@ final class UploadCompleter: Sendable {
         }
         change.attempt = attempt
         do throws(ClusterError) {
-            let stored = try await self.commit(change, upload, assembly, plan)
+            let stored = try await self.commit(
+                change,
+                upload: upload,
+                assembly: assembly,
+                plan: plan
+            )
             room?.end(isStored: true)
             return .completed(stored.summary(asCurrentOf: plan.target, self.lifecycleDay))
         } catch {
@@ -234,7 +247,7 @@ final class UploadCompleter: Sendable {
     /// The object that an earlier attempt of the same completion has created.
     private static func completedObject(
         _ request: CompleteUploadRequest,
-        _ plan: Plan
+        plan: Plan
     ) throws(ClusterError) -> ObjectSummary {
         let etag = UploadAssembly.etag(of: request.parts.map(\.etag))
         let object = plan.record.versions.first {
@@ -247,20 +260,21 @@ final class UploadCompleter: Sendable {
     /// Seals the list of parts with a reference for the version, and makes that the newest one.
     private func commit(
         _ change: CompleteUploadChange,
-        _ upload: Upload,
-        _ assembly: UploadAssembly,
-        _ plan: Plan
+        upload: Upload,
+        assembly: UploadAssembly,
+        plan: Plan
     ) async throws(ClusterError) -> Version {
         async let entered = outcome { () throws(ClusterError) in
-            try await self.enter(change.version.id, in: upload, plan)
+            try await self.enter(change.version.id, in: upload, plan: plan)
         }
         var version = change.version
         let reference =
-            assembly.size > 0 ? try await self.seal(upload, version, assembly, plan) : nil
+            assembly.size > 0
+            ? try await self.seal(upload, version: version, assembly: assembly, plan: plan) : nil
         if let reference { version.content = reference.content(assembly.segments) }
         let entry: ReferenceGuard
         do throws(ClusterError) {
-            try await self.ensureReplacedPartsAreReplicated(assembly, of: upload, plan)
+            try await self.ensureReplacedPartsAreReplicated(assembly, of: upload, plan: plan)
             entry = try await entered.get()
         } catch {
             if let reference { self.manifests.discard(reference, of: plan.target) }
@@ -299,7 +313,7 @@ final class UploadCompleter: Sendable {
     }
 
     /// Enters the completion in the upload's register (rule U2).
-    private func enter(_ version: VersionID, in upload: Upload, _ plan: Plan)
+    private func enter(_ version: VersionID, in upload: Upload, plan: Plan)
         async throws(ClusterError) -> ReferenceGuard
     {
         let ceiling = plan.promised?.ballot.ceiling ?? self.metadata.ceiling(for: plan.target.key)
@@ -330,9 +344,9 @@ final class UploadCompleter: Sendable {
 
     private func seal(
         _ upload: Upload,
-        _ version: Version,
-        _ assembly: UploadAssembly,
-        _ plan: Plan
+        version: Version,
+        assembly: UploadAssembly,
+        plan: Plan
     ) async throws(ClusterError) -> ManifestReference {
         let reference = ManifestReference(
             manifest: upload.manifest,
@@ -349,7 +363,12 @@ final class UploadCompleter: Sendable {
             for: Reference(owner: reference.owner, ceiling: reference.ceiling)
         )
         #if INJECTED_BUGS
-        if let reference = try await self.sealWithBugs(outcome, reference, upload, plan.target) {
+        if let reference = try await self.sealWithBugs(
+            outcome,
+            reference: reference,
+            upload: upload,
+            target: plan.target
+        ) {
             return reference
         }
         #endif
@@ -377,7 +396,7 @@ final class UploadCompleter: Sendable {
     private func ensureReplacedPartsAreReplicated(
         _ assembly: UploadAssembly,
         of upload: Upload,
-        _ plan: Plan
+        plan: Plan
     ) async throws(ClusterError) {
         guard plan.stableEpoch != self.metadata.layouts.epoch else { return }
         let numbers = assembly.parts.map(\.number)

@@ -131,7 +131,7 @@ extension AntiEntropy {
         let ranges = ours.indices.filter { ours[$0] != theirs[$0] }.map { UInt16($0) }
         guard !ranges.isEmpty else { return }
         do throws(PeerCallError) {
-            try await self.merge(partition, ranges, with: peer, into: &summary)
+            try await self.merge(partition, ranges: ranges, with: peer, into: &summary)
         } catch {
             self.logger.debug(
                 "anti-entropy postponed",
@@ -145,7 +145,7 @@ extension AntiEntropy {
     /// newer.
     private func merge(
         _ partition: PartitionID,
-        _ ranges: [UInt16],
+        ranges: [UInt16],
         with peer: NodeID,
         into summary: inout AntiEntropySummary
     ) async throws(PeerCallError) {
@@ -175,11 +175,11 @@ extension AntiEntropy {
                 behind.append(key)
             }
             if behind.count + damaged.count == Self.batchRows {
-                await self.fetch(behind, damaged, into: &summary)
+                await self.fetch(behind, damaged: damaged, into: &summary)
                 (behind, damaged) = ([], [])
             }
         }
-        await self.fetch(behind, damaged, into: &summary)
+        await self.fetch(behind, damaged: damaged, into: &summary)
     }
 }
 
@@ -193,7 +193,7 @@ extension AntiEntropy {
     /// Fetches rows that are behind, and those whose entry in the index is damaged.
     private func fetch(
         _ behind: [RegisterKey],
-        _ damaged: [RegisterKey],
+        damaged: [RegisterKey],
         into summary: inout AntiEntropySummary
     ) async {
         let outcomes =

@@ -17,7 +17,7 @@ extension ArchiveCompactor {
     /// Breaks rule V9.
     func releaseVersionsOfReplacedPages(
         _ plan: CompactionPlan,
-        _ pages: [PageReference],
+        pages: [PageReference],
         of key: RegisterKey
     ) async {
         guard self.settings.injects(.replacedPageReleasesVersions) else { return }

@@ -85,13 +85,13 @@ package final class ArchiveCompactor: MaintenancePart {
         named = pages
         let isCommitted = try await self.metadata.changeDespiteFence(
             key,
-            CompactChange(plan, pages: pages),
+            change: CompactChange(plan, pages: pages),
             generation: generation,
             reference: writer.referenceGuard(of: pages)
         )
         if !isCommitted { named = [] }
         #if INJECTED_BUGS
-        if isCommitted { await self.releaseVersionsOfReplacedPages(plan, pages, of: key) }
+        if isCommitted { await self.releaseVersionsOfReplacedPages(plan, pages: pages, of: key) }
         #endif
         return isCommitted
     }
@@ -107,7 +107,7 @@ package final class ArchiveCompactor: MaintenancePart {
             width: GarbageCollector.parallelReleases
         ) { reference in
             await outcome { () throws(ClusterError) in
-                try await self.manifests.confirm(reference.manifest, [reference.owner])
+                try await self.manifests.confirm(reference.manifest, owners: [reference.owner])
             }
         }.values()
     }

@@ -18,7 +18,7 @@ extension GarbageCollector {
     /// Erases a tombstone that a replica may not have, or during a layout change.
     func eraseTooEarly(
         _ key: RegisterKey,
-        _ generation: UInt64
+        generation: UInt64
     ) async throws(RegisterError) -> EraseOutcome? {
         if self.settings.injectedBugs.isDisjoint(with: [.eraseOnMajority, .eraseDuringLayoutChange])
         {

@@ -32,7 +32,7 @@ extension GarbageCollector {
             rows += page.rows.count
             let due = page.rows.filter {
                 !postponed.contains($0.key.partition)
-                    && self.isDue($0.accepted.round, $0.key, after: age)
+                    && self.isDue($0.accepted.round, key: $0.key, after: age)
             }
             let outcomes = await self.metadata.inBatches(due.map(\.key)) {
                 await self.erase($0, unusedSince: old)
@@ -56,7 +56,9 @@ extension GarbageCollector {
         await self.logger.attempt("erase tombstone \(key)") {
             try await self.metadata.completing(key) { generation throws(RegisterError) in
                 #if INJECTED_BUGS
-                if let outcome = try await self.eraseTooEarly(key, generation) { return outcome }
+                if let outcome = try await self.eraseTooEarly(key, generation: generation) {
+                    return outcome
+                }
                 #endif
                 return try await self.metadata.proposer.erase(
                     key,

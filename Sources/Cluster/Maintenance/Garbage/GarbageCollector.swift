@@ -156,7 +156,7 @@ package final class GarbageCollector: MaintenancePart {
             case .object: try await self.collectObject(key, urgentIn: generation, into: &summary)
             case .upload: try await self.collectUpload(key, into: &summary)
             case .manifest(let manifest):
-                try await self.collectManifest(manifest, key, into: &summary)
+                try await self.collectManifest(manifest, key: key, into: &summary)
             case .part: try await self.collectPart(key, into: &summary)
             case .bucket, .layout, .accessKeys, .quotas: return
             }
@@ -172,7 +172,7 @@ package final class GarbageCollector: MaintenancePart {
     /// Whether this node processes something that was dropped at `dropped`, after `grace`.
     ///
     /// In microseconds of a wall clock. Only readers and the load depend on this.
-    func isDue(_ dropped: UInt64, _ key: RegisterKey, after grace: Duration? = nil) -> Bool {
+    func isDue(_ dropped: UInt64, key: RegisterKey, after grace: Duration? = nil) -> Bool {
         let grace = grace ?? self.settings.releaseGrace
         let wait = grace + Self.turnDelay * self.metadata.turn(of: key)
         return dropped + wait.wholeMicroseconds <= self.environment.time.wallMicroseconds
@@ -184,7 +184,7 @@ package final class GarbageCollector: MaintenancePart {
     /// Otherwise each pass would read the row again, and enough such rows would fill whole passes.
     /// A chosen accept may be repeated, behind any fence. If the local row is newer, only a
     /// recommit decides whether its value is chosen.
-    private func updateOwnReplica(_ key: RegisterKey, _ state: RegisterState) async {
+    private func updateOwnReplica(_ key: RegisterKey, state: RegisterState) async {
         guard let value = state.value else { return }
         let reply = await self.logger.attempt("update \(key)") {
             try await self.local.register(key, .accept(state.ballot, value, generation: .max))
@@ -209,21 +209,21 @@ extension GarbageCollector {
     /// Deletes the chunks of a deleted manifest and leaves a tombstone.
     private func collectManifest(
         _ manifest: ManifestID,
-        _ key: RegisterKey,
+        key: RegisterKey,
         into summary: inout GarbageSummary
     ) async throws(ClusterError) {
         // A ballot ahead of the clock is no time of creation; and the first replica may not have
         // the row that says that the manifest is deleted.
         let created = manifest.creationBallot.round
         guard
-            self.metadata.turn(of: key) == 0 || self.isDue(created, key)
+            self.metadata.turn(of: key) == 0 || self.isDue(created, key: key)
                 || created > self.environment.time.wallMicroseconds
         else {
             summary.postponed += 1
             return
         }
         guard case .deleted(let borrows) = try await self.manifests.preventCreation(manifest) else {
-            return await self.updateOwnReplica(key, try await self.metadata.read(key))
+            return await self.updateOwnReplica(key, state: try await self.metadata.read(key))
         }
         try await self.manifests.finishDeletion(of: manifest, borrows: borrows)
         summary.manifestsDeleted += 1
@@ -248,7 +248,7 @@ extension GarbageCollector {
         }
         if let pending = record.pending {
             // Its coordinator finishes it, unless that has crashed.
-            if self.isDue(record.modified.microseconds, key) {
+            if self.isDue(record.modified.microseconds, key: key) {
                 try await self.metadata.end(pending, at: key, generation: 0)
                 summary.renames += 1
             } else {
@@ -258,7 +258,7 @@ extension GarbageCollector {
         if !record.garbage.isEmpty {
             try await self.releaseGarbage(of: record, key, urgentIn: generation, into: &summary)
         } else if record.pending == nil {
-            await self.updateOwnReplica(key, state)
+            await self.updateOwnReplica(key, state: state)
         }
     }
 
@@ -286,7 +286,7 @@ extension GarbageCollector {
         let isCrowded =
             record.garbage.count > Self.keyGarbageMax
             && (generation != nil || self.metadata.turn(of: key) == 0 && !self.isJustFilled(record))
-        let due = record.garbage.filter { isCrowded || self.isDue(dropped($0), key) }
+        let due = record.garbage.filter { isCrowded || self.isDue(dropped($0), key: key) }
         guard !due.isEmpty else {
             summary.postponed += 1
             return
@@ -307,7 +307,7 @@ extension GarbageCollector {
         summary.released += released.count
         try await self.metadata.changeDespiteFence(
             key,
-            RemoveGarbageChange(released),
+            change: RemoveGarbageChange(released),
             generation: generation ?? 0
         )
         try outcomes.values()
@@ -339,8 +339,8 @@ extension GarbageCollector {
         guard case .upload(let bucket, let object, let id) = key,
             let record = try decoding({ try UploadRecord(state.value) }),
             case .closed(let fence, let time) = record.state
-        else { return await self.updateOwnReplica(key, state) }
-        guard self.isDue(time.microseconds, key) else {
+        else { return await self.updateOwnReplica(key, state: state) }
+        guard self.isDue(time.microseconds, key: key) else {
             summary.postponed += 1
             summary.oldestDropped = time.microseconds
             return
@@ -351,8 +351,12 @@ extension GarbageCollector {
             of: key,
             leavingChunks: false
         )
-        try await self.uploads.clear(id, of: manifest, .object(bucket, object))
-        try await self.metadata.changeDespiteFence(key, UploadRegisterChange.remove, generation: 0)
+        try await self.uploads.clear(id, of: manifest, key: .object(bucket, object))
+        try await self.metadata.changeDespiteFence(
+            key,
+            change: UploadRegisterChange.remove,
+            generation: 0
+        )
         summary.released += 1
     }
 
@@ -363,8 +367,8 @@ extension GarbageCollector {
         let state = try await self.metadata.completed(key)
         guard let part = try decoding({ try state.body.map(PartRecord.init(decoding:)) }),
             !part.replaced.isEmpty
-        else { return await self.updateOwnReplica(key, state) }
-        guard self.isDue(part.modified.microseconds, key) else {
+        else { return await self.updateOwnReplica(key, state: state) }
+        guard self.isDue(part.modified.microseconds, key: key) else {
             summary.postponed += 1
             return
         }

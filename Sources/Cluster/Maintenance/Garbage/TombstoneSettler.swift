@@ -50,7 +50,7 @@ package final class TombstoneSettler: MaintenancePart {
         if self.settings.injects(.tombstoneSettledByOneReplica) { return rows }
         #endif
         let quorums = rows.map { Self.quorums(of: $0, layout) }
-        func isChosen(_ index: Int, _ replies: [(node: NodeID, reply: Set<Int>?)]) -> Bool {
+        func isChosen(_ index: Int, replies: [(node: NodeID, reply: Set<Int>?)]) -> Bool {
             let holders = replies.filter { $0.reply?.contains(index) == true }.map(\.node)
             return quorums[index].allSatisfy { set in
                 set.count { holders.contains($0) } > set.count / 2
@@ -73,8 +73,8 @@ package final class TombstoneSettler: MaintenancePart {
                     return Set(zip(own, equal).filter(\.1).map(\.0))
                 }
             },
-            enough: { replies in rows.indices.allSatisfy { isChosen($0, replies) } }
+            enough: { replies in rows.indices.allSatisfy { isChosen($0, replies: replies) } }
         )
-        return rows.indices.filter { isChosen($0, replies) }.map { rows[$0] }
+        return rows.indices.filter { isChosen($0, replies: replies) }.map { rows[$0] }
     }
 }

@@ -84,7 +84,7 @@ package final class LifecycleExpiration: MaintenancePart {
                     .uploads(bucket.id, prefix: UploadRowName.shifted($0), delimiter: nil)
                 }
             }
-        } catch { self.recordFailure(error, of: "the list of buckets", &pass) }
+        } catch { self.recordFailure(error, of: "the list of buckets", into: &pass) }
         let seconds = self.environment.time.now.elapsed(since: start) / .seconds(1)
         self.instruments.record(pass.summary, seconds: seconds)
         self.log(pass.summary, seconds: Int(seconds))
@@ -107,7 +107,7 @@ package final class LifecycleExpiration: MaintenancePart {
         )
     }
 
-    private func recordFailure(_ error: ClusterError, of subject: String, _ pass: inout Pass) {
+    private func recordFailure(_ error: ClusterError, of subject: String, into pass: inout Pass) {
         pass.summary.failures += 1
         self.logger.debug(
             "lifecycle rules postponed",
@@ -133,7 +133,7 @@ extension LifecycleExpiration {
             let bucket: BucketRecord
             do throws(ClusterError) { bucket = try await self.metadata.bucketRecord(name) } catch {
                 if error.code != .bucketNotFound {
-                    self.recordFailure(error, of: "bucket \(name)", &pass)
+                    self.recordFailure(error, of: "bucket \(name)", into: &pass)
                 }
                 return
             }
@@ -270,7 +270,11 @@ extension LifecycleExpiration {
         var bucket = bucket
         for _ in 0..<Self.changesMax {
             let (target, promised) = try await self.metadata.prepare(name, in: bucket.take())
-            let outcome = try await self.expireOnce(target, promised, from: total.next ?? 0)
+            let outcome = try await self.expireOnce(
+                target,
+                promised: promised,
+                from: total.next ?? 0
+            )
             total.next = outcome.next ?? total.next
             assert(outcome.objects <= 1, "One change expires at most one current version.")
             total.objects += outcome.objects
@@ -302,7 +306,7 @@ extension LifecycleExpiration {
         return outcome
     }
 
-    private func expireOnce(_ target: ObjectLocation, _ promised: SharedBallot?, from start: UInt64)
+    private func expireOnce(_ target: ObjectLocation, promised: SharedBallot?, from start: UInt64)
         async throws(ClusterError) -> ExpireChange.Outcome
     {
         let (id, clock) = (self.metadata.newVersion(), self.lifecycleClock)

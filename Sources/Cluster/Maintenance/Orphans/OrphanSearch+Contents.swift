@@ -43,7 +43,7 @@ extension OrphanSearch {
                 try await self.exists(version, at: key)
             else { continue }
             missing += 1
-            self.logMissing(manifest, version, key)
+            self.logMissing(manifest, version: version, key: key)
             let reference = ManifestReference(
                 manifest: manifest,
                 owner: .version(key, version.id),
@@ -52,7 +52,7 @@ extension OrphanSearch {
             )
             _ = try await self.manifests.addReference(reference)
             if record.archive != nil, try await self.exists(version, at: key) {
-                try await self.manifests.confirm(manifest, [reference.owner])
+                try await self.manifests.confirm(manifest, owners: [reference.owner])
             }
         }
         if record.archive != nil || record.versions.count > self.settings.compaction.versions {
@@ -61,7 +61,7 @@ extension OrphanSearch {
         return missing
     }
 
-    private func logMissing(_ manifest: ManifestID, _ version: Version, _ key: RegisterKey) {
+    private func logMissing(_ manifest: ManifestID, version: Version, key: RegisterKey) {
         guard let suppressed = self.missingLimiter.admit() else { return }
         self.logger.warning(
             "an object had no reference to its content, which is added again: please report a bug",

@@ -89,9 +89,9 @@ extension OrphanSearch {
     /// - Returns: nil if no bug is injected.
     func uncertainFence(
         _ now: RegisterState,
-        _ reference: Reference,
-        _ key: RegisterKey,
-        _ generation: UInt64
+        reference: Reference,
+        key: RegisterKey,
+        generation: UInt64
     ) async throws(RegisterError) -> RegisterState? {
         let bugs = self.settings.injectedBugs
         if self.trustsPlainRead(about: reference) {

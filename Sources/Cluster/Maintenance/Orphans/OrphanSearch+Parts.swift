@@ -1,4 +1,3 @@
-import Content
 import Logging
 import MetadataClient
 import ObjectStore
@@ -28,7 +27,7 @@ extension OrphanSearch {
         }
         for (upload, found) in due.sorted(by: { $0.key < $1.key }) {
             let isCleared = await self.logger.attempt("check upload \(upload)") {
-                try await self.clearIfClosed(upload, of: found.manifest, found.key)
+                try await self.clearIfClosed(upload, of: found.manifest, key: found.key)
             }
             switch isCleared {
             case true?:
@@ -46,14 +45,14 @@ extension OrphanSearch {
     private func clearIfClosed(
         _ upload: UploadID,
         of manifest: ManifestID,
-        _ key: RegisterKey
+        key: RegisterKey
     ) async throws(ClusterError) -> Bool {
         // A part is stored only after its upload was seen open: if that is absent now, it is
         // closed.
         let state = try await self.metadata.completed(key.register(of: upload))
         // As long as it is garbage, garbage collection removes its parts.
         guard state.body == nil else { return false }
-        try await self.uploads.clear(upload, of: manifest, key)
+        try await self.uploads.clear(upload, of: manifest, key: key)
         return true
     }
 }

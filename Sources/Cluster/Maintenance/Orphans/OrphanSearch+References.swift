@@ -107,7 +107,7 @@ extension OrphanSearch {
             }
         }
         if !needed.isEmpty {
-            try await self.manifests.confirm(manifest, needed)
+            try await self.manifests.confirm(manifest, owners: needed)
             summary.confirmed += needed.count
         }
         return summary
@@ -134,14 +134,14 @@ extension OrphanSearch {
         case .version(let key, _), .upload(let key, _):
             await self.environment.failpoint(.checkReference)
             let now = try await self.chosenState(of: key)
-            if self.names(now, manifest, reference.owner) { return .needed }
+            if self.names(now, manifest: manifest, owner: reference.owner) { return .needed }
             if sparingInFlight, await self.isInFlight(reference, of: manifest) {
                 return .undecided
             }
             // What was read may change at any ballot up to the reference's ceiling. A value
             // committed above it is evidence (rule R4).
-            let fence = try await self.fence(against: now, reference, key)
-            if self.names(fence, manifest, reference.owner) { return .needed }
+            let fence = try await self.fence(against: now, reference: reference, key: key)
+            if self.names(fence, manifest: manifest, owner: reference.owner) { return .needed }
             // One confirmed since it was read may belong to an archived version (rule V14).
             var sparesConfirmed: Bool {
                 #if INJECTED_BUGS
@@ -175,8 +175,8 @@ extension OrphanSearch {
     /// Whether a record names the manifest under the owner's version or upload.
     private func names(
         _ state: RegisterState,
-        _ manifest: ManifestID,
-        _ owner: ReferenceOwner
+        manifest: ManifestID,
+        owner: ReferenceOwner
     ) -> Bool {
         guard let entry = owner.entry?.entry else { return true }
         #if INJECTED_BUGS
@@ -254,13 +254,18 @@ extension OrphanSearch {
     /// A value committed at a ballot above a reference's ceiling.
     private func fence(
         against now: RegisterState,
-        _ reference: Reference,
-        _ key: RegisterKey
+        reference: Reference,
+        key: RegisterKey
     ) async throws(ClusterError) -> RegisterState {
         try await self.withClusterErrors {
             try await self.metadata.completing(key) { generation throws(RegisterError) in
                 #if INJECTED_BUGS
-                if let fence = try await self.uncertainFence(now, reference, key, generation) {
+                if let fence = try await self.uncertainFence(
+                    now,
+                    reference: reference,
+                    key: key,
+                    generation: generation
+                ) {
                     return fence
                 }
                 #endif

@@ -1,9 +1,6 @@
 import Logging
-import Manifests
 import MetadataClient
 import PeerProtocol
-import Placement
-import Register
 package import Runtime
 import StoreModel
 

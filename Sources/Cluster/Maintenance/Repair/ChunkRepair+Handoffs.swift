@@ -1,5 +1,4 @@
 import ChunkClient
-import Content
 import Logging
 import Manifests
 import MetadataClient
@@ -29,8 +28,8 @@ extension ChunkRepair {
             // During a layout change the old replicas keep their chunks.
             guard !layout.isJoint else { return }
             for chunk in chunks where !Task.isCancelled {
-                guard self.mayBeHandoff(chunk, layout) else { continue }
-                await self.returnHandoff(chunk, layout, into: &summary)
+                guard self.mayBeHandoff(chunk, by: layout) else { continue }
+                await self.returnHandoff(chunk, by: layout, into: &summary)
             }
             after = chunks.count < Limit.chunkNames ? nil : chunks.last
         } while after != nil && !Task.isCancelled
@@ -45,7 +44,7 @@ extension ChunkRepair {
     /// False if the local node is certainly a primary replica of the chunk.
     ///
     /// Reads no manifest, whose storage class says how many primary replicas there are.
-    private func mayBeHandoff(_ chunk: ChunkName, _ layout: Layout) -> Bool {
+    private func mayBeHandoff(_ chunk: ChunkName, by layout: Layout) -> Bool {
         let replicas = layout.replicaSet(of: chunk.partition)
         guard let place = replicas.firstIndex(of: self.local.id) else { return true }
         if place < StorageClass.reducedRedundancy.replicas { return false }
@@ -55,7 +54,7 @@ extension ChunkRepair {
 
     private func returnHandoff(
         _ chunk: ChunkName,
-        _ layout: Layout,
+        by layout: Layout,
         into summary: inout RepairSummary
     ) async {
         let state = await self.logger.attempt("read manifest \(chunk.manifest)") {

@@ -1,7 +1,6 @@
 #if INJECTED_BUGS
 
 import ChunkClient
-import Manifests
 import MetadataClient
 import PeerProtocol
 import Runtime

@@ -83,7 +83,7 @@ extension ChunkRepair {
                 Pull(chunk: entry.chunk, isShort: entry.isShort, node: $0, sources: sources)
             }
         }
-        let deleted = await self.execute(pulls, &replicas, into: &summary)
+        let deleted = await self.execute(pulls, replicas: &replicas, into: &summary)
         return batch.entries.compactMap { entry in
             let count = replicas[entry.chunk] ?? 0
             guard count < entry.primaryReplicas.count, !deleted.contains(entry.chunk.manifest)
@@ -158,7 +158,7 @@ extension ChunkRepair {
     /// - Returns: the manifests that are deleted by now.
     private func execute(
         _ pulls: [Pull],
-        _ replicas: inout [ChunkName: Int],
+        replicas: inout [ChunkName: Int],
         into summary: inout RepairSummary
     ) async -> Set<ManifestID> {
         var deleted: Set<ManifestID> = []

@@ -1,7 +1,4 @@
-import ChunkClient
 import Logging
-import Manifests
-import MetadataClient
 import PeerProtocol
 import Runtime
 

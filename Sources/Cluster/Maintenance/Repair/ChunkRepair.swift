@@ -2,8 +2,6 @@ package import ChunkClient
 import Logging
 import Manifests
 import MetadataClient
-import PeerProtocol
-import Placement
 package import Runtime
 package import StoreModel
 
@@ -55,7 +53,7 @@ package final class ChunkRepair: MaintenancePart {
         await self.runRound(up: await self.metadata.nodesUp())
     }
 
-    private func runRound(up: Set<NodeID>) async -> RepairSummary {
+    func runRound(up: Set<NodeID>) async -> RepairSummary {
         self.state.update {
             ($0.repair.isRunning, $0.repair.partitions, $0.repair.bytes) = (true, 0, 0)
         }

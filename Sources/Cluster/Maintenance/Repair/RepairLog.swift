@@ -44,12 +44,15 @@ struct RepairLog {
             guard !up.contains(node) else {
                 guard let outage = self.outages.removeValue(forKey: node) else { continue }
                 let seconds = now.elapsed(since: outage.start).components.seconds
-                self.logOutage("node responds again", ["node.name": name, "seconds": "\(seconds)"])
+                self.logOutage(
+                    "node responds again",
+                    fields: ["node.name": name, "seconds": "\(seconds)"]
+                )
                 continue
             }
             guard let outage = self.outages[node] else {
                 self.outages[node] = Outage(start: now)
-                self.logOutage("node does not respond", ["node.name": name])
+                self.logOutage("node does not respond", fields: ["node.name": name])
                 continue
             }
             guard !outage.isWarned, now.elapsed(since: outage.start) >= Self.outageMax else {
@@ -63,7 +66,7 @@ struct RepairLog {
         }
     }
 
-    private func logOutage(_ message: Logger.Message, _ fields: [String: String]) {
+    private func logOutage(_ message: Logger.Message, fields: [String: String]) {
         guard let suppressed = self.outageLimiter.admit() else { return }
         var metadata = fields.mapValues { Logger.MetadataValue.string($0) }
         if suppressed > 0 { metadata["suppressed"] = "\(suppressed)" }

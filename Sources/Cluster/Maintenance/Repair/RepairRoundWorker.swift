@@ -1,6 +1,5 @@
 import ChunkClient
 import MetadataClient
-import Placement
 import Runtime
 
 /// Probes the other nodes, and runs a repair round whenever ``RepairSchedule`` finds a reason.

@@ -1,6 +1,4 @@
-import ChunkClient
 import MetadataClient
-import PeerProtocol
 import Runtime
 import StoreModel
 import Synchronization

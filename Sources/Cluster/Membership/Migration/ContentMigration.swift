@@ -37,7 +37,7 @@ extension Membership {
         )
         let isRead =
             if let known = progress.underReplicated {
-                await self.migrateAgain(known, &pass)
+                await self.migrateAgain(known, into: &pass)
             } else {
                 await self.migrateAll(&pass)
             }
@@ -85,13 +85,13 @@ extension Membership {
     /// Migrates chunks that were under-replicated at the end of the last pass.
     private func migrateAgain(
         _ chunks: [UnderReplicatedChunk],
-        _ pass: inout ContentPass
+        into pass: inout ContentPass
     ) async -> Bool {
         for chunk in chunks {
             guard !Task.isCancelled, self.metadata.layouts.epoch == pass.joint.epoch else {
                 return false
             }
-            await self.migrate(chunk.chunk, as: chunk.storageClass, &pass)
+            await self.migrate(chunk.chunk, as: chunk.storageClass, into: &pass)
         }
         await self.migrateBatch(&pass)
         return true
@@ -125,7 +125,7 @@ extension Membership {
             }
             let isShort = RepairBatch.isShort(record)
             for chunk in record.chunks(of: manifest) {
-                await self.migrate(chunk, as: record.storageClass, isShort: isShort, &pass)
+                await self.migrate(chunk, as: record.storageClass, isShort: isShort, into: &pass)
             }
         case .part:
             // Chunks that only an attempt before the chosen one lists may have been deleted.
@@ -173,7 +173,7 @@ extension Membership {
             // The list begins after the lowest name.
             if await self.hasIntactCopy(of: first, node) { names.insert(first) }
         }
-        for chunk in names.sorted() { await self.migrate(chunk, as: .standard, &pass) }
+        for chunk in names.sorted() { await self.migrate(chunk, as: .standard, into: &pass) }
         return true
     }
 
@@ -191,7 +191,7 @@ extension Membership {
         guard let storageClass = pass.upload?.storageClass else { return true }
         for run in part.segments where run.manifest == part.manifest {
             for index in 0..<run.count {
-                await self.migrate(run.chunk(index), as: storageClass, &pass)
+                await self.migrate(run.chunk(index), as: storageClass, into: &pass)
             }
         }
         return true
@@ -207,7 +207,7 @@ extension Membership {
         _ chunk: ChunkName,
         as storageClass: StorageClass,
         isShort: Bool = false,
-        _ pass: inout ContentPass
+        into pass: inout ContentPass
     ) async {
         pass.batch.add(
             chunk,

@@ -1,4 +1,3 @@
-import Logging
 import Maintenance
 import PeerProtocol
 import StoreModel

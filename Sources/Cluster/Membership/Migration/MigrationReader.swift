@@ -53,7 +53,7 @@ struct MigrationReader {
         for index in keys.indices {
             // Skips kinds of rows that only newer versions know.
             guard let key = try? RegisterKey(row: keys[index]) else { continue }
-            switch self.step(key, rows.map { $0[index] }) {
+            switch self.step(key, rows: rows.map { $0[index] }) {
             case .nothing: break
             case .recommit: batch.recommits.append(key)
             case .install(let ballot, let isChosen):
@@ -111,7 +111,7 @@ struct MigrationReader {
         }
     }
 
-    private func step(_ key: RegisterKey, _ rows: [ReplicaRow]) -> MigrationStep {
+    private func step(_ key: RegisterKey, rows: [ReplicaRow]) -> MigrationStep {
         #if INJECTED_BUGS
         if self.migration.settings.injects(.migrationIgnoresPromises) {
             return MigrationStep(ignoringPromisesOf: rows)

@@ -18,7 +18,7 @@ extension PartitionMigration {
             background: self.environment.background,
             request: { node -> [Int]? in
                 let behind = batch.rows.indices.filter { !batch.replicas[$0].contains(node) }
-                return await self.install(behind, of: batch, task.partition, on: node)
+                return await self.install(behind, of: batch, partition: task.partition, on: node)
             },
             enough: { _ in false }
         )
@@ -40,7 +40,7 @@ extension PartitionMigration {
     private func install(
         _ rows: [Int],
         of batch: MigrationBatch,
-        _ partition: PartitionID,
+        partition: PartitionID,
         on node: NodeID
     ) async -> [Int] {
         var installed: [Int] = []

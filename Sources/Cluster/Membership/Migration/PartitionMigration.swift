@@ -125,7 +125,7 @@ final class PartitionMigration: Sendable {
         guard task.targets.count >= task.majority else { return false }
         let floors = try await self.floors(of: task)
         #if INJECTED_BUGS
-        if let isDone = try await self.installEarly(task, floors) { return isDone }
+        if let isDone = try await self.installEarly(task, floors: floors) { return isDone }
         #endif
         var reader = MigrationReader(task, self, floors: floors)
         while let batch = try await reader.next() {

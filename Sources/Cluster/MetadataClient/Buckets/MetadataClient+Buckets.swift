@@ -1,7 +1,5 @@
 import Content
 package import ObjectStore
-import PeerProtocol
-import Register
 import Runtime
 package import StoreModel
 
@@ -18,13 +16,13 @@ extension MetadataClient {
         let began = self.environment.time.now
         let state = try await self.read(.bucket(name))
         guard let body = state.body else {
-            self.buckets.remember(name, nil, since: began)
+            self.buckets.remember(name, record: nil, since: began)
             throw ClusterError(.bucketNotFound)
         }
         do throws(RecordError) {
             var record = try BucketRecord(decoding: body)
             if record.state == .deleting { record.generation &-= 1 }
-            self.buckets.remember(name, record, since: began)
+            self.buckets.remember(name, record: record, since: began)
             return record
         } catch { throw ClusterError(.internalError, cause: error) }
     }

@@ -79,7 +79,7 @@ final class PreparedBallotCache: Sendable {
     /// Shares a ballot that was prepared ahead; nil if that failed.
     func endPrepare(
         _ key: RegisterKey,
-        _ prepared: PreparedBallot?,
+        prepared: PreparedBallot?,
         at now: MonotonicInstant
     ) -> SharedBallot? {
         let ballot = prepared.map { SharedBallot($0) }

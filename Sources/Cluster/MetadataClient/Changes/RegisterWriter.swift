@@ -55,7 +55,7 @@ package final class RegisterWriter: Sendable {
         if self.queue.isBusy(key) || self.contended.contains(key, at: now) { return nil }
         guard self.ballots.beginPrepare(key, at: now) else { return nil }
         let prepared = await self.proposer.prepareOnce(key)
-        return self.ballots.endPrepare(key, prepared, at: self.now)
+        return self.ballots.endPrepare(key, prepared: prepared, at: self.now)
     }
 
     /// Changes one register: see ``RegisterProposer``.

@@ -1,4 +1,3 @@
-import Content
 package import StoreModel
 import Synchronization
 

@@ -55,9 +55,9 @@ package struct ChangeForwarder: Sendable {
     ///   may have an effect.
     func forward<Change: ForwardableChange>(
         _ key: RegisterKey,
-        _ change: Change,
+        change: Change,
         as kind: ChangeRequest.Kind,
-        _ terms: WriteTerms
+        terms: WriteTerms
     ) async throws(RegisterError) -> Change.Outcome? {
         let bytes = change.encoded
         guard let node = self.affinityNode(of: key), bytes.count <= ChangeRequest.changeBytesMax
@@ -82,19 +82,19 @@ package struct ChangeForwarder: Sendable {
         request.ceiling = terms.reference?.ceiling
         switch try await self.send(request, to: node, within: left) {
         case .done(let outcome)?:
-            self.instruments.forwarded(key, to: node, .done)
+            self.instruments.forwarded(key, to: node, result: .done)
             do throws(RecordError) { return try Change.Outcome(decoding: outcome) } catch {
                 // The node has executed the change, with an outcome that this one cannot read.
                 throw .unknownOutcome
             }
         case .refused?, nil:
-            self.instruments.forwarded(key, to: node, .refused)
+            self.instruments.forwarded(key, to: node, result: .refused)
             return nil
         case .failed(let error)?:
-            self.instruments.forwarded(key, to: node, .failed)
+            self.instruments.forwarded(key, to: node, result: .failed)
             throw error
         case .begun?:
-            self.instruments.forwarded(key, to: node, .unknown)
+            self.instruments.forwarded(key, to: node, result: .unknown)
             throw .unknownOutcome
         }
     }
@@ -124,7 +124,7 @@ package struct ChangeForwarder: Sendable {
             case .network(.unreachable), .network(.overloaded): return nil
             default:
                 self.instruments.failed(request.key, on: node, error)
-                self.instruments.forwarded(request.key, to: node, .unknown)
+                self.instruments.forwarded(request.key, to: node, result: .unknown)
                 throw .unknownOutcome
             }
         }

@@ -30,7 +30,7 @@ extension Listing {
     ///   otherwise.
     func decide(
         _ round: ListingRound,
-        _ scan: ScanRequest,
+        scan: ScanRequest,
         into gathered: inout Gathered,
         until deadline: MonotonicInstant
     ) async throws(ClusterError) -> [UInt8]? {
@@ -48,7 +48,14 @@ extension Listing {
                 index += 1
             }
             let keys = first..<index
-            switch try await self.find(group, among: keys, of: round, scan, &reads, deadline) {
+            switch try await self.find(
+                group,
+                among: keys,
+                of: round,
+                scan: scan,
+                reads: &reads,
+                deadline: deadline
+            ) {
             case .exists:
                 gathered.append(.commonPrefix(group))
                 gathered.decidedGroup = group
@@ -65,9 +72,9 @@ extension Listing {
         _ group: [UInt8],
         among keys: Range<Int>,
         of round: ListingRound,
-        _ scan: ScanRequest,
-        _ reads: inout RegisterReads,
-        _ deadline: MonotonicInstant
+        scan: ScanRequest,
+        reads: inout RegisterReads,
+        deadline: MonotonicInstant
     ) async throws(ClusterError) -> Finding {
         for index in keys {
             let record = try await self.record(index, of: round, &reads, ahead: 1)
@@ -75,7 +82,11 @@ extension Listing {
             // A node skips the rest of a group after the first live row.
             if round.mayExist(index) {
                 let key = Self.bytes(round.key(index))
-                return try await self.search(scan.subject.below(group), behind: key, deadline)
+                return try await self.search(
+                    scan.subject.below(group),
+                    behind: key,
+                    deadline: deadline
+                )
             }
         }
         return .noneSoFar
@@ -85,7 +96,7 @@ extension Listing {
     private func search(
         _ group: ScanRequest.Subject,
         behind start: [UInt8],
-        _ deadline: MonotonicInstant
+        deadline: MonotonicInstant
     ) async throws(ClusterError) -> Finding {
         var (after, rows) = (start, Self.searchRows)
         repeat {
@@ -128,7 +139,7 @@ extension Listing {
         }
         if let record = reads.records[index] { return record }
         let undecided = self.undecided(from: index, of: round, ahead: ahead)
-        try await self.readRegisters(undecided, of: round, &reads)
+        try await self.readRegisters(undecided, of: round, reads: &reads)
         return reads.records[index] ?? nil
     }
 
@@ -162,7 +173,7 @@ extension Listing {
     private func readRegisters(
         _ keys: [Int],
         of round: ListingRound,
-        _ reads: inout RegisterReads
+        reads: inout RegisterReads
     ) async throws(ClusterError) {
         let replies = await gather(
             from: keys,

@@ -109,7 +109,7 @@ package struct Listing: Sendable {
         for number in 1...Self.roundsMax {
             let scan = ScanRequest(subject, after: after, limit: rows)
             let round = try await self.round(scan)
-            let stop = try await self.decide(round, scan, into: &gathered, until: deadline)
+            let stop = try await self.decide(round, scan: scan, into: &gathered, until: deadline)
             if gathered.left <= 0 { break }
             guard let next = stop ?? round.horizon else { return (gathered.entries, nil) }
             after = gathered.start(behind: next, scan)

@@ -61,7 +61,8 @@ struct ListingRound {
         keys.reserveCapacity(places.count / max(1, answers.count) + 1)
         var start = 0
         for index in places.indices.dropFirst()
-        where Self.key(places[index], answers) != Self.key(places[start], answers) {
+        where Self.key(places[index], answers: answers) != Self.key(places[start], answers: answers)
+        {
             keys.append(start..<index)
             start = index
         }
@@ -95,7 +96,7 @@ struct ListingRound {
         return places
     }
 
-    private static func key(_ place: Place, _ answers: [Answer]) -> RegisterKey {
+    private static func key(_ place: Place, answers: [Answer]) -> RegisterKey {
         answers[place.answer].rows[place.row].key
     }
 
@@ -128,7 +129,7 @@ struct ListingRound {
 
     /// The key with this index in ``keys``.
     func key(_ index: Int) -> RegisterKey {
-        Self.key(self.places[self.keys[index].lowerBound], self.answers)
+        Self.key(self.places[self.keys[index].lowerBound], answers: self.answers)
     }
 
     /// All rows of the key.

@@ -101,7 +101,7 @@ extension MetadataClient {
         while true {
             do {
                 let change = RenameAwareChange(make(retries.bucket))
-                var outcome = try await self.forwardIfContended(change, as: kind, retries)
+                var outcome = try await self.forwardIfContended(change, as: kind, retries: retries)
                 if outcome == nil {
                     retries.propose(
                         within: self.timeLeft(retries),
@@ -125,7 +125,7 @@ extension MetadataClient {
     private func forwardIfContended<Change: ForwardableChange>(
         _ change: Change,
         as kind: ChangeRequest.Kind,
-        _ retries: ChangeRetries
+        retries: ChangeRetries
     ) async throws(RegisterError) -> Change.Outcome? {
         let (key, now) = (retries.location.key, self.environment.time.now)
         let contended = self.writer.contended
@@ -136,7 +136,7 @@ extension MetadataClient {
         contended.insert(key, at: now)
         var terms = retries.terms
         terms.deadline = self.timeLeft(retries)
-        let outcome = try await self.forwarder.forward(key, change, as: kind, terms)
+        let outcome = try await self.forwarder.forward(key, change: change, as: kind, terms: terms)
         if outcome != nil { contended.insert(key, at: self.environment.time.now) }
         return outcome
     }

@@ -1,4 +1,3 @@
-import Content
 package import ObjectStore
 package import Register
 package import StoreModel
@@ -11,7 +10,7 @@ extension MetadataClient {
     package func record(_ target: ObjectLocation) async throws(ClusterError) -> ObjectRecord {
         let record = try await self.recordWithPendingRename(target)
         guard let incoming = record.incoming else { return record }
-        return try await self.resolve(record, incoming, target)
+        return try await self.resolve(record, incoming: incoming, target: target)
     }
 
     /// The record of an object's register, as a quorum has it.

@@ -1,5 +1,4 @@
 package import ObjectStore
-import PeerProtocol
 package import Register
 package import StoreModel
 
@@ -17,8 +16,8 @@ extension MetadataClient {
     /// - Throws: `quorumUnavailable`, or the error of `visit`.
     package func forEachPart(
         of upload: UploadID,
-        _ key: RegisterKey,
-        _ bucket: BucketRecord?,
+        key: RegisterKey,
+        bucket: BucketRecord?,
         visit: (PartNumber, PartRecord) throws(ClusterError) -> Void
     ) async throws(ClusterError) {
         var after: PartNumber?
@@ -49,7 +48,9 @@ extension MetadataClient {
         // The object joins at most the two runs at the ends of each part with their neighbours.
         var runsLeft = Limit.segmentRuns + 2 * wanted.count
         var parts: [PartNumber: PartRecord] = [:]
-        try await self.forEachPart(of: upload, key, bucket) { number, part throws(ClusterError) in
+        try await self.forEachPart(of: upload, key: key, bucket: bucket) {
+            number,
+            part throws(ClusterError) in
             guard wanted.contains(number) else { return }
             runsLeft -= part.segments.count
             guard runsLeft >= 0 else { throw ClusterError(.tooFragmented) }
@@ -73,7 +74,7 @@ extension MetadataClient {
         guard case .object(let id, let object) = key else { return ([], nil) }
         let listing = self.listing(in: key.partition) {
             part throws(ClusterError) in
-            try await self.part(part, bucket)
+            try await self.part(part, bucket: bucket)
         }
         let page = try await listing.entries(
             .parts(id, upload),
@@ -94,7 +95,7 @@ extension MetadataClient {
     /// The record of one part whose replicas disagree.
     private func part(
         _ part: RegisterKey,
-        _ bucket: BucketRecord?
+        bucket: BucketRecord?
     ) async throws(ClusterError) -> [UInt8]? {
         if let bucket {
             return try await self.read(part, generation: bucket.generation).body

@@ -1,6 +1,5 @@
 import Content
 package import ObjectStore
-import Register
 import Runtime
 package import StoreModel
 
@@ -43,7 +42,7 @@ extension MetadataClient {
             let source = RegisterKey.object(bucket, incoming.source)
             let isCommitted = try await self.changeDespiteFence(
                 source,
-                decide,
+                change: decide,
                 generation: generation
             )
             await self.environment.failpoint(.rename)
@@ -54,14 +53,14 @@ extension MetadataClient {
             let target = RegisterKey.object(bucket, target)
             try await self.arrive(arrive, at: target, generation: generation)
             let forget = ForgetRenameChange(arrival)
-            try await self.changeDespiteFence(key, forget, generation: generation)
+            try await self.changeDespiteFence(key, change: forget, generation: generation)
         }
     }
 
     private func arrive(_ change: ApplyRenameChange, at key: RegisterKey, generation: UInt64)
         async throws(ClusterError)
     {
-        switch try await self.changeDespiteFence(key, change, generation: generation) {
+        switch try await self.changeDespiteFence(key, change: change, generation: generation) {
         case .done: return
         case .refused(let refusal): throw ClusterError(refusal)
         }
@@ -72,7 +71,7 @@ extension MetadataClient {
     /// The version has moved if the source's record says so. Otherwise the target is read again: if
     /// the rename is still pending there, the version had not moved, because the source forgets a
     /// rename only after the target has applied it.
-    func resolve(_ record: ObjectRecord, _ incoming: IncomingVersion, _ target: ObjectLocation)
+    func resolve(_ record: ObjectRecord, incoming: IncomingVersion, target: ObjectLocation)
         async throws(ClusterError) -> ObjectRecord
     {
         var (record, incoming) = (record, incoming)

@@ -50,7 +50,7 @@ package struct UploadRegisters: Sendable {
                 version: completion.version,
                 ceiling: ballot.ceiling
             )
-            guard try await self.change(id, of: target, .enter(higher)).isApplied else {
+            guard try await self.change(id, of: target, change: .enter(higher)).isApplied else {
                 throw ClusterError(.busy, cause: Preempted())
             }
         }
@@ -70,7 +70,7 @@ package struct UploadRegisters: Sendable {
         let now = self.metadata.ballots.now()
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.abortOfACompletingUpload) {
-            return try await self.change(id, of: target, .close(at: now)).isApplied
+            return try await self.change(id, of: target, change: .close(at: now)).isApplied
         }
         #endif
         return try await self.changeOpen(id, of: target) { isAllowed($0) ? .abort(at: now) : .keep }
@@ -86,7 +86,7 @@ package struct UploadRegisters: Sendable {
         let close = UploadRegisterChange.close(at: self.metadata.ballots.now())
         try await self.metadata.changeDespiteFence(
             key.register(of: id),
-            close,
+            change: close,
             generation: generation
         )
     }
@@ -108,7 +108,7 @@ package struct UploadRegisters: Sendable {
                 return outcome.isApplied
             }
             if other.version == awaited {
-                try await self.decide(other, id, of: target)
+                try await self.decide(other, id: id, of: target)
             } else {
                 // Most completions finish in this time.
                 awaited = other.version
@@ -121,7 +121,7 @@ package struct UploadRegisters: Sendable {
     /// Closes the upload if a completion has added its version; otherwise prevents that (rule U5).
     private func decide(
         _ completion: UploadRecord.Completion,
-        _ id: UploadID,
+        id: UploadID,
         of target: ObjectLocation
     ) async throws(ClusterError) {
         let value = try await self.fence(completion, at: target).value
@@ -129,7 +129,7 @@ package struct UploadRegisters: Sendable {
         _ = try await self.change(
             id,
             of: target,
-            isCompleted ? .close(at: self.metadata.ballots.now()) : .reopen(completion)
+            change: isCompleted ? .close(at: self.metadata.ballots.now()) : .reopen(completion)
         )
     }
 
@@ -154,7 +154,7 @@ package struct UploadRegisters: Sendable {
         }
     }
 
-    private func change(_ id: UploadID, of target: ObjectLocation, _ change: UploadRegisterChange)
+    private func change(_ id: UploadID, of target: ObjectLocation, change: UploadRegisterChange)
         async throws(ClusterError) -> UploadRegisterChange.Outcome
     {
         try await self.metadata.change(target.upload(id), change, WriteTerms())

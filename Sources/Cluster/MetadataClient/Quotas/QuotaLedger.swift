@@ -55,14 +55,14 @@ package final class QuotaLedger: Sendable {
             }
             growth.add(replaced, times: -1)
             total.add(replaced, times: -1)
-            func exceeds(_ count: KeyPath<Amount, Int64>, _ limit: UInt64?) -> Bool {
+            func exceeds(_ count: KeyPath<Amount, Int64>, limit: UInt64?) -> Bool {
                 more[keyPath: count] > 0 && growth[keyPath: count] > 0
                     && total[keyPath: count] > limit ?? .max
             }
             let (bytes, objects) = (self.quota.bytes, self.quota.objects)
-            if exceeds(\.bytes, bytes) { return "\(bytes ?? 0) bytes" }
-            if exceeds(\.objects, objects) { return "\(objects ?? 0) objects" }
-            return exceeds(\.uploads, objects) ? "\(objects ?? 0) open uploads" : nil
+            if exceeds(\.bytes, limit: bytes) { return "\(bytes ?? 0) bytes" }
+            if exceeds(\.objects, limit: objects) { return "\(objects ?? 0) objects" }
+            return exceeds(\.uploads, limit: objects) ? "\(objects ?? 0) open uploads" : nil
         }
     }
 

@@ -129,14 +129,14 @@ final class ReplicaClient: Sendable {
     ) async -> RegisterReply? {
         let key = request.key
         do throws(PeerCallError) {
-            let reply = try await self.call(node, request, after: first)
+            let reply = try await self.call(node, request: request, after: first)
             guard case .detachedListMissing = reply, request.short != nil else {
                 return self.received(reply, to: request, from: node)
             }
             self.health.heard(node)
             self.detachedLists.remove(key)
             let whole = ReplicaRequest(request.whole, about: key, under: request.epoch)
-            return self.received(try await self.call(node, whole), to: whole, from: node)
+            return self.received(try await self.call(node, request: whole), to: whole, from: node)
         } catch {
             self.instruments.failed(key, on: node, error)
             return nil
@@ -145,7 +145,7 @@ final class ReplicaClient: Sendable {
 
     private func call(
         _ node: NodeID,
-        _ request: ReplicaRequest,
+        request: ReplicaRequest,
         after first: CallResult? = nil
     ) async throws(PeerCallError) -> RegisterReply {
         if node == self.own {

@@ -67,7 +67,7 @@ package struct CompactionPlan: Sendable {
         guard !versions.isEmpty, self.purges || !surplus.isEmpty else { return nil }
 
         self.moved = Array(fresh)
-        let pages = Self.pages(of: self.moved) + self.rewrite(self.base, &read)
+        let pages = Self.pages(of: self.moved) + self.rewrite(self.base, read: &read)
         self.pages = Self.indexed(pages, by: thresholds.pages)
         assert(self.moved.allSatisfy { !$0.isNull }, "The null version stays.")
         assert(
@@ -78,8 +78,7 @@ package struct CompactionPlan: Sendable {
     }
 
     /// Copy on write: the pages that replace these, of the same height.
-    private mutating func rewrite(_ pages: [PageReference], _ read: inout PageSet) -> [PlannedPage]
-    {
+    private mutating func rewrite(_ pages: [PageReference], read: inout PageSet) -> [PlannedPage] {
         var planned: [PlannedPage] = []
         for page in pages where !self.masks.covers(page.sequences) {
             let returned = self.returned.filter { page.sequences.contains($0.sequence) }
@@ -100,7 +99,7 @@ package struct CompactionPlan: Sendable {
                 self.moved += returned
                 planned += Self.pages(of: (kept + returned).sorted { $0.sequence > $1.sequence })
             case .pages(let old)?:
-                let below = self.rewrite(old, &read)
+                let below = self.rewrite(old, read: &read)
                 planned += stride(from: 0, to: below.count, by: Limit.pageEntries).map {
                     .index(Array(below[$0...].prefix(Limit.pageEntries)))
                 }

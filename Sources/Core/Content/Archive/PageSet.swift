@@ -55,7 +55,7 @@ package struct PageSet: Sendable {
         let recent = record.versions.filter { range.contains($0.sequence) }
         let hidden = Set(recent.map(\.sequence))
         let ahead = order == .newestFirst ? hidden.count { $0 > root.highestArchived } : 0
-        let archived = self.search(root, order, limit: limit - ahead) {
+        let archived = self.search(root, order: order, limit: limit - ahead) {
             $0.sequences.overlaps(range)
         } selecting: {
             range.contains($0.sequence) && !hidden.contains($0.sequence)
@@ -107,7 +107,7 @@ package struct PageSet: Sendable {
     /// the next one needs.
     private mutating func search(
         _ root: ArchiveRoot,
-        _ order: Order = .newestFirst,
+        order: Order = .newestFirst,
         limit: Int,
         entering enters: (PageReference) -> Bool,
         selecting selects: (Version) -> Bool

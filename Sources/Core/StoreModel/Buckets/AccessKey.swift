@@ -151,9 +151,7 @@ package struct AccessKeysRecord: Hashable, Sendable, BinaryRecord {
     package init(from reader: inout ByteReader) throws(RecordError) {
         let version: UInt8 = try reader.read()
         guard version == 1 else { throw .unsupportedVersion(version) }
-        self.keys = try reader.readList(limit: Limit.accessKeys) {
-            reader throws(RecordError) in try AccessKey(from: &reader)
-        }
+        self.keys = try reader.readList(limit: Limit.accessKeys, AccessKey.init(from:))
         guard Self.areOrdered(self.keys) else { throw .invalid("order of access keys") }
     }
 

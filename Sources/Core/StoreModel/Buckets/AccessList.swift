@@ -7,14 +7,6 @@ package enum Permission: UInt8, CaseIterable, Hashable, Sendable, BinaryRecord {
     /// Write the access list.
     case writeAccess = 4
     case fullControl = 5
-
-    package init(from reader: inout ByteReader) throws(RecordError) {
-        let tag: UInt8 = try reader.read()
-        guard let permission = Self(rawValue: tag) else { throw .unknownTag(tag) }
-        self = permission
-    }
-
-    package func encode(into writer: inout ByteWriter) { writer.write(self.rawValue) }
 }
 
 /// The grantee of a permission.
@@ -109,9 +101,7 @@ package struct AccessList: Hashable, Sendable, BinaryRecord {
     package init(from reader: inout ByteReader) throws(RecordError) {
         self.owner = try reader.readString(limit: Self.ownerBytes)
         self.isOwnerLimited = try reader.readBool()
-        self.grants = try reader.readList(limit: Limit.grants) {
-            reader throws(RecordError) in try Grant(from: &reader)
-        }
+        self.grants = try reader.readList(limit: Limit.grants, Grant.init(from:))
     }
 
     package func encode(into writer: inout ByteWriter) {

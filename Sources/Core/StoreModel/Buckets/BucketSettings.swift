@@ -81,9 +81,10 @@ package struct BucketSettings: Hashable, Sendable, BinaryRecord {
         guard let versioning = Versioning(rawValue: tag) else { throw .unknownTag(tag) }
         self.versioning = versioning
         self.access = try AccessList(from: &reader)
-        self.documents = try reader.readList(limit: BucketDocument.Kind.allCases.count) {
-            reader throws(RecordError) in try BucketDocument(from: &reader)
-        }
+        self.documents = try reader.readList(
+            limit: BucketDocument.Kind.allCases.count,
+            BucketDocument.init(from:)
+        )
         guard Self.areOrdered(self.documents) else { throw .invalid("order of documents") }
     }
 

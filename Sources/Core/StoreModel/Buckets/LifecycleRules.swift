@@ -23,9 +23,7 @@ package struct LifecycleRules: Hashable, Sendable, BinaryRecord {
         let version: UInt8 = try reader.read()
         guard version == 1 else { throw .unsupportedVersion(version) }
         self.variesByStorageClass = try reader.readBool()
-        self.rules = try reader.readList(limit: Limit.lifecycleRules) {
-            reader throws(RecordError) in try LifecycleRule(from: &reader)
-        }
+        self.rules = try reader.readList(limit: Limit.lifecycleRules, LifecycleRule.init(from:))
         guard Set(self.rules.map(\.id)).count == self.rules.count else {
             throw .invalid("ids of lifecycle rules")
         }
@@ -101,12 +99,8 @@ package struct LifecycleRule: Hashable, Sendable, BinaryRecord {
         guard flags < 2 else { throw .unknownTag(flags) }
         self.isEnabled = flags == 1
         self.filter = try LifecycleFilter(from: &reader)
-        self.expiration = try reader.readOptional {
-            reader throws(RecordError) in try Expiration(from: &reader)
-        }
-        self.noncurrent = try reader.readOptional {
-            reader throws(RecordError) in try Noncurrent(from: &reader)
-        }
+        self.expiration = try reader.readOptional(Expiration.init(from:))
+        self.noncurrent = try reader.readOptional(Noncurrent.init(from:))
         self.abortDays = try reader.readOptional {
             reader throws(RecordError) in try reader.read()
         }
@@ -203,9 +197,7 @@ package struct LifecycleFilter: Hashable, Sendable, BinaryRecord {
         self.prefix = try reader.readOptional {
             reader throws(RecordError) in try reader.readString(limit: Limit.keyBytes)
         }
-        self.tags = try reader.readList(limit: Limit.objectTags) {
-            reader throws(RecordError) in try Tag(from: &reader)
-        }
+        self.tags = try reader.readList(limit: Limit.objectTags, Tag.init(from:))
         self.sizeAbove = try reader.readOptional {
             reader throws(RecordError) in try reader.read()
         }

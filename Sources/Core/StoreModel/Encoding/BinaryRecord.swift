@@ -4,6 +4,17 @@ package protocol BinaryRecord: Sendable {
     func encode(into writer: inout ByteWriter)
 }
 
+extension BinaryRecord where Self: RawRepresentable, RawValue == UInt8 {
+    /// Reads the one byte of an enumeration.
+    package init(from reader: inout ByteReader) throws(RecordError) {
+        let tag: UInt8 = try reader.read()
+        guard let value = Self(rawValue: tag) else { throw .unknownTag(tag) }
+        self = value
+    }
+
+    package func encode(into writer: inout ByteWriter) { writer.write(self.rawValue) }
+}
+
 extension BinaryRecord {
     package var encoded: [UInt8] {
         var writer = ByteWriter()

@@ -155,12 +155,8 @@ package struct ManifestRecord: Hashable, Sendable, BinaryRecord {
         self.storageClass = try StorageClass(from: &reader)
         self.list = try SegmentList(from: &reader)
         self.parts = version == Self.versionWithParts ? try PartList(from: &reader) : nil
-        self.borrows = try reader.readList(limit: Limit.borrows) {
-            reader throws(RecordError) in try ManifestID(from: &reader)
-        }
-        self.references = try reader.readList(limit: Limit.references) {
-            reader throws(RecordError) in try Reference(from: &reader)
-        }
+        self.borrows = try reader.readList(limit: Limit.borrows, ManifestID.init(from:))
+        self.references = try reader.readList(limit: Limit.references, Reference.init(from:))
         guard self.references.isEmpty == (state == .deleted) else {
             throw .invalid("references and state")
         }

@@ -154,9 +154,7 @@ package struct LayoutRecord: Hashable, Sendable, BinaryRecord {
         let version: UInt8 = try reader.read()
         guard version == Self.version else { throw .unsupportedVersion(version) }
         self.epoch = try reader.read()
-        self.nodes = try reader.readList(limit: Limit.nodes) {
-            reader throws(RecordError) in try LayoutNode(from: &reader)
-        }
+        self.nodes = try reader.readList(limit: Limit.nodes, LayoutNode.init(from:))
         let nodes = self.nodes
         guard !nodes.isEmpty else { throw .invalid("layout without nodes") }
         // A node with two indices would count twice in a majority.
@@ -166,9 +164,7 @@ package struct LayoutRecord: Hashable, Sendable, BinaryRecord {
             try Self.sets(from: &reader, of: nodes, mayHaveLeft: true)
         }
         self.old = old
-        self.entries = try reader.readList(limit: Self.entriesMax) {
-            reader throws(RecordError) in try ReplicaEntry(from: &reader)
-        }
+        self.entries = try reader.readList(limit: Self.entriesMax, ReplicaEntry.init(from:))
         guard old == nil || self.epoch > 1 else { throw .invalid("joint layout without old sets") }
         try self.checkEntries()
     }

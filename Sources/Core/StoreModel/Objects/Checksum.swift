@@ -13,14 +13,6 @@ package struct Checksum: Hashable, Sendable, BinaryRecord {
         case xxhash64 = 8
         case xxhash3 = 9
         case xxhash128 = 10
-
-        package init(from reader: inout ByteReader) throws(RecordError) {
-            let tag: UInt8 = try reader.read()
-            guard let algorithm = Self(rawValue: tag) else { throw .unknownTag(tag) }
-            self = algorithm
-        }
-
-        package func encode(into writer: inout ByteWriter) { writer.write(self.rawValue) }
     }
 
     /// Longest value, in bytes.

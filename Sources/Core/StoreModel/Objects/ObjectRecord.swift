@@ -115,14 +115,10 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
                 throw .invalid("last sequence number")
             }
         } else {
-            versions = try reader.readList(limit: Limit.versions) {
-                reader throws(RecordError) in try Version(from: &reader)
-            }
+            versions = try reader.readList(limit: Limit.versions, Version.init(from:))
         }
         guard versions.count(where: \.isNull) <= 1 else { throw .invalid("null versions") }
-        let garbage = try reader.readList(limit: Limit.garbage) {
-            reader throws(RecordError) in try Garbage(from: &reader)
-        }
+        let garbage = try reader.readList(limit: Limit.garbage, Garbage.init(from:))
         self.init(
             versions: versions,
             garbage: garbage,

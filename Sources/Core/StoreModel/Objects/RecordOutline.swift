@@ -38,7 +38,6 @@ package struct RecordOutline: Sendable {
         usage.markers = entries &- all.count
         return usage
     }
-
 }
 
 extension Version {

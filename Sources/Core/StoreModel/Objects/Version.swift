@@ -16,9 +16,7 @@ package enum VersionContent: Hashable, Sendable, BinaryRecord {
             self = .inline(try reader.readBytes(limit: Limit.inlineBytes))
         case 2:
             let manifest = try ManifestID(from: &reader)
-            let segments = try reader.readList(limit: Limit.inlineRuns) {
-                reader throws(RecordError) in try SegmentRun(from: &reader)
-            }
+            let segments = try reader.readList(limit: Limit.inlineRuns, SegmentRun.init(from:))
             self = .manifest(
                 manifest,
                 segments: segments,
@@ -146,20 +144,12 @@ package struct Version: Hashable, Sendable, BinaryRecord {
         let storageClass = try StorageClass(from: &reader)
         let modified = try HybridTime(from: &reader)
         let metadata = try ObjectMetadata(from: &reader)
-        let checksums = try reader.readList(limit: Limit.checksums) {
-            reader throws(RecordError) in try Checksum(from: &reader)
-        }
+        let checksums = try reader.readList(limit: Limit.checksums, Checksum.init(from:))
         let content = try VersionContent(from: &reader)
-        let upload = try reader.readOptional {
-            reader throws(RecordError) in try UploadID(from: &reader)
-        }
-        let parts = try reader.readList(limit: Limit.partSizes) {
-            reader throws(RecordError) in try PartRun(from: &reader)
-        }
+        let upload = try reader.readOptional(UploadID.init(from:))
+        let parts = try reader.readList(limit: Limit.partSizes, PartRun.init(from:))
         guard parts.isEmpty || parts.bytes == size else { throw .invalid("sizes of parts") }
-        let tags = try reader.readList(limit: Limit.objectTags) {
-            reader throws(RecordError) in try Tag(from: &reader)
-        }
+        let tags = try reader.readList(limit: Limit.objectTags, Tag.init(from:))
         let access = try AccessList(from: &reader)
         let isMarker = flags & 2 != 0
         guard !isMarker || content == .inline([]) else {

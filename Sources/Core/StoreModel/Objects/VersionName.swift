@@ -56,9 +56,7 @@ package struct VersionList: Hashable, Sendable, BinaryRecord {
     }
 
     package init(from reader: inout ByteReader) throws(RecordError) {
-        self.versions = try reader.readList(limit: Limit.versions) {
-            reader throws(RecordError) in try Version(from: &reader)
-        }
+        self.versions = try reader.readList(limit: Limit.versions, Version.init(from:))
         guard !self.versions.isEmpty else { throw .invalid("empty list of versions") }
         self.hasArchive = reader.left > 0
         if self.hasArchive, try !reader.readBool() { throw .trailingBytes(1) }

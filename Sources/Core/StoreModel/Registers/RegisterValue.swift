@@ -63,9 +63,7 @@ package struct RegisterValue: Hashable, Sendable, BinaryRecord {
         guard flags < 8, flags & 1 == 0 || flags == 1 else { throw .unknownTag(flags) }
         let changeNumber: UInt64 = try reader.read()
         guard changeNumber <= Self.highestChange else { throw .invalid("change number") }
-        let operations = try reader.readList(limit: Limit.recentOperations) {
-            reader throws(RecordError) in try OperationID(from: &reader)
-        }
+        let operations = try reader.readList(limit: Limit.recentOperations, OperationID.init(from:))
         let body = try reader.readBytes(limit: Limit.registerValueBytes)
         guard flags & 1 == 0 || body.isEmpty else { throw .invalid("tombstone with a body") }
         let list = flags & 4 == 4 ? try DetachedListName(from: &reader) : nil

@@ -87,18 +87,10 @@ package struct PartRecord: Hashable, Sendable, BinaryRecord {
         self.size = try reader.read()
         guard self.size <= Limit.partBytesMax else { throw .invalid("size of a part") }
         self.modified = try HybridTime(from: &reader)
-        self.checksums = try reader.readList(limit: Limit.checksums) {
-            reader throws(RecordError) in try Checksum(from: &reader)
-        }
-        self.segments = try reader.readList(limit: Limit.partRuns) {
-            reader throws(RecordError) in try SegmentRun(from: &reader)
-        }
-        self.source = try reader.readOptional {
-            reader throws(RecordError) in try ManifestID(from: &reader)
-        }
-        self.borrowed = try reader.readList(limit: Limit.partBorrows) {
-            reader throws(RecordError) in try ManifestID(from: &reader)
-        }
+        self.checksums = try reader.readList(limit: Limit.checksums, Checksum.init(from:))
+        self.segments = try reader.readList(limit: Limit.partRuns, SegmentRun.init(from:))
+        self.source = try reader.readOptional(ManifestID.init(from:))
+        self.borrowed = try reader.readList(limit: Limit.partBorrows, ManifestID.init(from:))
         if let range = try reader.readOptional(SourceRange.init(from:)) {
             guard range.fits(self.segments, size: self.size) else { throw .invalid("source range") }
             self.range = range

@@ -32,9 +32,7 @@ package struct SourceRange: Hashable, Sendable, BinaryRecord {
         self.objectBytes = try reader.read()
         self.offset = try reader.read()
         self.skippedBytes = try reader.read()
-        self.checksum = try reader.readOptional {
-            reader throws(RecordError) in try Checksum(from: &reader)
-        }
+        self.checksum = try reader.readOptional(Checksum.init(from:))
     }
 
     package func encode(into writer: inout ByteWriter) {

@@ -83,9 +83,7 @@ package struct Upload: Hashable, Sendable, BinaryRecord {
         self.checksum = flags & 1 != 0 ? try ChecksumKind(from: &reader) : nil
         self.idempotencyKey = flags & 2 != 0 ? try IdempotencyKey(from: &reader) : nil
         self.metadata = try ObjectMetadata(from: &reader)
-        self.tags = try reader.readList(limit: Limit.objectTags) {
-            reader throws(RecordError) in try Tag(from: &reader)
-        }
+        self.tags = try reader.readList(limit: Limit.objectTags, Tag.init(from:))
         self.access = try AccessList(from: &reader)
     }
 

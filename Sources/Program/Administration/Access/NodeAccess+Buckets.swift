@@ -24,7 +24,7 @@ extension NodeAccess {
     }
 
     func bucket(_ name: String) async throws(AdminError) -> BucketReport {
-        let bucket = try await self.summary(of: try Self.bucketName(name, .unknown))
+        let bucket = try await self.summary(of: try Self.bucketName(name, kind: .unknown))
         let roster = try await self.roster()
         var report = BucketReport(bucket, roster)
         report.grants = Self.grants(of: bucket, roster)
@@ -33,7 +33,7 @@ extension NodeAccess {
     }
 
     func createBucket(_ request: BucketRequest) async throws(AdminError) -> BucketReport {
-        let name = try Self.bucketName(request.name, .invalid)
+        let name = try Self.bucketName(request.name, kind: .invalid)
         var owner = ""
         if let key = request.owner {
             let found = try await self.roster().key(key)
@@ -47,7 +47,7 @@ extension NodeAccess {
     }
 
     func deleteBucket(_ name: String) async throws(AdminError) {
-        let name = try Self.bucketName(name, .unknown)
+        let name = try Self.bucketName(name, kind: .unknown)
         try await self.mapErrors { () throws(ClusterError) in
             try await self.store.deleteBucket(name)
         }
@@ -58,7 +58,7 @@ extension NodeAccess {
         guard !permissions.isEmpty else {
             throw AdminError(.invalid, "no permission given (valid: read, write, owner)")
         }
-        let name = try Self.bucketName(change.bucket, .unknown)
+        let name = try Self.bucketName(change.bucket, kind: .unknown)
         let key = try await self.roster().key(change.key)
         guard key.source != .root else {
             throw AdminError(.invalid, "\(key.id) is the root key, which has all permissions")
@@ -95,7 +95,7 @@ extension NodeAccess {
 
     static func bucketName(
         _ text: String,
-        _ kind: AdminError.Kind
+        kind: AdminError.Kind
     ) throws(AdminError) -> BucketName {
         guard let name = BucketName(text) else {
             throw AdminError(kind, "invalid bucket name: \(text)")

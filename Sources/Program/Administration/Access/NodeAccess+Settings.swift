@@ -30,12 +30,12 @@ extension NodeAccess {
             else {
                 throw AdminError(.invalid, "invalid settings of the bucket \(bucket.name)")
             }
-            return (try Self.bucketName(bucket.name, .invalid), settings)
+            return (try Self.bucketName(bucket.name, kind: .invalid), settings)
         }
         for key in keys { try await self.restore(key) }
         for (name, settings) in buckets {
             try await self.mapErrors { () throws(ClusterError) in
-                try await self.restore(name, settings)
+                try await self.restore(name, settings: settings)
             }
         }
         for quota in document.quotas { try await self.set(quota, isUserKnown: true) }
@@ -61,8 +61,7 @@ extension NodeAccess {
         )
     }
 
-    private func restore(_ name: BucketName, _ settings: BucketSettings) async throws(ClusterError)
-    {
+    private func restore(_ name: BucketName, settings: BucketSettings) async throws(ClusterError) {
         do throws(ClusterError) {
             return try await self.store.restoreBucket(name, settings: settings)
         } catch {

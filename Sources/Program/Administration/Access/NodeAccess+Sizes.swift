@@ -78,7 +78,7 @@ extension NodeAccess {
         }
         let subject: QuotaSubject
         switch (quota.bucket, quota.user) {
-        case (let name?, nil): subject = .bucket(try Self.bucketName(name, .invalid))
+        case (let name?, nil): subject = .bucket(try Self.bucketName(name, kind: .invalid))
         case (nil, let id?) where isUserKnown && (id.isEmpty || KeyUser.isID(id)):
             subject = .user(id)
         case (nil, let name?): subject = .user(try await self.roster().recordID(ofUser: name))

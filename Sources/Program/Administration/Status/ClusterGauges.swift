@@ -1,7 +1,6 @@
 import AdminAPI
 import Coordinator
 import FoundationEssentials
-import Logging
 import Maintenance
 import MetadataClient
 import Placement
@@ -44,15 +43,15 @@ struct ClusterGauges: Worker {
         return .after(Self.interval)
     }
 
-    private func setGauge(_ name: String, _ value: Double?) {
+    private func setGauge(_ name: String, value: Double?) {
         self.registry.replaceGauge(name, by: value.map { [([], $0)] } ?? [])
     }
 
     private func record(_ status: NodeStatus) {
-        self.setGauge("ready", status.notReady == nil ? 1 : 0)
+        self.setGauge("ready", value: status.notReady == nil ? 1 : 0)
         self.setGauge(
             "disk_full_in_seconds",
-            status.fullAt.map { max(0, $0 - Date().timeIntervalSince1970) }
+            value: status.fullAt.map { max(0, $0 - Date().timeIntervalSince1970) }
         )
         func tasks(_ value: (TaskReport) -> Double?) -> [(
             labels: [(String, String)], value: Double
@@ -75,10 +74,10 @@ struct ClusterGauges: Worker {
         guard let layout = admin.node.layouts.layout else { return }
         let up = await admin.coordinator.metadata.nodesUp().intersection(layout.members)
         let tolerance = FaultTolerance(of: layout, up: up)
-        self.setGauge("cluster_nodes_up", Double(up.count))
-        self.setGauge("cluster_tolerated_failures", Double(tolerance.nodes))
-        self.setGauge("cluster_partitions_degraded", Double(tolerance.degradedPartitions))
-        self.setGauge("layout_changing", layout.isJoint ? 1 : 0)
+        self.setGauge("cluster_nodes_up", value: Double(up.count))
+        self.setGauge("cluster_tolerated_failures", value: Double(tolerance.nodes))
+        self.setGauge("cluster_partitions_degraded", value: Double(tolerance.degradedPartitions))
+        self.setGauge("layout_changing", value: layout.isJoint ? 1 : 0)
         self.registry.replaceGauge(
             "cluster_zone_tolerated",
             by: tolerance.zones.map { ([("zone", $0.name)], $0.isTolerated ? 1 : 0) }
@@ -106,7 +105,7 @@ struct ClusterGauges: Worker {
             "usage_bytes",
             by: series { [$0.bytes, $0.oldBytes, $0.uploadBytes] }
         )
-        self.setGauge("usage_saved_bytes", sizes.map { Double($0.savedBytes) })
+        self.setGauge("usage_saved_bytes", value: sizes.map { Double($0.savedBytes) })
         let ratios = accounts.compactMap { account in
             account.usedRatio.map { (labels: account.labels, value: $0) }
         }

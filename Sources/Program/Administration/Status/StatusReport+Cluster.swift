@@ -24,7 +24,7 @@ extension StatusReport {
         .map { Node($1, replies[$0.id] ?? nil) }.sorted { $0.layout.name < $1.layout.name }
         let tasks = self.nodes.flatMap { $0.status?.tasks ?? [] }
         self.tasks =
-            (Self.migration(of: layout, tasks, replies).map { [$0] } ?? [])
+            (Self.migration(of: layout, tasks: tasks, replies: replies).map { [$0] } ?? [])
             + tasks.filter { !$0.isMigration }
         self.usage = sizes.map { UsageReport($0.total) }
         self.savedBytes = sizes?.savedBytes
@@ -53,8 +53,8 @@ extension StatusReport {
     /// The most advanced of the nodes that execute the layout change.
     private static func migration(
         of layout: Layout,
-        _ tasks: [TaskReport],
-        _ replies: [NodeID: NodeStatus?]
+        tasks: [TaskReport],
+        replies: [NodeID: NodeStatus?]
     ) -> TaskReport? {
         guard layout.isJoint else { return nil }
         func rank(_ task: TaskReport) -> Double {

@@ -101,7 +101,7 @@ extension AdminOptions {
             valid: [200, 201, 202, 204]
         )
         if let none = NoBody() as? Response, status == 204 { return (none, true) }
-        guard let response = try? JSONDecoder().decode(Response.self, from: Data(text.utf8)) else {
+        guard let response = try? AdminJSON.decode(Response.self, from: Data(text.utf8)) else {
             throw Failure("unexpected response from \(self.admin): is it an admin port?")
         }
         return (response, status != 202)
@@ -127,8 +127,9 @@ extension AdminOptions {
     }
 
     private static func encode(_ value: some Encodable) throws -> String {
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-        return String(decoding: try encoder.encode(value), as: UTF8.self)
+        return String(
+            decoding: try AdminJSON.encode(value, as: [.withoutEscapingSlashes]),
+            as: UTF8.self
+        )
     }
 }

@@ -2,7 +2,6 @@ import AdminAPI
 import Administration
 import ArgumentParser
 import Configuration
-import NIOHTTP1
 
 /// Administration of the buckets of all users.
 struct BucketCommand: AsyncParsableCommand {

@@ -3,7 +3,6 @@ import Administration
 import ArgumentParser
 import Configuration
 import FoundationEssentials
-import NIOHTTP1
 
 /// Monitors the copies that nodes coordinate.
 struct CopyCommand: AsyncParsableCommand {

@@ -3,7 +3,6 @@ import Administration
 import ArgumentParser
 import Configuration
 import FoundationEssentials
-import NIOHTTP1
 
 /// Administration of access keys and of their grants.
 struct KeyCommand: AsyncParsableCommand {

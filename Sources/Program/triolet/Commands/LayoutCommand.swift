@@ -235,6 +235,5 @@ enum LayoutText {
                     node.zone, node.address,
                 ]
             }
-
     }
 }

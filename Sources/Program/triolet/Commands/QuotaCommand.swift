@@ -2,7 +2,6 @@ import AdminAPI
 import Administration
 import ArgumentParser
 import Configuration
-import NIOHTTP1
 
 /// Sizes and quotas of buckets and users.
 struct QuotaCommand: AsyncParsableCommand {

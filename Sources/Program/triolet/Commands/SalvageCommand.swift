@@ -5,7 +5,6 @@ import FoundationEssentials
 import Platform
 import Runtime
 import S3Client
-import S3Protocol
 import Salvage
 import StoreModel
 

@@ -2,7 +2,6 @@ import AdminAPI
 import Administration
 import ArgumentParser
 import Configuration
-import NIOHTTP1
 
 struct SecretCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -3,7 +3,6 @@ import Administration
 import ArgumentParser
 import Configuration
 import FoundationEssentials
-import NIOHTTP1
 
 struct SettingsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -71,7 +70,6 @@ struct SettingsCommand: AsyncParsableCommand {
                 part.buckets = Array(document.buckets[start...].prefix(Self.bucketsMax))
                 try await self.port.send(part, to: Endpoints.importSettings)
             }
-
         }
     }
 }
@@ -81,17 +79,24 @@ extension SettingsDocument {
         guard let data = FileManager.default.contents(atPath: path) else {
             throw Failure("cannot read \(path)", .usage)
         }
-        guard let document = try? JSONDecoder().decode(Self.self, from: data) else {
+        guard let document = try? AdminJSON.decode(Self.self, from: data) else {
             throw Failure("\(path) is no file of: triolet settings export", .usage)
         }
         self = document
     }
 
     func write(to path: String) throws {
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
         do {
-            try SecretFile.create(path, String(decoding: try encoder.encode(self), as: UTF8.self))
+            try SecretFile.create(
+                path,
+                String(
+                    decoding: try AdminJSON.encode(
+                        self,
+                        as: [.prettyPrinted, .withoutEscapingSlashes]
+                    ),
+                    as: UTF8.self
+                )
+            )
         } catch { throw Failure("\(error)") }
     }
 }

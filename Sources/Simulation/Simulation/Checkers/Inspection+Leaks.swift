@@ -4,7 +4,6 @@ import ObjectStore
 import PeerProtocol
 import Register
 import Runtime
-import SimulatedRuntime
 import StorageNode
 import StoreModel
 

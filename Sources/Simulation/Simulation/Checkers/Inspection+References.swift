@@ -4,7 +4,6 @@ import ObjectStore
 import PeerProtocol
 import Placement
 import Register
-import SimulatedRuntime
 import StorageNode
 import StoreModel
 

@@ -2,7 +2,6 @@ import Content
 import PeerProtocol
 import Placement
 import Register
-import SimulatedRuntime
 import StorageNode
 import StoreModel
 

@@ -1,4 +1,3 @@
-import Coordinator
 import ObjectStore
 import SimulatedRuntime
 import StoreModel

@@ -1,4 +1,3 @@
-import Coordinator
 import NIOCore
 import ObjectStore
 import Runtime

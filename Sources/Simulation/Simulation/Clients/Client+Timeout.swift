@@ -1,7 +1,5 @@
-import Coordinator
 import ObjectStore
 import SimulatedRuntime
-import StoreModel
 
 /// Clients that disconnect before their copy has finished.
 extension Client {

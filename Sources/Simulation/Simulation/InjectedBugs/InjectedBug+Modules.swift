@@ -1,7 +1,6 @@
 #if INJECTED_BUGS
 
 package import Runtime
-import Coordinator
 package import Register
 
 extension InjectedBug {

@@ -1,5 +1,4 @@
 import Runtime
-import SimulatedRuntime
 
 extension Scenario {
     /// Mostly renames within one pair of keys, many of them pending when other operations start.

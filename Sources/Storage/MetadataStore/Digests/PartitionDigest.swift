@@ -35,8 +35,8 @@ struct PartitionDigest: Sendable {
             self.ended[key] = after
             return
         }
-        self.toggle(key, before)
-        self.toggle(key, after)
+        self.toggle(key, accepted: before)
+        self.toggle(key, accepted: after)
     }
 
     /// Adds the next page of the index.
@@ -57,13 +57,13 @@ struct PartitionDigest: Sendable {
         var ballots = Dictionary(page, uniquingKeysWith: { first, _ in first })
         ballots.merge(self.ended.filter { isInPage($0.key) }) { _, later in later }
         ballots.merge(inFlight.filter { isInPage($0.key) }) { _, before in before }
-        for (key, ballot) in ballots { self.toggle(key, ballot) }
+        for (key, ballot) in ballots { self.toggle(key, accepted: ballot) }
         if let last { self.counted = last }
         self.isComplete = isLast
         self.ended = self.ended.filter { !self.isCounted($0.key) }
     }
 
-    private mutating func toggle(_ key: [UInt8], _ accepted: Ballot) {
+    private mutating func toggle(_ key: [UInt8], accepted: Ballot) {
         let row = PartitionRow.row(of: key)
         let digest = RowDigest(of: row, accepted: accepted)
         self.ranges[RowDigest.range(of: row)].toggle(digest)

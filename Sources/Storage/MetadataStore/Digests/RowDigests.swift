@@ -1,4 +1,3 @@
-import Register
 import Runtime
 import StoreModel
 import Synchronization

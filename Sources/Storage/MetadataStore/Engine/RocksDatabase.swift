@@ -100,13 +100,15 @@ import Runtime
             throw .failed("no read options")
         }
         defer { unsafe rocksdb_readoptions_destroy(options) }
-        guard let end else { return try unsafe self.iterate(family, from: start, options, visit) }
+        guard let end else {
+            return try unsafe self.iterate(family, from: start, options: options, visit)
+        }
         var failure: EngineError?
         // The bound's memory must outlive the iterator.
         unsafe end.withUnsafeCharacters { end, count in
             unsafe rocksdb_readoptions_set_iterate_upper_bound(options, end, count)
             do throws(EngineError) {
-                try unsafe self.iterate(family, from: start, options, visit)
+                try unsafe self.iterate(family, from: start, options: options, visit)
             } catch {
                 failure = error
             }
@@ -117,7 +119,7 @@ import Runtime
     private func iterate(
         _ family: ColumnFamily,
         from start: [UInt8],
-        _ options: OpaquePointer,
+        options: OpaquePointer,
         _ visit: (RawSpan, RawSpan) -> IterationStep
     ) throws(EngineError) {
         let iterator = unsafe rocksdb_create_iterator_cf(

@@ -35,7 +35,7 @@ package struct NonBlockingAcceptor: Sendable {
                 guard self.store.acts(under: epoch), let row = self.tryRow(rowKey) else {
                     return nil
                 }
-                return self.promiseInMemory(ballot, of: key, row)
+                return self.promiseInMemory(ballot, of: key, stored: row)
             }
         case .accept, .erase, .repair: return nil
         }
@@ -63,7 +63,7 @@ package struct NonBlockingAcceptor: Sendable {
     private func promiseInMemory(
         _ ballot: Ballot,
         of key: RegisterKey,
-        _ stored: AcceptorRow
+        stored: AcceptorRow
     ) -> RegisterReply? {
         var row = self.store.promises.effective(stored, of: key, isChosen: false)
         let reply = row.apply(.prepare(ballot), rules: self.store.rules(for: key))

@@ -19,23 +19,16 @@ import Wire
 enum NodeRow {
     static let identity: [UInt8] = [0x01]
     static let layout: [UInt8] = [0x02]
-    /// The fences are the rows from here to ``fencesEnd``.
     static let fences: [UInt8] = [0x03]
-    static let fencesEnd: [UInt8] = [0x04]
-    /// The floors are the rows from here to ``floorsEnd``.
     static let floors: [UInt8] = [0x04]
-    static let floorsEnd: [UInt8] = [0x05]
     static let ceiling: [UInt8] = [0x05]
-    /// The newest incarnations seen of other nodes: the rows from here to ``startsEnd``.
+    /// The newest incarnations seen of other nodes.
     static let starts: [UInt8] = [0x06]
-    static let startsEnd: [UInt8] = [0x07]
     static let retired: [UInt8] = [0x08]
-    /// Partitions joined without their floors: the rows from here to ``joiningEnd``.
+    /// Partitions joined without their floors.
     static let joining: [UInt8] = [0x09]
-    static let joiningEnd: [UInt8] = [0x0A]
-    /// The newest incarnations of this node: the rows from here to ``ownStartsEnd``.
+    /// The newest incarnations of this node.
     static let ownStarts: [UInt8] = [0x0A]
-    static let ownStartsEnd: [UInt8] = [0x0B]
     static let format: [UInt8] = [0x0B]
     static let checkpoint: [UInt8] = [0x0C]
     /// The end of the metadata store's keys.
@@ -62,11 +55,6 @@ enum NodeRow {
         let subject = try Subject(from: &reader)
         try reader.finish()
         return subject
-    }
-
-    /// The bucket of a fence's key.
-    static func bucket(ofFence key: [UInt8]) throws(RecordError) -> BucketID {
-        try Self.subject(of: key, BucketID.self)
     }
 }
 

@@ -83,9 +83,12 @@ package struct RowSizes: Sendable {
             {
                 return nil
             }
-            old = try await self.store.joined(before, key.row)?.value
+            old = try await self.store.joined(before, key: key.row)?.value
             let sent = detachedList.flatMap { new?.joined($0) }
-            new = if let sent { sent } else { try await self.store.joined(after, key.row)?.value }
+            new =
+                if let sent { sent } else {
+                    try await self.store.joined(after, key: key.row)?.value
+                }
         }
         let change = (before: Usage(of: key, old), after: Usage(of: key, new))
         return change.before == change.after ? nil : change

@@ -205,5 +205,4 @@ struct DeletedKeysTests {
             #expect(entries == 1 && empty > 1)
         }
     }
-
 }

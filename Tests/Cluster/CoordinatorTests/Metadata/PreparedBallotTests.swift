@@ -31,7 +31,7 @@ struct PreparedBallotTests {
     func usedOnce() async {
         let cache = PreparedBallotCache()
         #expect(cache.beginPrepare(Self.key, at: Self.time(0)))
-        let ballot = cache.endPrepare(Self.key, Self.prepared(1), at: Self.time(0))
+        let ballot = cache.endPrepare(Self.key, prepared: Self.prepared(1), at: Self.time(0))
         let other = await cache.takeEarlyBallot(of: Self.key)
         #expect(ballot === other)
         #expect(other?.take() != nil)
@@ -44,10 +44,10 @@ struct PreparedBallotTests {
         let cache = PreparedBallotCache()
         #expect(cache.beginPrepare(Self.key, at: Self.time(0)))
         #expect(!cache.beginPrepare(Self.key, at: Self.time(9)))
-        _ = cache.endPrepare(Self.key, Self.prepared(1), at: Self.time(9))
+        _ = cache.endPrepare(Self.key, prepared: Self.prepared(1), at: Self.time(9))
         #expect(!cache.beginPrepare(Self.key, at: Self.time(11)))
         #expect(cache.beginPrepare(Self.key, at: Self.time(12)))
-        #expect(cache.endPrepare(Self.key, nil, at: Self.time(12)) == nil)
+        #expect(cache.endPrepare(Self.key, prepared: nil, at: Self.time(12)) == nil)
         #expect(cache.beginPrepare(Self.key, at: Self.time(12)), "The last one has failed.")
     }
 

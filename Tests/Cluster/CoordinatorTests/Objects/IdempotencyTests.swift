@@ -228,5 +228,4 @@ struct IdempotencyTests {
             #expect(await cluster[2].maintenance.garbage.collect().erased == 1)
         }
     }
-
 }
