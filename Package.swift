@@ -382,9 +382,9 @@ let program = layer(
             "NodeProcess",
             on: [
                 "AdminAPI", "Administration", "ChunkStore", "Configuration", "Coordinator",
-                "HTTPServer", "Maintenance", "Membership", "MetadataClient", "MetadataStore",
-                "Node", "ObjectStore", "PeerProtocol", "Peering", "Placement", "Platform",
-                "Runtime", "S3Gateway", "S3Protocol", "StorageNode", "StoreModel",
+                "HTTPServer", "MetadataClient", "MetadataStore", "Node", "ObjectStore",
+                "PeerProtocol", "Peering", "Placement", "Platform", "Runtime", "S3Gateway",
+                "S3Protocol", "StorageNode", "StoreModel",
             ],
             using: [nioCore, nioPosix, nioHTTP1, nioSSL, logging, metrics, lifecycle, unixSignals]
         ),
@@ -397,9 +397,9 @@ let program = layer(
             "triolet",
             on: [
                 "AdminAPI", "Administration", "ChunkStore", "Configuration", "Coordinator",
-                "Cryptography", "LoadGenerator", "MetadataStore", "NodeProcess", "ObjectStore",
-                "Platform", "Runtime", "S3Client", "S3Gateway", "S3Protocol", "Salvage",
-                "StorageNode", "StoreModel",
+                "Cryptography", "LoadGenerator", "MetadataStore", "Node", "NodeProcess",
+                "ObjectStore", "Platform", "Runtime", "S3Client", "S3Gateway", "S3Protocol",
+                "Salvage", "StorageNode", "StoreModel",
             ],
             using: [nioCore, nioPosix, nioHTTP1, logging, unixSignals, arguments] + pinned,
             linked: staticRuntime

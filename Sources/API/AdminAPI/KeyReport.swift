@@ -136,7 +136,7 @@ package struct GrantPermissions: Hashable, Sendable, Codable {
         self.owner = owner
     }
 
-    static let all = GrantPermissions(read: true, write: true, owner: true)
+    package static let all = GrantPermissions(read: true, write: true, owner: true)
 
     package var isEmpty: Bool { ![self.read, self.write, self.owner].contains(true) }
 }
@@ -162,4 +162,9 @@ package struct GrantReport: Hashable, Sendable, Codable {
         self.write = write
         self.owner = owner
     }
+}
+
+extension KeyReport.User {
+    /// The name, or the id of a user that does not exist any more.
+    package var shown: String { self.name.isEmpty ? self.id : self.name }
 }

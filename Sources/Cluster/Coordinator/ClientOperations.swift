@@ -1,5 +1,6 @@
 import Maintenance
 import Manifests
+import MetadataClient
 import PeerProtocol
 
 /// The parts of a coordinator that execute client requests, one for each subject.

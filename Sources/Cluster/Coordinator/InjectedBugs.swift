@@ -1,3 +1,5 @@
+import Register
+
 #if INJECTED_BUGS
 
 import Content

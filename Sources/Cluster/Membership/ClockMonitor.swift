@@ -2,6 +2,7 @@ import Logging
 import Maintenance
 import MetadataClient
 import PeerProtocol
+import Placement
 import Runtime
 import StoreModel
 import Synchronization

@@ -47,7 +47,7 @@ final class HandshakeHandler: ChannelInboundHandler, RemovableChannelHandler {
         let bound = NIOLoopBound((self, context), eventLoop: context.eventLoop)
         self.timer = context.eventLoop.scheduleTask(in: TimeAmount(self.timeout)) {
             let (handler, context) = bound.value
-            handler.fail(.timedOut, context)
+            handler.fail(.timedOut, context: context)
         }
         self.send(self.handshake.opening, context: context)
     }

@@ -1,6 +1,7 @@
 package import AdminAPI
+import Configuration
 package import FoundationEssentials
-package import Logging
+import Logging
 package import Runtime
 import StorageNode
 

@@ -1,4 +1,4 @@
-import AdminAPI
+package import AdminAPI
 import Configuration
 import Coordinator
 import Membership

@@ -4,12 +4,13 @@ import Configuration
 import Coordinator
 import Maintenance
 import Membership
+import MetadataClient
 import Metrics
 import Node
 import ObjectStore
 import PeerProtocol
 import Placement
-import Runtime
+package import Runtime
 import StorageNode
 import StoreModel
 
@@ -45,40 +46,35 @@ package struct NodeAdmin: Sendable {
 
     func readiness() async -> NodeReadiness { await self.startup.readiness() }
 
-    func cluster() async -> ClusterReport {
+    /// The nodes of the layout, and whether they reply; this node alone until it has a layout.
+    func nodes() async -> [NodeReport] {
         guard let layout = self.node.layouts.layout else {
-            return ClusterReport(
-                version: ProductVersion.text,
-                node: self.node.settings.name,
-                epoch: 0,
-                nodes: [Self.report(self.node.description, isUp: true)]
-            )
+            return [Self.report(self.node.description, isUp: true)]
         }
-        let record = layout.record
         let up = await self.answering(layout.members)
-        return ClusterReport(
-            version: ProductVersion.text,
-            node: self.node.settings.name,
-            epoch: record.epoch,
-            nodes: record.nodes.filter { !$0.isForgotten }.map {
-                Self.report($0, isUp: up.contains($0.id))
-            }
-        )
+        return layout.record.nodes.filter { !$0.isForgotten }.map {
+            Self.report($0, isUp: up.contains($0.id))
+        }
     }
 
     func refreshMetrics() async {
         for port in self.connections { port.recordMetrics() }
-        // The other gauges are recorded also if the file system does not answer.
-        let space = self.diskSpace()
-        self.gauges.record(
-            epoch: self.node.layouts.epoch,
-            nodes: self.node.layouts.layout?.members.count ?? 0,
-            chunks: self.node.chunkStatistics.chunks,
-            chunkBytes: self.node.chunkStatistics.recordBytes,
-            repairState: self.coordinator.maintenance.repair.status,
-            space: space
-        )
-        if let skew = self.coordinator.membership.clocks.skew { self.gauges.record(skew) }
+        let repair = self.coordinator.maintenance.repair.status
+        self.gauges.repairsWaiting.record(repair.waiting)
+        self.gauges.repairsOldest.record(repair.oldestSeconds)
+        self.gauges.epoch.record(Double(self.node.layouts.epoch))
+        self.gauges.nodes.record(self.node.layouts.layout?.members.count ?? 0)
+        self.gauges.chunks.record(self.node.chunkStatistics.chunks)
+        self.gauges.chunkBytes.record(Double(self.node.chunkStatistics.recordBytes))
+        self.gauges.process.refresh()
+        if let space = self.diskSpace() {
+            self.gauges.diskFree.record(Double(space.freeBytes))
+            self.gauges.diskSize.record(Double(space.sizeBytes))
+        }
+        if let skew = self.coordinator.membership.clocks.skew {
+            self.gauges.clockSkew.record(skew.seconds)
+            self.gauges.clockSpread.record(skew.spreadSeconds)
+        }
     }
 
     func answering(_ nodes: [NodeID]) async -> Set<NodeID> {
@@ -110,45 +106,19 @@ package struct NodeAdmin: Sendable {
 
 /// Gauges that are sampled for each scrape.
 private struct NodeGauges: Sendable {
-    private let epoch = Gauge(label: "ring_epoch")
-    private let nodes = Gauge(label: "cluster_nodes")
-    private let chunks = Gauge(label: "chunks_stored")
-    private let chunkBytes = Gauge(label: "chunks_stored_bytes")
-    private let repairsWaiting = Gauge(label: "chunk_repairs_waiting")
-    private let repairsOldest = Gauge(label: "chunk_repairs_oldest_seconds")
-    private let diskFree = Gauge(label: "disk_free_bytes")
-    private let diskSize = Gauge(label: "disk_size_bytes")
-    private let clockSkew = Gauge(label: "clock_skew_seconds")
-    private let clockSpread = Gauge(label: "clock_spread_seconds")
-    private let process = ProcessMetrics()
+    let epoch = Gauge(label: "ring_epoch")
+    let nodes = Gauge(label: "cluster_nodes")
+    let chunks = Gauge(label: "chunks_stored")
+    let chunkBytes = Gauge(label: "chunks_stored_bytes")
+    let repairsWaiting = Gauge(label: "chunk_repairs_waiting")
+    let repairsOldest = Gauge(label: "chunk_repairs_oldest_seconds")
+    let diskFree = Gauge(label: "disk_free_bytes")
+    let diskSize = Gauge(label: "disk_size_bytes")
+    let clockSkew = Gauge(label: "clock_skew_seconds")
+    let clockSpread = Gauge(label: "clock_spread_seconds")
+    let process = ProcessMetrics()
 
     init() {
         Gauge(label: "build_info", dimensions: [("version", ProductVersion.text)]).record(1)
-    }
-
-    func record(_ skew: ClockSkew) {
-        self.clockSkew.record(skew.seconds)
-        self.clockSpread.record(skew.spreadSeconds)
-    }
-
-    func record(
-        epoch: UInt64,
-        nodes: Int,
-        chunks: Int,
-        chunkBytes: UInt64,
-        repairState: RepairStatus,
-        space: (sizeBytes: UInt64, freeBytes: UInt64)?
-    ) {
-        self.repairsWaiting.record(repairState.waiting)
-        self.repairsOldest.record(repairState.oldestSeconds)
-        self.epoch.record(Double(epoch))
-        self.nodes.record(nodes)
-        self.chunks.record(chunks)
-        self.chunkBytes.record(Double(chunkBytes))
-        if let space {
-            self.diskFree.record(Double(space.freeBytes))
-            self.diskSize.record(Double(space.sizeBytes))
-        }
-        self.process.refresh()
     }
 }

@@ -2,12 +2,12 @@ package import AdminAPI
 package import Configuration
 import Coordinator
 import Logging
-package import Membership
+import Membership
 import MetadataClient
 package import Node
 import ObjectStore
 import Placement
-import Runtime
+package import Runtime
 import StorageNode
 import StoreModel
 import Synchronization
@@ -45,7 +45,7 @@ package final class NodeStartup: Sendable {
             try await self.node.run(
                 seeds: self.configuration.peer.seeds,
                 connector: self.connector,
-                plan: { try LayoutPlan.first(nodes: $0) }
+                plan: LayoutPlan.first(nodes:)
             ) {
                 self.logDifferences()
                 await self.node.coordinator.membership.raiseFormat()
@@ -82,7 +82,9 @@ package final class NodeStartup: Sendable {
                 do throws(ClusterError) {
                     try await self.startup.node.coordinator.createBucket(bucket)
                     self.startup.logger.info("bucket created", metadata: ["bucket": "\(bucket)"])
-                } catch  where error.code == .bucketAlreadyOwned {}
+                } catch {
+                    guard error.code == .bucketAlreadyOwned else { throw error }
+                }
             }
             self.startup.hasBuckets.store(true, ordering: .relaxed)
             return .never

@@ -1,4 +1,4 @@
-import AdminAPI
+package import AdminAPI
 package import Configuration
 import Cryptography
 import FoundationEssentials
@@ -33,8 +33,17 @@ package final class RotatingSecret: Sendable {
 
     /// Where a secret is read from.
     package struct File: Sendable {
-        package let path: String
-        package var read: @Sendable (_ path: String) throws -> Secret = { try SecretFile.read($0) }
+        let path: String
+        let read: @Sendable (_ path: String) throws -> Secret
+
+        package init(
+            path: String,
+            read: @escaping @Sendable (_ path: String) throws -> Secret = {
+                try SecretFile.read($0)
+            }
+        ) {
+            (self.path, self.read) = (path, read)
+        }
     }
 
     package let kind: SecretKind

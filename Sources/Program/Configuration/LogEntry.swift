@@ -1,4 +1,4 @@
-import Logging
+package import Logging
 
 /// A log line before it is written, so that tests can compare it.
 package struct LogEntry: Equatable {

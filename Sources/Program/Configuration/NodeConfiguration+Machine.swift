@@ -8,9 +8,7 @@ extension NodeConfiguration {
         _ environment: [String: String] = ProcessInfo.processInfo.environment,
         file: String = NodeToken.standardFile
     ) throws -> NodeConfiguration? {
-        let file =
-            environment["TRIOLET_CONFIG"]
-            ?? (FileManager.default.fileExists(atPath: file) ? file : nil)
+        let file = NodeToken.settingsFile(environment, else: file)
         guard file != nil || environment["TRIOLET_NODE_DATA"] != nil else { return nil }
         do throws(ConfigurationError) {
             return try self.load(environment: environment, file: file)

@@ -1,13 +1,13 @@
 import ChunkClient
 import ChunkStore
 import Content
-import Coordinator
+package import Coordinator
 import FoundationEssentials
-import HTTPServer
+package import HTTPServer
 import Maintenance
 import MetadataClient
 import MetadataStore
-import StoreModel
+package import StoreModel
 
 /// The validated configuration of a node.
 ///
@@ -64,6 +64,10 @@ package struct NodeConfiguration: Sendable {
     package struct RootKey: Hashable, Sendable {
         package var accessKey: String
         package var secretKey: Secret
+
+        package init(accessKey: String, secretKey: Secret) {
+            (self.accessKey, self.secretKey) = (accessKey, secretKey)
+        }
     }
 
     package struct Log: Hashable, Sendable {

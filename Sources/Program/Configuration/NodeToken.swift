@@ -12,6 +12,11 @@ package struct NodeToken {
     /// Why it cannot be read.
     package private(set) var error: String?
 
+    /// The file of `TRIOLET_CONFIG`, or else `file` if it exists.
+    static func settingsFile(_ environment: [String: String], else file: String) -> String? {
+        environment["TRIOLET_CONFIG"] ?? (FileManager.default.fileExists(atPath: file) ? file : nil)
+    }
+
     /// Reads the environment, then the YAML file of `TRIOLET_CONFIG` or else `file`.
     ///
     /// Finds nothing for the address of another machine, which must not get the token.
@@ -33,12 +38,11 @@ extension SettingReader {
         _ environment: [String: String],
         file: String = NodeToken.standardFile
     ) -> SettingReader {
-        let exists = FileManager.default.fileExists(atPath: file)
-        return SettingReader(
+        SettingReader(
             SettingSources(
                 flags: [],
                 environment: environment,
-                file: environment["TRIOLET_CONFIG"] ?? (exists ? file : nil)
+                file: NodeToken.settingsFile(environment, else: file)
             )
         )
     }

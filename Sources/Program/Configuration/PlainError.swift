@@ -1,6 +1,7 @@
 import Glibc
 import NIOCore
 import NIOPosix
+import Platform
 import S3Client
 
 /// Translates errors of libraries for operators.

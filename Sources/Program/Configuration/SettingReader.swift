@@ -1,3 +1,5 @@
+import Platform
+
 /// Parses given settings into typed values and collects all errors.
 package struct SettingReader {
     private let values: [String: GivenValue]

@@ -12,6 +12,8 @@ struct GivenValue: Hashable, Sendable {
 package struct ConfigurationError: Error, Hashable, Sendable, CustomStringConvertible {
     package let errors: [String]
 
+    package init(errors: [String]) { self.errors = errors }
+
     package var description: String {
         let count = self.errors.count
         return

@@ -1,5 +1,5 @@
 import Cryptography
-import S3Gateway
+package import S3Gateway
 import StoreModel
 
 /// Users besides the root user, with their access keys, from a YAML file.

@@ -1,7 +1,7 @@
 package import Coordinator
 package import Logging
 import Maintenance
-package import Membership
+import Membership
 import MetadataClient
 package import ObjectStore
 package import PeerProtocol

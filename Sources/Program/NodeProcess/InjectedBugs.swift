@@ -1,4 +1,4 @@
-import Configuration
+package import Configuration
 
 #if INJECTED_BUGS
 

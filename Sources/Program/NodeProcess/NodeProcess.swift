@@ -253,7 +253,7 @@ package enum NodeProcess {
 
 extension Result where Failure == any Error {
     /// What `body` returns or throws.
-    init(_ body: () async throws -> Success) async {
+    package init(_ body: () async throws -> Success) async {
         do { self = .success(try await body()) } catch { self = .failure(error) }
     }
 }

@@ -62,11 +62,6 @@ package final class SimulatedEngine: KeyValueEngine {
     /// For tests.
     package var iterationCounts: IterationCounts { self.state.withLock { $0.iterationCounts } }
 
-    /// Rows of all column families.
-    ///
-    /// For tests.
-    package var rowCount: Int { self.state.withLock { $0.rows.count } }
-
     /// The keys of all rows of a family, in order, at once.
     ///
     /// For tests.

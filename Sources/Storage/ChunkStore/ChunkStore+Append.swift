@@ -3,6 +3,7 @@ import NIOCore
 import Runtime
 import StoreModel
 import Synchronization
+import Wire
 
 /// Appending records to the active volume.
 extension ChunkStore {

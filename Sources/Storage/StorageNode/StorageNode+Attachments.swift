@@ -36,7 +36,7 @@ extension StorageNode {
         let reply = try await self.onRows { () async throws(MetadataError) in
             try await AttachedManifests.create(
                 name.manifest,
-                manifest,
+                value: manifest,
                 in: self.rows,
                 by: self.layouts.layout,
                 under: epoch,

@@ -1,5 +1,6 @@
 import MetadataStore
 import PeerProtocol
+import Placement
 import Register
 import StoreModel
 

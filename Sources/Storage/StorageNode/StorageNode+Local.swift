@@ -1,5 +1,6 @@
 import MetadataStore
 package import PeerProtocol
+import Placement
 package import StoreModel
 
 extension StorageNode: LocalStorage {

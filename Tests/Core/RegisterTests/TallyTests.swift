@@ -48,14 +48,14 @@ struct TallyTests {
             let list = replies.enumerated().map { (replica: $0.offset, reply: $0.element) }
             return try #require(PrepareTally(list, of: .of(3)).prepared(ballot(9))).isChosen
         }
-        #expect(try isChosen(same, replies: same))
+        #expect(try isChosen(same, same))
         #expect(try isChosen(older, same, same))
         #expect(
-            try !isChosen(older, replies: same),
+            try !isChosen(older, same),
             "The same value at another ballot does not count."
         )
-        #expect(try !isChosen(none, replies: same))
-        #expect(try isChosen(none, replies: none), "The absence of a row can be chosen, too.")
+        #expect(try !isChosen(none, same))
+        #expect(try isChosen(none, none), "The absence of a row can be chosen, too.")
     }
 
     @Test("A prepare has failed as soon as too few replicas are left for a majority")

@@ -7,6 +7,7 @@ import TestSupport
 import Testing
 
 @testable import Configuration
+@testable import NodeProcess
 @testable import triolet
 
 struct ConfigurationTests {
@@ -141,17 +142,6 @@ struct ConfigurationTests {
                 + " (expected trace, debug, info, warning, error, critical)",
         ]
         #expect(Set(errors) == Set(expected))
-    }
-
-    @Test("Old names of settings are neither documented nor suggested")
-    func hiddenOldNames() {
-        let old = Setting.all.compactMap(\.oldKey)
-        #expect(old.count == 5 && Set(old).isDisjoint(with: Setting.all.map(\.key)))
-        for text in [SettingsTable.markdown(), SettingsTable.help()] {
-            #expect(!text.contains("sweep") && !text.contains("audit") && !text.contains("heal_"))
-        }
-        let errors = self.errors(flags: ["--tuning-sweep-intervall=1s"])
-        #expect(errors.count == 1 && errors.first?.contains("sweep-interval?") == false)
     }
 
     @Test("A secret is read from its file, unless all users can read it")

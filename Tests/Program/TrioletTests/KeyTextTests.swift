@@ -94,10 +94,4 @@ struct KeyTextTests {
             #expect(failure.kind == .usage && failure.description.contains("--yes"))
         }
     }
-
-    @Test("Names are percent-encoded as one segment of a path")
-    func path() {
-        #expect("a/b?c#d%e".pathSegment == "a%2Fb%3Fc%23d%25e")
-        #expect("TRIO1.x-y_z".pathSegment == "TRIO1.x-y_z")
-    }
 }

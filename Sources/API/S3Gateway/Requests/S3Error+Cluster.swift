@@ -127,14 +127,14 @@ extension S3Error {
         case .versionNotFound:
             Self.elements(
                 ("Key", subject.source?.key.description ?? subject.key),
-                subject: ("VersionId", subject.source?.version ?? subject.version)
+                ("VersionId", subject.source?.version ?? subject.version)
             )
         case .versionIsMarker:
-            Self.elements(("Method", subject.method), subject: ("ResourceType", "DeleteMarker"))
+            Self.elements(("Method", subject.method), ("ResourceType", "DeleteMarker"))
         case .uploadNotFound: subject.upload.map { [Element("UploadId", $0)] } ?? []
         case .preconditionFailed: subject.condition.map { [Element("Condition", $0)] } ?? []
         case .uploadConflict:
-            Self.elements(("Condition", subject.condition), subject: ("Key", subject.key))
+            Self.elements(("Condition", subject.condition), ("Key", subject.key))
         default: []
         }
     }

@@ -1,5 +1,6 @@
 import HTTPServer
 import NIOHTTP1
+import ObjectStore
 import S3Protocol
 import StoreModel
 

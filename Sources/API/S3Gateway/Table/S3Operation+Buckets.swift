@@ -3,6 +3,7 @@ import ObjectStore
 import S3Protocol
 import StoreModel
 
+// swift-format-ignore
 /// Operations on buckets, apart from those of ``BucketDocumentType``.
 extension S3Operation {
     static let ofBuckets: [S3Operation] =
@@ -14,160 +15,115 @@ extension S3Operation {
         ] + S3Operation.ofFixedSettings
 
     static let listObjectsV2 = S3Operation(
-        "ListObjectsV2",
-        route: .bucket(.GET, as: .listV2),
+        "ListObjectsV2", route: .bucket(.GET, as: .listV2),
         parameters: [
             "list-type", "prefix", "delimiter", "max-keys", "encoding-type", "continuation-token",
             "start-after", "fetch-owner",
         ],
-        action: "s3:ListBucket",
-        authority: .bucket(.read),
-        effect: .none
+        action: "s3:ListBucket", authority: .bucket(.read), effect: .none
     ) { gateway, request, _ throws(S3Error) in
         try await gateway.buckets.listObjectsV2(request)
     }
 
     static let listObjects = S3Operation(
-        "ListObjects",
-        route: .bucket(.GET),
+        "ListObjects", route: .bucket(.GET),
         parameters: ["prefix", "delimiter", "marker", "max-keys", "encoding-type"],
-        action: "s3:ListBucket",
-        authority: .bucket(.read),
-        effect: .none
+        action: "s3:ListBucket", authority: .bucket(.read), effect: .none
     ) { gateway, request, _ throws(S3Error) in
         try await gateway.buckets.listObjects(request)
     }
 
     static let listObjectVersions = S3Operation(
-        "ListObjectVersions",
-        route: .bucket(.GET, "versions"),
+        "ListObjectVersions", route: .bucket(.GET, "versions"),
         parameters: [
             "prefix", "delimiter", "key-marker", "version-id-marker", "max-keys", "encoding-type",
         ],
-        action: "s3:ListBucketVersions",
-        authority: .bucket(.read),
-        effect: .none
+        action: "s3:ListBucketVersions", authority: .bucket(.read), effect: .none
     ) { gateway, request, _ throws(S3Error) in
         try await gateway.buckets.listObjectVersions(request)
     }
 
     static let listBuckets = S3Operation(
-        "ListBuckets",
-        route: Route(resource: .service, method: .GET),
+        "ListBuckets", route: Route(resource: .service, method: .GET),
         parameters: ["max-buckets", "continuation-token", "prefix", "bucket-region"],
-        action: "s3:ListAllMyBuckets",
-        authority: .authenticatedUsers,
-        effect: .none
+        action: "s3:ListAllMyBuckets", authority: .authenticatedUsers, effect: .none
     ) { gateway, request, _ throws(S3Error) in
         try await gateway.buckets.listBuckets(request)
     }
 
     static let createBucket = S3Operation(
-        "CreateBucket",
-        route: .bucket(.PUT),
-        action: "s3:CreateBucket",
-        authority: .authenticatedUsers,
-        effect: .none
+        "CreateBucket", route: .bucket(.PUT), action: "s3:CreateBucket",
+        authority: .authenticatedUsers, effect: .none
     ) { gateway, request, _ throws(S3Error) in
         try await gateway.buckets.createBucket(request)
     }
 
     static let headBucket = S3Operation(
-        "HeadBucket",
-        route: .bucket(.HEAD),
-        action: "s3:ListBucket",
-        authority: .bucket(.read),
+        "HeadBucket", route: .bucket(.HEAD), action: "s3:ListBucket", authority: .bucket(.read),
         effect: .none
     ) { gateway, request, _ throws(S3Error) in
         try await gateway.buckets.headBucket(request)
     }
 
     static let deleteBucket = S3Operation(
-        "DeleteBucket",
-        route: .bucket(.DELETE),
-        action: "s3:DeleteBucket",
-        authority: .bucketOwner,
+        "DeleteBucket", route: .bucket(.DELETE), action: "s3:DeleteBucket", authority: .bucketOwner,
         effect: .none
     ) { gateway, request, _ throws(S3Error) in
         try await gateway.buckets.deleteBucket(request)
     }
 
     static let getBucketLocation = S3Operation(
-        "GetBucketLocation",
-        route: .bucket(.GET, "location"),
-        action: "s3:GetBucketLocation",
-        authority: .bucket(.read),
-        effect: .none
+        "GetBucketLocation", route: .bucket(.GET, "location"), action: "s3:GetBucketLocation",
+        authority: .bucket(.read), effect: .none
     ) { gateway, request, _ throws(S3Error) in
         try await gateway.buckets.bucketLocation(request)
     }
 
     static let getBucketVersioning = S3Operation(
-        "GetBucketVersioning",
-        route: .bucket(.GET, "versioning"),
-        action: "s3:GetBucketVersioning",
-        authority: .bucketOwner,
-        effect: .none
+        "GetBucketVersioning", route: .bucket(.GET, "versioning"), action: "s3:GetBucketVersioning",
+        authority: .bucketOwner, effect: .none
     ) { gateway, request, _ throws(S3Error) in
         try await gateway.buckets.bucketVersioning(request)
     }
 
     static let putBucketVersioning = S3Operation(
-        "PutBucketVersioning",
-        route: .bucket(.PUT, "versioning"),
-        action: "s3:PutBucketVersioning",
-        authority: .bucketOwner,
-        effect: .none
+        "PutBucketVersioning", route: .bucket(.PUT, "versioning"), action: "s3:PutBucketVersioning",
+        authority: .bucketOwner, effect: .none
     ) { gateway, request, _ throws(S3Error) in
         try await gateway.buckets.setBucketVersioning(request)
     }
 
     static let getBucketAcl = S3Operation(
-        "GetBucketAcl",
-        route: .bucket(.GET, "acl"),
-        action: "s3:GetBucketAcl",
-        authority: .bucket(.readAccess),
-        effect: .none
+        "GetBucketAcl", route: .bucket(.GET, "acl"), action: "s3:GetBucketAcl",
+        authority: .bucket(.readAccess), effect: .none
     ) { gateway, request, _ throws(S3Error) in
         try await gateway.accessControl.accessList(request)
     }
 
     static let putBucketAcl = S3Operation(
-        "PutBucketAcl",
-        route: .bucket(.PUT, "acl"),
-        action: "s3:PutBucketAcl",
-        authority: .bucket(.writeAccess),
-        effect: .none
+        "PutBucketAcl", route: .bucket(.PUT, "acl"), action: "s3:PutBucketAcl",
+        authority: .bucket(.writeAccess), effect: .none
     ) { gateway, request, _ throws(S3Error) in
         try await gateway.accessControl.setAccessList(request)
     }
 
     static let putBucketEncryption = S3Operation(
-        "PutBucketEncryption",
-        route: .bucket(.PUT, "encryption"),
-        action: "s3:PutEncryptionConfiguration",
-        authority: .bucketOwner,
-        effect: .none
+        "PutBucketEncryption", route: .bucket(.PUT, "encryption"),
+        action: "s3:PutEncryptionConfiguration", authority: .bucketOwner, effect: .none
     ) { gateway, request, _ throws(S3Error) in
         try await gateway.buckets.setBucketEncryption(request)
     }
 
     static let deleteBucketEncryption = S3Operation(
-        "DeleteBucketEncryption",
-        route: .bucket(.DELETE, "encryption"),
-        action: "s3:PutEncryptionConfiguration",
-        authority: .bucketOwner,
-        effect: .none
+        "DeleteBucketEncryption", route: .bucket(.DELETE, "encryption"),
+        action: "s3:PutEncryptionConfiguration", authority: .bucketOwner, effect: .none
     ) { gateway, request, _ throws(S3Error) in
         try await gateway.buckets.deleteBucketEncryption(request)
     }
 
     /// The CORS preflight request of a browser.
     static let preflight = S3Operation(
-        "Preflight",
-        route: .bucket(.OPTIONS),
-        action: "s3:Preflight",
-        authority: .allUsers,
+        "Preflight", route: .bucket(.OPTIONS), action: "s3:Preflight", authority: .allUsers,
         effect: .none
     ) { gateway, request, _ throws(S3Error) in
         try await gateway.buckets.preflight(request)

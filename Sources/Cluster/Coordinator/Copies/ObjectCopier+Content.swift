@@ -5,6 +5,7 @@ import MetadataClient
 import NIOCore
 import ObjectStore
 import PeerProtocol
+import Placement
 import Runtime
 import StoreModel
 

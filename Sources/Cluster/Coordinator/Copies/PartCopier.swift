@@ -3,6 +3,7 @@ import Manifests
 import MetadataClient
 import ObjectStore
 import PeerProtocol
+import Placement
 import Runtime
 import StoreModel
 

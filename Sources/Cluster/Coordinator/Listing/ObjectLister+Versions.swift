@@ -1,3 +1,5 @@
+import Content
+import Manifests
 import MetadataClient
 import ObjectStore
 import PeerProtocol

@@ -1,4 +1,5 @@
 import ChunkClient
+import Content
 import Manifests
 import MetadataClient
 import NIOCore

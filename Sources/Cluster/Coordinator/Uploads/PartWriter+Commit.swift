@@ -5,6 +5,7 @@ import Manifests
 import MetadataClient
 import ObjectStore
 import Placement
+import Register
 import Runtime
 import StoreModel
 

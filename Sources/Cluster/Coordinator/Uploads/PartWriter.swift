@@ -3,6 +3,7 @@ import Maintenance
 import Manifests
 import MetadataClient
 import ObjectStore
+import Placement
 import Runtime
 import StoreModel
 

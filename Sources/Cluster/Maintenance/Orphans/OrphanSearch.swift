@@ -1,6 +1,8 @@
 import Logging
+import Manifests
 import MetadataClient
 import PeerProtocol
+import Placement
 package import Runtime
 import StoreModel
 

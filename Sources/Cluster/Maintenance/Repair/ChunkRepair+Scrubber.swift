@@ -1,3 +1,4 @@
+import ChunkClient
 import Logging
 import PeerProtocol
 import Runtime

@@ -2,6 +2,7 @@ package import ChunkClient
 import Logging
 import Manifests
 import MetadataClient
+import PeerProtocol
 package import Runtime
 package import StoreModel
 

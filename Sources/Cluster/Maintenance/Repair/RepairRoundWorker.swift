@@ -1,5 +1,6 @@
 import ChunkClient
 import MetadataClient
+import Placement
 import Runtime
 
 /// Probes the other nodes, and runs a repair round whenever ``RepairSchedule`` finds a reason.

@@ -1,5 +1,7 @@
 import Content
 package import ObjectStore
+import PeerProtocol
+import Register
 import Runtime
 package import StoreModel
 

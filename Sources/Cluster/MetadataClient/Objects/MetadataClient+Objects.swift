@@ -1,3 +1,4 @@
+import Content
 package import ObjectStore
 package import Register
 package import StoreModel

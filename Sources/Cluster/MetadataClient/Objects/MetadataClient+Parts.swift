@@ -1,4 +1,5 @@
 package import ObjectStore
+import PeerProtocol
 package import Register
 package import StoreModel
 

@@ -1,5 +1,6 @@
 import Content
 package import ObjectStore
+import Register
 import Runtime
 package import StoreModel
 

@@ -2,6 +2,7 @@ import Content
 package import ObjectStore
 import PeerProtocol
 import Placement
+import Register
 package import StoreModel
 
 /// Admission of writes that add data: the disks must have room, and the quotas must allow them.

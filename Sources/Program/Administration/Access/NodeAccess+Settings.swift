@@ -4,7 +4,7 @@ import Coordinator
 import FoundationEssentials
 import MetadataClient
 import ObjectStore
-import StoreModel
+package import StoreModel
 
 /// Export and import of keys, buckets and quotas.
 extension NodeAccess {
@@ -82,7 +82,8 @@ extension NodeAccess {
 }
 
 extension SettingsDocument {
-    init(_ keys: [AccessKey], _ buckets: [(BucketName, BucketSettings)], _ quotas: [Quota]) {
+    package init(_ keys: [AccessKey], _ buckets: [(BucketName, BucketSettings)], _ quotas: [Quota])
+    {
         self.init()
         self.keys = keys.map {
             Key(id: $0.id, secret: $0.secret.revealed, name: $0.label, user: KeyReport($0).user)

@@ -30,8 +30,9 @@ package struct Endpoint<Body: Codable & Sendable, Response: Codable & Sendable>:
     private let status: HTTPResponseStatus
     private let handler: @Sendable (Administrator, inout Call) async throws -> Response
 
-    /// `status` is that of a success; a response without a body has 204. The handler throws
-    /// ``AdminError``; any other error gives 500.
+    /// `status` is that of a success; a response without a body has 204.
+    ///
+    /// The handler throws ``AdminError``; any other error gives 500.
     init(
         _ method: HTTPMethod,
         _ path: String,

@@ -1,7 +1,11 @@
 package import AdminAPI
 import NIOHTTP1
+import S3Protocol
 
-/// Access keys, grants, buckets and quotas. A key is named by its id, or by a unique prefix of it.
+// swift-format-ignore
+/// Access keys, grants, buckets and quotas.
+///
+/// A key is named by its id, or by a unique prefix of it.
 extension Endpoints {
     static let ofAccess: [any AnyEndpoint] = [
         Self.keys, Self.createKey, Self.key, Self.deleteKey, Self.grant, Self.revoke, Self.buckets,
@@ -9,39 +13,32 @@ extension Endpoints {
         Self.exportSettings, Self.importSettings,
     ]
 
-    package static let keys = Endpoint<NoBody, KeyList>(.GET, "/v1/keys", access: .token) {
-        admin,
-        _ in
+    package static let keys = Endpoint<NoBody, KeyList>(
+        .GET, "/v1/keys", access: .token
+    ) { admin, _ in
         try await admin.access.keys()
     }
 
     package static let createKey = Endpoint<KeyRequest, NewKey>(
-        .POST,
-        "/v1/keys",
-        access: .token,
-        status: .created
+        .POST, "/v1/keys", access: .token, status: .created
     ) { admin, call in
         try await admin.access.createKey(call.body)
     }
 
-    package static let key = Endpoint<NoBody, KeyReport>(.GET, "/v1/keys/*", access: .token) {
-        admin,
-        call in
+    package static let key = Endpoint<NoBody, KeyReport>(
+        .GET, "/v1/keys/*", access: .token
+    ) { admin, call in
         try await admin.access.key(call.names[0])
     }
 
     package static let deleteKey = Endpoint<NoBody, KeyReport>(
-        .DELETE,
-        "/v1/keys/*",
-        access: .token
+        .DELETE, "/v1/keys/*", access: .token
     ) { admin, call in
         try await admin.access.deleteKey(call.names[0])
     }
 
     package static let grant = Endpoint<GrantPermissions, GrantReport>(
-        .PUT,
-        "/v1/keys/*/grants/*",
-        access: .token
+        .PUT, "/v1/keys/*/grants/*", access: .token
     ) { admin, call in
         try await admin.access.change(
             GrantChange(
@@ -54,9 +51,7 @@ extension Endpoints {
     }
 
     package static let revoke = Endpoint<NoBody, GrantReport>(
-        .DELETE,
-        "/v1/keys/*/grants/*",
-        access: .token
+        .DELETE, "/v1/keys/*/grants/*", access: .token
     ) { admin, call in
         try await admin.access.change(
             GrantChange(
@@ -68,62 +63,52 @@ extension Endpoints {
         )
     }
 
-    package static let buckets = Endpoint<NoBody, BucketList>(.GET, "/v1/buckets", access: .token) {
-        admin,
-        _ in
+    package static let buckets = Endpoint<NoBody, BucketList>(
+        .GET, "/v1/buckets", access: .token
+    ) { admin, _ in
         try await admin.access.buckets()
     }
 
     package static let createBucket = Endpoint<BucketRequest, BucketReport>(
-        .POST,
-        "/v1/buckets",
-        access: .token,
-        status: .created
+        .POST, "/v1/buckets", access: .token, status: .created
     ) { admin, call in
         try await admin.access.createBucket(call.body)
     }
 
     package static let bucket = Endpoint<NoBody, BucketReport>(
-        .GET,
-        "/v1/buckets/*",
-        access: .token
+        .GET, "/v1/buckets/*", access: .token
     ) { admin, call in
         try await admin.access.bucket(call.names[0])
     }
 
     package static let deleteBucket = Endpoint<NoBody, NoBody>(
-        .DELETE,
-        "/v1/buckets/*",
-        access: .token
+        .DELETE, "/v1/buckets/*", access: .token
     ) { admin, call in
         try await admin.access.deleteBucket(call.names[0])
         return NoBody()
     }
 
-    package static let usage = Endpoint<NoBody, AccountList>(.GET, "/v1/usage", access: .token) {
-        admin,
-        _ in
+    package static let usage = Endpoint<NoBody, AccountList>(
+        .GET, "/v1/usage", access: .token
+    ) { admin, _ in
         AccountList(accounts: try await admin.access.sizes().accounts.map(\.report))
     }
 
-    package static let setQuota = Endpoint<QuotaReport, NoBody>(.PUT, "/v1/quotas", access: .token)
-    { admin, call in
+    package static let setQuota = Endpoint<QuotaReport, NoBody>(
+        .PUT, "/v1/quotas", access: .token
+    ) { admin, call in
         try await admin.access.set(call.body)
         return NoBody()
     }
 
     package static let exportSettings = Endpoint<NoBody, SettingsDocument>(
-        .GET,
-        "/v1/settings",
-        access: .token
+        .GET, "/v1/settings", access: .token
     ) { admin, _ in
         try await admin.access.exportSettings()
     }
 
     package static let importSettings = Endpoint<SettingsDocument, NoBody>(
-        .PUT,
-        "/v1/settings",
-        access: .token
+        .PUT, "/v1/settings", access: .token
     ) { admin, call in
         try await admin.access.importSettings(call.body)
         return NoBody()

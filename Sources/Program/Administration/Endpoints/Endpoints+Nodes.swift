@@ -1,6 +1,7 @@
 package import AdminAPI
 import NIOHTTP1
 
+// swift-format-ignore
 /// Copies, repair and scrub: of the node that answers, or of a member that the path names.
 extension Endpoints {
     static let ofNodes: [any AnyEndpoint] =
@@ -13,17 +14,13 @@ extension Endpoints {
         }
 
     package static let copies = Endpoint<NoBody, CopiesReport>(
-        .GET,
-        "/v1/copies",
-        access: .localReads
+        .GET, "/v1/copies", access: .localReads
     ) { admin, _ in
         await admin.local.copies()
     }
 
     package static let copy = Endpoint<NoBody, CopiesReport.Copy>(
-        .GET,
-        "/v1/copies/*",
-        access: .localReads
+        .GET, "/v1/copies/*", access: .localReads
     ) { admin, call in
         let id = call.names[0]
         let found = await admin.local.copies().copies(id)
@@ -39,41 +36,31 @@ extension Endpoints {
     }
 
     package static let copiesOfNode = Endpoint<NoBody, CopiesReport>(
-        .GET,
-        "/v1/nodes/*/copies",
-        access: .localReads
+        .GET, "/v1/nodes/*/copies", access: .localReads
     ) { admin, call in
         try await admin.cluster.copies(of: call.names[0])
     }
 
     package static let repairs = Endpoint<NoBody, RepairReport>(
-        .GET,
-        "/v1/repairs",
-        access: .localReads
+        .GET, "/v1/repairs", access: .localReads
     ) { admin, _ in
         await admin.local.repairs()
     }
 
     package static let repair = Endpoint<NoBody, RepairReport.Repair>(
-        .GET,
-        "/v1/repairs/repair",
-        access: .localReads
+        .GET, "/v1/repairs/repair", access: .localReads
     ) { admin, _ in
         await admin.local.repairs().repair
     }
 
     package static let scrub = Endpoint<NoBody, RepairReport.Scrub>(
-        .GET,
-        "/v1/repairs/scrub",
-        access: .localReads
+        .GET, "/v1/repairs/scrub", access: .localReads
     ) { admin, _ in
         await admin.local.repairs().scrub
     }
 
     package static let repairsOfNode = Endpoint<NoBody, RepairReport>(
-        .GET,
-        "/v1/nodes/*/repairs",
-        access: .localReads
+        .GET, "/v1/nodes/*/repairs", access: .localReads
     ) { admin, call in
         try await admin.cluster.repairs(of: call.names[0], starting: nil)
     }

@@ -54,7 +54,7 @@ extension NodeConfiguration.Log {
     /// Installs ``LineLogHandler`` for all loggers of the process; call it once.
     ///
     /// Lines logged during a request have the field `request_id`, on every node that takes part.
-    func bootstrap(node: String) {
+    package func bootstrap(node: String) {
         let (level, format) = (self.leastLevel, self.lineFormat)
         LoggingSystem.bootstrap(
             { label, provider in

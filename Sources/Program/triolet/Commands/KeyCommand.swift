@@ -177,11 +177,6 @@ extension GrantPermissions {
     }
 }
 
-extension KeyReport.User {
-    /// The name, or the id of a user that does not exist any more.
-    var shown: String { self.name.isEmpty ? self.id : self.name }
-}
-
 /// Text output of access keys.
 enum KeyText {
     static func table(_ keys: [KeyReport]) -> [[String]] {

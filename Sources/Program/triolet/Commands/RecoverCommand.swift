@@ -5,6 +5,7 @@ import Configuration
 import Coordinator
 import FoundationEssentials
 import MetadataStore
+import Node
 import NodeProcess
 import ObjectStore
 import Salvage

@@ -1,6 +1,7 @@
 import ArgumentParser
 import Configuration
 import FoundationEssentials
+import Logging
 import NIOCore
 import NIOPosix
 import NodeProcess

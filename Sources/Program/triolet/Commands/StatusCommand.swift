@@ -5,6 +5,7 @@ import Configuration
 import FoundationEssentials
 import Glibc
 import NIOHTTP1
+import NodeProcess
 
 struct StatusCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -98,7 +99,7 @@ enum StatusText {
         }) {
             lines.append(
                 "space:     \(first.layout.name) is the first to be full,"
-                    + " on \(self.day(first.status?.fullAt ?? 0))"
+                    + " on \(StatusReport.day(first.status?.fullAt ?? 0))"
             )
         }
         lines +=

@@ -1,4 +1,5 @@
 import ArgumentParser
+import Configuration
 
 struct VersionCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

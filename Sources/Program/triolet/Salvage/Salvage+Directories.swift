@@ -3,6 +3,7 @@ import Configuration
 import FoundationEssentials
 import Glibc
 import MetadataStore
+import NodeProcess
 import ObjectStore
 import Platform
 import Runtime

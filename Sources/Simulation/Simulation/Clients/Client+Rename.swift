@@ -1,3 +1,4 @@
+import Coordinator
 import ObjectStore
 import SimulatedRuntime
 import StoreModel

@@ -5,6 +5,7 @@ import SimulatedRuntime
 import StorageNode
 import StoreModel
 import Synchronization
+import Wire
 
 extension FaultInjector {
     /// The machine whose disk faults affect: a single one, so that no chunk loses two replicas.

@@ -1,4 +1,5 @@
 import Coordinator
+import Node
 import Runtime
 import SimulatedRuntime
 import StorageNode

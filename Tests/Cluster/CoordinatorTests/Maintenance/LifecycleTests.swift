@@ -2,6 +2,7 @@ import Content
 import Maintenance
 import MetadataClient
 import NIOCore
+import Node
 import ObjectStore
 import PeerProtocol
 import Placement

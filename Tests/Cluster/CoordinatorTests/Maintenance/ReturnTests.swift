@@ -2,6 +2,7 @@ import ChunkClient
 import ChunkStore
 import Maintenance
 import NIOCore
+import Node
 import Placement
 import Runtime
 import SimulatedRuntime

@@ -157,7 +157,7 @@ struct BrokenRuleTests {
                 key,
                 generation: generation
             )
-            let isBack = try ObjectRecord(state.value).names(manifest, entry: .version(version.id))
+            let isBack = try ObjectRecord(state.value).names(manifest, in: version.id)
             #expect(isBack == !rule.isEmpty)
             cluster.network.restoreLinks()
             #expect(try await !Self.owners(manifest, cluster).contains(reference.owner))

@@ -4,28 +4,6 @@ package enum NodeReadiness: Hashable, Sendable {
     case notReady(String)
 }
 
-/// The cluster from the point of view of one node.
-package struct ClusterReport: Hashable, Sendable {
-    package var version: String
-    /// Name of the reporting node.
-    package var node: String
-    /// 0 before the first layout.
-    package var epoch: UInt64
-    package var nodes: [NodeReport]
-
-    package init(
-        version: String,
-        node: String,
-        epoch: UInt64,
-        nodes: [NodeReport]
-    ) {
-        self.version = version
-        self.node = node
-        self.epoch = epoch
-        self.nodes = nodes
-    }
-}
-
 package struct NodeReport: Hashable, Sendable, Codable {
     package var id: String
     package var name: String
@@ -63,16 +41,23 @@ package struct ClusterSummary: Sendable, Codable {
     let nodes: Int
     let nodesUp: Int
 
-    package init(_ report: ClusterReport, readiness: NodeReadiness) {
-        self.version = report.version
-        self.node = report.node
+    /// `node` is the name of the reporting node, and `epoch` is 0 before the first layout.
+    package init(
+        version: String,
+        node: String,
+        epoch: UInt64,
+        nodes: [NodeReport],
+        readiness: NodeReadiness
+    ) {
+        self.version = version
+        self.node = node
         switch readiness {
         case .ready: (self.ready, self.reason) = (true, nil)
         case .notReady(let reason): (self.ready, self.reason) = (false, reason)
         }
-        self.epoch = report.epoch
+        self.epoch = epoch
         // The layout keeps nodes that have left, with capacity 0.
-        let members = report.nodes.filter { $0.capacityBytes > 0 }
+        let members = nodes.filter { $0.capacityBytes > 0 }
         self.nodes = members.count
         self.nodesUp = members.count(where: \.up)
     }
