@@ -31,7 +31,7 @@ package struct StoredChunk: Hashable, Sendable {
 
     /// Cuts content into blocks, and deflates those that shrink by an eighth or more.
     ///
-    /// Takes up to 50 ms for a chunk of text: run it on `ThreadPool`. Does not copy the content if no
+    /// Takes up to 50 ms for a chunk of text: run it on `ThreadPool`. Copies no content if no
     /// block shrinks.
     ///
     /// - Precondition: 1 to ``Limit/chunkBytes`` readable bytes.

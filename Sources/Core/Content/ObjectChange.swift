@@ -235,7 +235,7 @@ extension ObjectRecord {
 }
 
 extension ObjectRecord {
-    /// Whether the record has the version and it names the manifest, which keeps the reference alive.
+    /// Whether the record has the version and it names the manifest.
     ///
     /// Source: docs/protocol/content.md, "Owners".
     package func names(_ manifest: ManifestID, in id: VersionID) -> Bool {

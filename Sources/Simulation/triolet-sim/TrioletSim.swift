@@ -86,7 +86,7 @@ struct TrioletSim: AsyncParsableCommand {
         #if !INJECTED_BUGS
         guard self.inject == nil, !self.mutations else {
             throw ValidationError(
-                "this build has no injected bugs: build with TRIOLET_BUILD=simulation, or for debugging"
+                "this build has no injected bugs: build with TRIOLET_BUILD=simulation"
             )
         }
         #endif

@@ -165,9 +165,8 @@ struct LifecycleTests {
         }
         let gone = try #require(written(try change.apply(to: old.value, ballot: ballot(9_000))))
         #expect(gone.outcome.objects == 1)
-        let after = try ObjectRecord(decoding: try #require(gone.body))
-        #expect(after.versions.isEmpty)
-        let again = try change.apply(to: after.value, ballot: ballot(9_001))
+        #expect(gone.body == nil)
+        let again = try change.apply(to: .after(old.value, body: nil), ballot: ballot(9_001))
         #expect(kept(again) == ExpireChange.Outcome())
     }
 

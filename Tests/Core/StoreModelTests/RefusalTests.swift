@@ -281,12 +281,12 @@ struct RefusalTests {
             garbage: [random.garbage()],
             modified: random.time()
         )
-        #expect(record.encoded.first == 1)
+        #expect(record.encoded[1] == 0)
         #expect(try ObjectRecord.pending(in: record.encoded) == nil)
-        let idle = [2] + record.encoded.dropFirst() + [UInt8](repeating: 0, count: 9)
+        let idle = [6, 1] + [UInt8](repeating: 0, count: 9) + record.encoded.dropFirst(2)
         Self.expectRefusal(of: ObjectRecord.self, idle, .invalid("no rename"))
         record.pending = random.pendingRename()
-        #expect(record.encoded.first == 2)
+        #expect(record.encoded[1] == 1)
         #expect(try ObjectRecord.pending(in: record.encoded) == record.pending)
         var marker = random.version()
         marker.isMarker = true

@@ -117,7 +117,7 @@ struct DocumentedMessagesTests {
             generation: 3,
             deadline: 0x0102_0304_0506_0708,
             kind: .delete,
-            change: [0, 0, 0, 0, 0, 0, 0, 0, 0, 42]
+            change: [0, 0, 0, 0, 0, 0, 0, 0, 0, 42, 0]
         )
         (change.receiver, change.number) = (5, 7)
         try self.expect(.change(change), "change head")

@@ -14,7 +14,7 @@ struct CommandTests {
                 "invalid size \"5x\" (expected a whole number of kB to TB, or KiB to TiB)"
             ),
             (["bench", "steal:1KiB"], "invalid workload \"steal:1KiB\""),
-            (["health", "n1"], "invalid address \"n1\" (expected host:port)"),
+            (["health", "--admin", "n1"], "invalid address \"n1\" (expected host:port)"),
             (["layout", "remove", "n2"], "add --yes"),
         ] {
             let failure = try await Self.failure(of: arguments)

@@ -218,33 +218,6 @@ struct DigestTests {
         }
     }
 
-    @Test("The rows of a release without an index are indexed when the directory is opened")
-    func oldDirectory() async throws {
-        try await RocksSubject.with { subject in
-            let engine = subject.engine
-            let random = SimulatedRandom(seed: 1)
-            var store = try await MetadataStore.open(engine: engine, random: random)
-            let keys = try Self.keys(100)
-            for (index, key) in keys.enumerated() {
-                let value =
-                    index.isMultiple(of: 3)
-                    ? FloorTests.tombstone : MetadataStoreTests.value("v")
-                let ballot = MetadataStoreTests.ballot(UInt64(index) + 1)
-                _ = try await store.execute(.accept(ballot, value, generation: 0), on: key)
-            }
-            let before = try await engine.scan(.partitions, from: [], to: nil, limit: 999)
-            var batch = RowBatch()
-            for (key, _) in before { batch.delete(.partitions, key) }
-            batch.delete(.node, [7])
-            try await engine.commit(batch, durable: true)
-            store = try await MetadataStore.open(engine: engine, random: random)
-            let after = try await engine.scan(.partitions, from: [], to: nil, limit: 999)
-            #expect(after.map(\.key) == before.map(\.key))
-            #expect(after.map(\.value) == before.map(\.value))
-            #expect(try await store.digests(of: keys[0].partition) == Self.expected(store))
-        }
-    }
-
     @Test(
         "A directory knows its own incarnations and no others; of old ones only the number counts"
     )

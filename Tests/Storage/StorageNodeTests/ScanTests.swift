@@ -73,7 +73,8 @@ struct ScanTests {
                 )
             }
             if let group {
-                guard isLive, group != after, groups.insert(group).inserted else { continue }
+                guard group != after, !groups.contains(group) else { continue }
+                if isLive { groups.insert(group) }
             }
             result.append((key, isLive))
         }
@@ -263,7 +264,7 @@ struct ScanTests {
         }
     }
 
-    @Test("10,000 deleted keys of one group are skipped in bounded pages")
+    @Test("10,000 deleted keys of one group are reported in bounded pages")
     func deadGroup() throws {
         try Simulator.run { simulator in
             let node = try await TestNode.alone(on: simulator.machine("a"))
@@ -284,9 +285,9 @@ struct ScanTests {
             let first = try #require(
                 await node.ask(.scan(ScanRequest(subject, after: nil, limit: 10))).page
             )
-            #expect(first.rows.isEmpty && first.next != nil)
-            let rows = try await Self.all(node, subject, limit: 10)
-            #expect(rows.map(Self.text) == ["g/z"])
+            #expect(first.rows.count == 10 && first.next != nil)
+            let rows = try await Self.all(node, subject, limit: 1_000)
+            #expect(rows.filter { $0.content != .deleted }.map(Self.text) == ["g/z"])
         }
     }
 

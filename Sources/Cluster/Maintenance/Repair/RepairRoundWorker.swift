@@ -5,7 +5,7 @@ import Runtime
 
 /// Probes the other nodes, and runs a repair round whenever ``RepairSchedule`` finds a reason.
 struct RepairRoundWorker: Worker {
-    /// Steps in one ``MaintenanceSettings/probeInterval``; each checks whether a round is requested.
+    /// Steps in one ``MaintenanceSettings/probeInterval``; each checks for a requested round.
     private static let stepsPerProbe = 10
 
     let name = "repair-rounds"

@@ -116,7 +116,7 @@ extension Listing {
         )
     }
 
-    /// A page of a node's rows; nil if the request fails, which a round without enough replies reports.
+    /// A page of a node's rows; nil if the request fails.
     private func scan(_ scan: ScanRequest, on node: NodeID, by layout: Layout) async -> ScanPage? {
         try? await self.caller.rows(
             scan,

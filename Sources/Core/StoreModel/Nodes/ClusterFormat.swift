@@ -5,7 +5,7 @@
 /// A coordinator writes a newer format only after all members have stated that they read it, so
 /// nodes can be upgraded one by one. Source: docs/protocol/layout.md, "Cluster format".
 package struct ClusterFormat: Hashable, Comparable, Sendable, BinaryRecord {
-    /// The format of release 0.2.0. Lower numbers were those of development builds, and are refused.
+    /// The format of release 0.2.0; lower numbers were those of development builds.
     package static let first = ClusterFormat(6)
     /// The newest format that this release reads.
     package static let newest = first

@@ -4,12 +4,12 @@ package import NIOHTTP1
 import S3Protocol
 
 /// The body of a request or a response that has none.
-package struct NoBody: Codable, Sendable {
+package struct EmptyBody: Codable, Sendable {
     package init() {}
 }
 
-/// An operation of the admin API, declared once: the server answers it, commands call it, and a test
-/// compares docs/reference/admin-api.md with it.
+/// An operation of the admin API, declared once: the server answers it, commands call it, and a
+/// test compares docs/reference/admin-api.md with it.
 ///
 /// `Body` and `Response` travel as JSON. Recipe: CONTRIBUTING.md, "An admin endpoint".
 package struct Endpoint<Body: Codable & Sendable, Response: Codable & Sendable>: AnyEndpoint {
@@ -60,7 +60,7 @@ package struct Endpoint<Body: Codable & Sendable, Response: Codable & Sendable>:
     package func route(to administrator: Administrator) -> AdminRoute {
         AdminRoute(self.method, self.path, access: self.access) { request in
             let body =
-                if let none = NoBody() as? Body { none } else {
+                if let none = EmptyBody() as? Body { none } else {
                     try await request.decode(Body.self)
                 }
             var call = Call(
@@ -70,7 +70,7 @@ package struct Endpoint<Body: Codable & Sendable, Response: Codable & Sendable>:
                 status: self.status
             )
             let response = try await self.handler(administrator, &call)
-            guard !(response is NoBody) else { return HTTPResponse(.noContent) }
+            guard !(response is EmptyBody) else { return HTTPResponse(.noContent) }
             // Responses that need the token may contain secrets.
             return try .json(
                 response,
@@ -93,7 +93,7 @@ package protocol AnyEndpoint: Sendable {
 
 /// The response of an endpoint that is all of a command: `triolet NAME` requests it and prints it.
 package protocol CommandReport: Codable, Sendable {
-    static var endpoint: Endpoint<NoBody, Self> { get }
+    static var endpoint: Endpoint<EmptyBody, Self> { get }
     /// The name of the command, and its line in `triolet --help`.
     static var command: (name: String, abstract: String) { get }
     /// The text output, with the header as the first row.

@@ -13,7 +13,7 @@ extension Endpoints {
         Self.exportSettings, Self.importSettings,
     ]
 
-    package static let keys = Endpoint<NoBody, KeyList>(
+    package static let keys = Endpoint<EmptyBody, KeyList>(
         .GET, "/v1/keys", access: .token
     ) { admin, _ in
         try await admin.access.keys()
@@ -25,13 +25,13 @@ extension Endpoints {
         try await admin.access.createKey(call.body)
     }
 
-    package static let key = Endpoint<NoBody, KeyReport>(
+    package static let key = Endpoint<EmptyBody, KeyReport>(
         .GET, "/v1/keys/*", access: .token
     ) { admin, call in
         try await admin.access.key(call.names[0])
     }
 
-    package static let deleteKey = Endpoint<NoBody, KeyReport>(
+    package static let deleteKey = Endpoint<EmptyBody, KeyReport>(
         .DELETE, "/v1/keys/*", access: .token
     ) { admin, call in
         try await admin.access.deleteKey(call.names[0])
@@ -50,7 +50,7 @@ extension Endpoints {
         )
     }
 
-    package static let revoke = Endpoint<NoBody, GrantReport>(
+    package static let revoke = Endpoint<EmptyBody, GrantReport>(
         .DELETE, "/v1/keys/*/grants/*", access: .token
     ) { admin, call in
         try await admin.access.change(
@@ -63,7 +63,7 @@ extension Endpoints {
         )
     }
 
-    package static let buckets = Endpoint<NoBody, BucketList>(
+    package static let buckets = Endpoint<EmptyBody, BucketList>(
         .GET, "/v1/buckets", access: .token
     ) { admin, _ in
         try await admin.access.buckets()
@@ -75,43 +75,43 @@ extension Endpoints {
         try await admin.access.createBucket(call.body)
     }
 
-    package static let bucket = Endpoint<NoBody, BucketReport>(
+    package static let bucket = Endpoint<EmptyBody, BucketReport>(
         .GET, "/v1/buckets/*", access: .token
     ) { admin, call in
         try await admin.access.bucket(call.names[0])
     }
 
-    package static let deleteBucket = Endpoint<NoBody, NoBody>(
+    package static let deleteBucket = Endpoint<EmptyBody, EmptyBody>(
         .DELETE, "/v1/buckets/*", access: .token
     ) { admin, call in
         try await admin.access.deleteBucket(call.names[0])
-        return NoBody()
+        return EmptyBody()
     }
 
-    package static let usage = Endpoint<NoBody, AccountList>(
+    package static let usage = Endpoint<EmptyBody, AccountList>(
         .GET, "/v1/usage", access: .token
     ) { admin, _ in
         AccountList(accounts: try await admin.access.sizes().accounts.map(\.report))
     }
 
-    package static let setQuota = Endpoint<QuotaReport, NoBody>(
+    package static let setQuota = Endpoint<QuotaReport, EmptyBody>(
         .PUT, "/v1/quotas", access: .token
     ) { admin, call in
         try await admin.access.set(call.body)
-        return NoBody()
+        return EmptyBody()
     }
 
-    package static let exportSettings = Endpoint<NoBody, SettingsDocument>(
+    package static let exportSettings = Endpoint<EmptyBody, SettingsDocument>(
         .GET, "/v1/settings", access: .token
     ) { admin, _ in
         try await admin.access.exportSettings()
     }
 
-    package static let importSettings = Endpoint<SettingsDocument, NoBody>(
+    package static let importSettings = Endpoint<SettingsDocument, EmptyBody>(
         .PUT, "/v1/settings", access: .token
     ) { admin, call in
         try await admin.access.importSettings(call.body)
-        return NoBody()
+        return EmptyBody()
     }
 }
 

@@ -13,7 +13,7 @@ extension Endpoints {
         Self.rotateSecret,
     ]
 
-    package static let cluster = Endpoint<NoBody, ClusterSummary>(
+    package static let cluster = Endpoint<EmptyBody, ClusterSummary>(
         .GET, "/v1/cluster", access: .localReads
     ) { admin, _ in
         ClusterSummary(
@@ -25,19 +25,19 @@ extension Endpoints {
         )
     }
 
-    package static let nodes = Endpoint<NoBody, NodeList>(
+    package static let nodes = Endpoint<EmptyBody, NodeList>(
         .GET, "/v1/nodes", access: .localReads
     ) { admin, _ in
         NodeList(nodes: await admin.local.nodes())
     }
 
-    package static let status = Endpoint<NoBody, StatusReport>(
+    package static let status = Endpoint<EmptyBody, StatusReport>(
         .GET, "/v1/status", access: .localReads
     ) { admin, _ in
         await admin.cluster.status()
     }
 
-    package static let layout = Endpoint<NoBody, LayoutReport>(
+    package static let layout = Endpoint<EmptyBody, LayoutReport>(
         .GET, "/v1/layout", access: .localReads
     ) { admin, _ in
         await admin.local.layout()

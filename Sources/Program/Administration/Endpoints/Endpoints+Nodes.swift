@@ -13,13 +13,13 @@ extension Endpoints {
             [Self.start(work), Self.startOnNode(work)]
         }
 
-    package static let copies = Endpoint<NoBody, CopiesReport>(
+    package static let copies = Endpoint<EmptyBody, CopiesReport>(
         .GET, "/v1/copies", access: .localReads
     ) { admin, _ in
         await admin.local.copies()
     }
 
-    package static let copy = Endpoint<NoBody, CopiesReport.Copy>(
+    package static let copy = Endpoint<EmptyBody, CopiesReport.Copy>(
         .GET, "/v1/copies/*", access: .localReads
     ) { admin, call in
         let id = call.names[0]
@@ -35,37 +35,37 @@ extension Endpoints {
         return found[0]
     }
 
-    package static let copiesOfNode = Endpoint<NoBody, CopiesReport>(
+    package static let copiesOfNode = Endpoint<EmptyBody, CopiesReport>(
         .GET, "/v1/nodes/*/copies", access: .localReads
     ) { admin, call in
         try await admin.cluster.copies(of: call.names[0])
     }
 
-    package static let repairs = Endpoint<NoBody, RepairReport>(
+    package static let repairs = Endpoint<EmptyBody, RepairReport>(
         .GET, "/v1/repairs", access: .localReads
     ) { admin, _ in
         await admin.local.repairs()
     }
 
-    package static let repair = Endpoint<NoBody, RepairReport.Repair>(
+    package static let repair = Endpoint<EmptyBody, RepairReport.Repair>(
         .GET, "/v1/repairs/repair", access: .localReads
     ) { admin, _ in
         await admin.local.repairs().repair
     }
 
-    package static let scrub = Endpoint<NoBody, RepairReport.Scrub>(
+    package static let scrub = Endpoint<EmptyBody, RepairReport.Scrub>(
         .GET, "/v1/repairs/scrub", access: .localReads
     ) { admin, _ in
         await admin.local.repairs().scrub
     }
 
-    package static let repairsOfNode = Endpoint<NoBody, RepairReport>(
+    package static let repairsOfNode = Endpoint<EmptyBody, RepairReport>(
         .GET, "/v1/nodes/*/repairs", access: .localReads
     ) { admin, call in
         try await admin.cluster.repairs(of: call.names[0], starting: nil)
     }
 
-    static func start(_ work: RepairWork) -> Endpoint<NoBody, RepairReport> {
+    static func start(_ work: RepairWork) -> Endpoint<EmptyBody, RepairReport> {
         Endpoint(.POST, "/v1/repairs/\(work.rawValue)", access: .localReads, status: .accepted) {
             admin,
             _ in
@@ -74,7 +74,7 @@ extension Endpoints {
         }
     }
 
-    package static func startOnNode(_ work: RepairWork) -> Endpoint<NoBody, RepairReport> {
+    package static func startOnNode(_ work: RepairWork) -> Endpoint<EmptyBody, RepairReport> {
         Endpoint(
             .POST,
             "/v1/nodes/*/repairs/\(work.rawValue)",

@@ -42,7 +42,7 @@ struct NodeSelection: ParsableArguments, AdminOptions {
     /// A node that does not respond is reported on standard error, unless it is the only one.
     ///
     /// - Returns: the reports by name, and whether all nodes have responded.
-    func callEach<Report>(_ endpoint: Endpoint<NoBody, Report>) async throws -> (
+    func callEach<Report>(_ endpoint: Endpoint<EmptyBody, Report>) async throws -> (
         reports: [(node: String, report: Report)], isComplete: Bool
     ) {
         if let node { return ([(node, try await self.call(endpoint, of: node))], true) }
@@ -70,11 +70,12 @@ struct NodeSelection: ParsableArguments, AdminOptions {
 extension AdminOptions {
     /// Calls an endpoint that takes no body; `names` replace the `*` of its path.
     func call<Response>(
-        _ endpoint: Endpoint<NoBody, Response>,
+        _ endpoint: Endpoint<EmptyBody, Response>,
         of names: String...,
         query: String = ""
     ) async throws -> Response {
-        try await self.send(NoBody(), to: endpoint, at: endpoint.target(of: names) + query).response
+        try await self.send(EmptyBody(), to: endpoint, at: endpoint.target(of: names) + query)
+            .response
     }
 
     /// Calls an endpoint with a body; `names` replace the `*` of its path.
@@ -97,10 +98,10 @@ extension AdminOptions {
         let (status, text) = try await AdminClient(self.admin, tokenFile: self.tokenFile).send(
             endpoint.method,
             target,
-            body: body is NoBody ? "" : try Self.encode(body),
+            body: body is EmptyBody ? "" : try Self.encode(body),
             valid: [200, 201, 202, 204]
         )
-        if let none = NoBody() as? Response, status == 204 { return (none, true) }
+        if let none = EmptyBody() as? Response, status == 204 { return (none, true) }
         guard let response = try? AdminJSON.decode(Response.self, from: Data(text.utf8)) else {
             throw Failure("unexpected response from \(self.admin): is it an admin port?")
         }

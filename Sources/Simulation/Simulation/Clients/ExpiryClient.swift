@@ -8,8 +8,8 @@ import Synchronization
 
 /// Writes to a bucket whose lifecycle rule expires long objects after a day, and checks the result.
 ///
-/// Each key first gets a long object. Most keys then get a short one, at about the time at which the
-/// nodes expire the long one. In the end each short object must exist, and no long one.
+/// Each key first gets a long object. Most keys then get a short one, at about the time at which
+/// the nodes expire the long one. In the end each short object must exist, and no long one.
 final class ExpiryClient: Sendable {
     /// The length of a day for the rule.
     static let day = Duration.seconds(1)

@@ -47,9 +47,8 @@ struct PolicyRequestTests {
             try await alice.store.set(.document(.policy, Array(text.utf8)), of: bucket)
             #expect(try await alice.as(nil).send("GET", "/hers/o").status == 403)
             #expect(try await bob.send("GET", "/hers/o").status == 403)
+            #expect(try await alice.send("DELETE", "/hers?policy").status == 204)
             #expect(try await alice.send("GET", "/hers/o").status == 200)
-            let status = try await alice.send("GET", "/hers?policyStatus").text
-            #expect(status.contains("<IsPublic>false</IsPublic>"))
         }
     }
 

@@ -18,7 +18,7 @@ struct GrowthTests {
         try TestCluster.run(1, settings: settings) { cluster in
             for number in 0..<200 { try await cluster[0].put(object("\(number)"), content(17_000)) }
             let search = cluster[0].maintenance.orphans
-            cluster.nodes[0].machine.environment.background.run { await search.run() }
+            cluster.nodes[0].start([search])
             await cluster.wait(.seconds(59 * 60 + 30))
             #expect(search.state.chunks.pages == 59)
             await cluster.wait(.seconds(5 * 60))
