@@ -13,7 +13,7 @@ import urllib.request
 from pathlib import Path
 
 import pytest
-from lib.cluster import BINARY, Cluster, wait_until
+from lib.cluster import Cluster, wait_until
 from test_peer_port import Insider
 
 ADMIN_PATHS = (

@@ -10,9 +10,10 @@ extension ClusterError {
                 mayHaveHappened ? .outcomeUnknown : .quorumUnavailable,
                 facts: ["needed": "\(needed)", "answered": "\(answered)"]
             )
-        case .contended: self.init(.busy, cause: error)
+        // A fence does not prove that the bucket is gone: its deletion may be aborted.
+        case .contended, .fenced: self.init(.busy, cause: error)
         case .unknownOutcome: self.init(.outcomeUnknown, cause: error)
-        case .fenced: self.init(.bucketNotFound, cause: error)
+
         case .damaged: self.init(.internalError, cause: error)
         case .noLayout: self.init(.notReady)
         }

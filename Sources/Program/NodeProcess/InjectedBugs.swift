@@ -1,6 +1,5 @@
-package import Configuration
-
 #if INJECTED_BUGS
+package import Configuration
 
 import Runtime
 import Coordinator

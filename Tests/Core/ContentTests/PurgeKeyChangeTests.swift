@@ -7,9 +7,11 @@ import Testing
 struct PurgeKeyChangeTests {
 
     private static func record(garbage: Int = 0) throws -> ObjectRecord {
+        var newer = version(2, of: manifestID(2), upTo: 20)
+        newer.isNull = false
         var record = ObjectRecord(
             versions: [
-                version(2, of: manifestID(2), upTo: 20), version(1, of: manifestID(1), upTo: 10),
+                newer, version(1, of: manifestID(1), upTo: 10),
             ],
             garbage: (0..<garbage).map {
                 Garbage(

@@ -19,18 +19,24 @@ struct ScanTests {
         limit: Int
     ) async throws -> [ScannedRow] {
         var rows: [ScannedRow] = []
-        var after = after
+        var (after, limit) = (after, limit)
         for _ in 0..<10_000 {
             let reply = await node.ask(.scan(ScanRequest(subject, after: after, limit: limit)))
             let page = try #require(reply.page)
             #expect(page.rows.count <= limit)
+            let liveGroup =
+                page.rows.last?.content == .deleted ? nil : Self.group(of: page.rows.last, subject)
+            // The next page would skip a group whose prefix is the deleted key at the end of this one.
+            if let next = page.next, liveGroup != next,
+                ScanRequest(subject, after: nil, limit: 1).group(of: next) == next
+            {
+                limit += 1
+                continue
+            }
             rows += page.rows
             guard let next = page.next else { return rows }
             #expect(after.map { $0.lexicographicallyPrecedes(next) } ?? true, "pages go forward")
-            after =
-                Self.group(of: page.rows.last, subject).flatMap { group in
-                    next.starts(with: group) ? group : nil
-                } ?? next
+            after = liveGroup.flatMap { next.starts(with: $0) ? $0 : nil } ?? next
         }
         Issue.record("the scan has no end")
         return rows

@@ -34,7 +34,7 @@ final class ExpiryClient: Sendable {
 
     private var simulator: Simulator { self.cluster.simulator }
 
-    private static func name(_ key: String) -> ObjectName {
+    static func name(_ key: String) -> ObjectName {
         guard let bucket = BucketName("expiring"), let key = ObjectKey(key) else {
             preconditionFailure("The names of the simulation are valid.")
         }

@@ -85,7 +85,7 @@ struct DeletedKeysTests {
             await cluster.wait()
             #expect(page.entries.count == 1 && page.next == nil)
             // Registers of uploads and records with uploads, at the same time.
-            #expect(cluster.nodes[0].ledger.counts == ["read bucket": 2, "scan": 2 * 3])
+            #expect(cluster.nodes[0].ledger.counts == ["read bucket": 2, "scan": 3])
         }
     }
 

@@ -1,4 +1,6 @@
+import MetadataClient
 import ObjectStore
+import Register
 import Testing
 
 struct ClusterErrorTests {
@@ -32,5 +34,10 @@ struct ClusterErrorTests {
     func afterWrite() {
         #expect(ClusterError(.quorumUnavailable).afterWrite.code == .outcomeUnknown)
         #expect(ClusterError(.uploadNotFound).afterWrite.code == .uploadNotFound)
+    }
+
+    @Test("A fence asks for a retry: the deletion of a bucket that is not empty raises one, too")
+    func fenced() {
+        #expect(ClusterError(RegisterError.fenced(generation: 2)).code == .busy)
     }
 }

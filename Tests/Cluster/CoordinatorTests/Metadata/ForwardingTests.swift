@@ -118,7 +118,7 @@ struct ForwardingTests {
                     generation: generation,
                     deadline: late ? 0 : .max,
                     kind: .delete,
-                    change: [0, 0, 0, 0, 0, 0, 0, 0, 0, 42]
+                    change: [0, 0, 0, 0, 0, 0, 0, 0, 0, 42, 0]
                 )
                 (request.receiver, request.number) = (receiver, number)
                 return request

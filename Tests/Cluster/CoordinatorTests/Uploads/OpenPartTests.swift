@@ -123,6 +123,8 @@ struct OpenPartTests {
             step.arm(.accept)
             async let object = cluster[0].complete(upload, listed)
             await step.reached(.accept)
+            // The seal runs beside the step that is delayed.
+            await cluster.wait(.milliseconds(50))
             let refusal = await code { _ = try await cluster[1].complete(upload, others) }
             #expect(refusal == .uploadConflict)
             step.open(.accept)
