@@ -84,3 +84,13 @@ def test_a_required_acl_header_does_not_cover_another_list_in_the_body(users):
     grant = {"Grantee": {"Type": "Group", "URI": "http://acs.amazonaws.com/groups/global/AllUsers"}, "Permission": "READ"}
     assert code(s3.put_object_acl, **name, ACL="private", AccessControlPolicy={"Grants": [grant]}) == "InvalidRequest"
     s3.put_object_acl(**name, ACL="private")
+
+
+def test_a_copy_does_not_reveal_a_delete_marker_of_another_user(cluster):
+    root, (stranger, _) = cluster.s3(1), cluster.user("stranger")
+    root.create_bucket(Bucket="marked")
+    root.put_bucket_versioning(Bucket="marked", VersioningConfiguration={"Status": "Enabled"})
+    source = {"Bucket": "marked", "Key": "gone", "VersionId": root.delete_object(Bucket="marked", Key="gone")["VersionId"]}
+    stranger.create_bucket(Bucket="strangers")
+    assert code(stranger.copy_object, Bucket="strangers", Key="x", CopySource=source) == "AccessDenied"
+    assert code(root.copy_object, Bucket="marked", Key="x", CopySource=source) == "InvalidRequest"

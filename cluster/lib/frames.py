@@ -24,7 +24,7 @@ from .releases import BASE_PORT, RELEASES, SECRETS, unpack
 PEER = ("127.0.0.1", BASE_PORT + 2)
 BEHIND_PROXY = ("127.0.0.1", BASE_PORT + 3)
 HELLO_BYTES, MARK_BYTES, PROOF_BYTES, HEADER_BYTES, PREFIX_BYTES = 56, 20, 32, 24, 17
-REQUEST, REPLY, DATA = 1, 2, 3
+REQUEST, REPLY, DATA, REQUEST_WITH_ID = 1, 2, 3, 9
 REGISTER, DIGESTS, BALLOTS = 1, 10, 11
 PART_ROW = 0x18
 WINDOW_BYTES = 128 << 10
@@ -100,10 +100,10 @@ class Proxy(socketserver.StreamRequestHandler):
             node.sendall(self.rfile.read(MARK_BYTES + PROOF_BYTES))
             streams = {}
             for kind, stream, frame in read_frames(self.rfile):
-                if kind == REQUEST:
+                if kind in (REQUEST, REQUEST_WITH_ID):
                     streams[stream] = {"hello": hello.hex(), "request": ""}
                     self.server.exchanges.append(streams[stream])
-                if kind in (REQUEST, DATA):
+                if kind in (REQUEST, REQUEST_WITH_ID, DATA):
                     streams[stream]["request"] += frame.hex()
                 node.sendall(frame)
 
@@ -157,9 +157,15 @@ def capture(version, program):
             return list(proxy.exchanges), background
 
 
+def message_of(exchange):
+    """The request without the header of its first frame, and without the id of its S3 request."""
+    frames = bytes.fromhex(exchange["request"])
+    return frames[HEADER_BYTES + (8 if frames[5] == REQUEST_WITH_ID else 0) :]
+
+
 def is_anti_entropy(exchange):
     """Anti-entropy also runs during the workload: digests, ballots, and rows of parts of old uploads."""
-    message = bytes.fromhex(exchange["request"])[HEADER_BYTES:]
+    message = message_of(exchange)
     kind, key = message[0], message[PREFIX_BYTES + 4 :]
     return kind in (DIGESTS, BALLOTS) or (kind == REGISTER and key[0] == PART_ROW)
 
@@ -174,5 +180,5 @@ def record(program):
         is_exact = is_workload and reply == repeated and len(reply) < 4_000
         exchange["reply"] = reply if is_exact else reply[:2]
     recording(version).write_text(json.dumps(exchanges, indent=1) + "\n")
-    kinds = collections.Counter(bytes.fromhex(e["request"])[HEADER_BYTES] for e in exchanges)
+    kinds = collections.Counter(message_of(e)[0] for e in exchanges)
     print(f"{recording(version)}: requests by message kind: {dict(kinds)}")

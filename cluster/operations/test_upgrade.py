@@ -139,8 +139,9 @@ def test_a_directory_from_before_the_first_release_is_refused_and_left_untouched
     for text, message in [(None, "before release 0.2.0"), ("5", "before release 0.2.0"), ("200", "has format 200"), ("?", "damaged")]:
         (data / "format").write_text(text) if text else (data / "format").unlink()
         before = files()
-        result = cluster.run("serve", "--config", str(cluster.directory / "n1/triolet.yaml"), check=False)
-        assert result.returncode == 5 and message in result.stderr and "Nothing in the directory was changed" in result.stderr
+        for command in (["serve", "--config", cluster.directory / "n1/triolet.yaml"], ["salvage", data, "--to", cluster.directory / "out"]):
+            result = cluster.run(*map(str, command), check=False)
+            assert result.returncode == 5 and message in result.stderr and "Nothing in the directory was changed" in result.stderr
         assert files() == before
     (data / "format").write_text((cluster.data(2) / "format").read_text())
     cluster.up()

@@ -3,7 +3,7 @@ package import NIOHTTP1
 
 /// A method and a path of the admin port, and the code that answers them.
 package struct AdminRoute: Sendable {
-    /// Which requests need the admin token. Source: docs/reference/admin-api.md.
+    /// Which requests need the admin token (docs/reference/admin-api.md).
     package enum Access: Hashable, Sendable {
         /// None, and every `Host` is accepted: load balancers send these requests.
         case open

@@ -107,23 +107,6 @@ package struct KeyRequest: Hashable, Sendable, Codable, CustomStringConvertible,
     package var customMirror: Mirror { Mirror(self, children: []) }
 }
 
-/// A change of a user's permissions on a bucket.
-package struct GrantChange: Hashable, Sendable {
-    /// An access key of the user.
-    package var key: String
-    package var bucket: String
-    /// True grants the permissions, false revokes them.
-    package var isGrant: Bool
-    package var permissions: GrantPermissions
-
-    package init(key: String, bucket: String, isGrant: Bool, permissions: GrantPermissions) {
-        self.key = key
-        self.bucket = bucket
-        self.isGrant = isGrant
-        self.permissions = permissions
-    }
-}
-
 /// Permissions to grant or revoke: the body of `PUT /v1/keys/ID/grants/BUCKET`.
 package struct GrantPermissions: Hashable, Sendable, Codable {
     package var read: Bool?

@@ -1,4 +1,4 @@
-/// A background job of a node. It does one step at a time; ``WorkerRunner`` owns the loop.
+/// A background job of a node, which does one step at a time; ``WorkerRunner`` owns the loop.
 ///
 /// A worker may keep state from one step to the next, because only one task runs it.
 /// Recipe: CONTRIBUTING.md, "A background job".

@@ -7,7 +7,7 @@ import StoreModel
 /// The proofs of the handshake cover the hello, so an attacker cannot lower the version.
 /// Source: docs/protocol/frames.md, "Versions".
 struct ProtocolVersions: Hashable, Sendable, CustomStringConvertible {
-    /// What this release supports. Versions below 4 were those of development builds.
+    /// What this release supports; versions below 4 were those of development builds.
     static let supported = ProtocolVersions(4...4)
 
     let range: ClosedRange<UInt8>

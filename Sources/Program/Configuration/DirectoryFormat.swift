@@ -26,7 +26,7 @@ package enum DirectoryFormat {
         case (first...newest)?: return
         case (..<first)?:
             reason =
-                "it was written before release 0.2.0, in a format that no release reads\n"
+                "a development build from before release 0.2.0 wrote it, in an older format\n"
                 + "Start the program that wrote it, and copy the objects to a new cluster"
         case let number?:
             reason =

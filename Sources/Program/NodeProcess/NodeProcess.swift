@@ -146,31 +146,30 @@ package enum NodeProcess {
         }
 
         // Services stop in reverse order: client requests end while the node is still connected.
+        var parts: [any Service] = [
+            PeerService(server: peers),
+            PortService(
+                service: admin,
+                setting: "admin.listen",
+                address: configuration.admin.listen
+            ),
+            WorkService { await startup.run() },
+            WorkService { await clusterNode.runner.run(workers.compactMap(\.self)) },
+            PortService(service: gateway, setting: "s3.listen", address: configuration.s3.listen),
+            retirement,
+        ]
+        if let address = configuration.statusPage {
+            parts.append(
+                StatusPage(address: address, s3: configuration.s3.listen) {
+                    await startup.readiness()
+                }
+            )
+        }
         var services = ServiceGroupConfiguration(
-            services: [
-                .init(service: PeerService(server: peers)),
-                .init(service: configuration.admin.service(admin)),
-                .init(service: WorkService { await startup.run() }),
-                .init(
-                    service: WorkService {
-                        await clusterNode.runner.run(workers.compactMap(\.self))
-                    }
-                ),
-                .init(service: configuration.s3.service(gateway)),
-                .init(service: retirement),
-            ],
+            services: parts,
             gracefulShutdownSignals: [.sigterm, .sigint],
             logger: Logger(label: "triolet.lifecycle")
         )
-        if let address = configuration.statusPage {
-            services.services.append(
-                .init(
-                    service: StatusPage(address: address, s3: configuration.s3.listen) {
-                        await startup.readiness()
-                    }
-                )
-            )
-        }
         if let work {
             services.services.append(
                 .init(

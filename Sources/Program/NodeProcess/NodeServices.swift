@@ -41,15 +41,3 @@ struct PortService: Service, CustomStringConvertible {
         }
     }
 }
-
-extension NodeConfiguration.Admin {
-    func service(_ server: any Service) -> PortService {
-        PortService(service: server, setting: "admin.listen", address: self.listen)
-    }
-}
-
-extension NodeConfiguration.S3 {
-    func service(_ server: any Service) -> PortService {
-        PortService(service: server, setting: "s3.listen", address: self.listen)
-    }
-}

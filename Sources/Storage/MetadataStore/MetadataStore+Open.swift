@@ -22,10 +22,7 @@ extension MetadataStore {
         logger: Logger = Logger(label: "rows") { _ in SwiftLogNoOpLogHandler() }
     ) async throws(MetadataError) -> MetadataStore {
         var identity = try await StateLoader.identity(in: engine) ?? Identity(random)
-        let retired = try await onEngine { () async throws(EngineError) in
-            try await engine.get(.node, NodeRow.retired)
-        }
-        guard retired == nil else {
+        guard try await engine.nodeRow(NodeRow.retired) == nil else {
             throw .damaged(Self.retiredText)
         }
         guard identity.incarnation < .max else {
@@ -65,10 +62,7 @@ private struct StateLoader {
         in engine: any KeyValueEngine
     ) async throws(MetadataError) -> Identity? {
         let key = NodeRow.identity
-        let value = try await onEngine { () async throws(EngineError) in
-            try await engine.get(.node, key)
-        }
-        if let value {
+        if let value = try await engine.nodeRow(key) {
             guard let identity = try? Identity(sealed: value, under: key) else {
                 throw .damaged("identity")
             }
@@ -89,10 +83,7 @@ private struct StateLoader {
     ) async throws(MetadataError) -> NodeState {
         var state = NodeState()
         let key = NodeRow.layout
-        let layout = try await onEngine { () async throws(EngineError) in
-            try await engine.get(.node, key)
-        }
-        if let layout {
+        if let layout = try await engine.nodeRow(key) {
             guard let layout = try? LayoutRecord(sealed: layout, under: key) else {
                 throw .damaged("layout")
             }
@@ -170,10 +161,7 @@ extension PromiseCeiling {
     /// - Returns: nil if the node has promised nothing yet.
     fileprivate init?(storedIn engine: any KeyValueEngine) async throws(MetadataError) {
         let key = NodeRow.ceiling
-        let value = try await onEngine { () async throws(EngineError) in
-            try await engine.get(.node, key)
-        }
-        guard let value else { return nil }
+        guard let value = try await engine.nodeRow(key) else { return nil }
         guard let ceiling = try? PromiseCeiling(sealed: value, under: key) else {
             throw .damaged("ceiling of promises")
         }
@@ -187,9 +175,7 @@ extension ClusterFormat {
         async throws(MetadataError)
     {
         let key = NodeRow.format
-        let value = try await onEngine { () async throws(EngineError) in
-            try await engine.get(.node, key)
-        }
+        let value = try await engine.nodeRow(key)
         // After damage the members are requested again.
         self = value.flatMap { try? ClusterFormat(sealed: $0, under: key) } ?? .first
         guard self <= newest else {
@@ -198,5 +184,11 @@ extension ClusterFormat {
                     + "\(newest.number): install the newer release again"
             )
         }
+    }
+}
+
+extension KeyValueEngine {
+    fileprivate func nodeRow(_ key: [UInt8]) async throws(MetadataError) -> [UInt8]? {
+        try await onEngine { () async throws(EngineError) in try await self.get(.node, key) }
     }
 }

@@ -45,9 +45,12 @@ extension StoreClient {
         redactedFor authorization: Authorization,
         _ work: () async throws(ClusterError) -> Value
     ) async throws(S3Error) -> Value {
-        do throws(S3Error) {
-            return try await self.withS3Errors(subject, work)
-        } catch { throw authorization.redacted(error) }
+        do throws(ClusterError) { return try await work() } catch {
+            if error.code == .sourceIsMarker, !authorization.mayList {
+                throw S3Error(.accessDenied)
+            }
+            throw authorization.redacted(S3Error(error, about: subject))
+        }
     }
 
     /// Calls the store, and translates its errors to those of S3.

@@ -32,7 +32,7 @@ package final class AntiEntropy: MaintenancePart, WakeableWorker {
 
     /// Compares all rows with the other replicas, and verifies the local ones if that is due.
     ///
-    /// - Throws: `quorumUnavailable` if a part of the pass had to be postponed.
+    /// - Throws: if a part of the pass had to be postponed.
     package func step() async throws -> NextStep {
         self.repairState.update { $0.isAntiEntropyRequested = false }
         let compared = await self.compare()
@@ -40,10 +40,15 @@ package final class AntiEntropy: MaintenancePart, WakeableWorker {
         if compared.rows > 0 { self.repairState.requestRound(.rowsFetched) }
         var postponed = compared.postponed
         if self.isScrubDue { postponed += await self.scrub().postponed }
-        guard postponed == 0 else {
-            throw ClusterError(.quorumUnavailable, facts: ["postponed": "\(postponed)"])
-        }
+        guard postponed == 0 else { throw Incomplete(postponed: postponed) }
         return .after(self.settings.antiEntropyInterval)
+    }
+
+    private struct Incomplete: Error, CustomStringConvertible {
+        let postponed: Int
+        var description: String {
+            "\(self.postponed) steps postponed: a node is down or a disk is full"
+        }
     }
 
     /// After a crash, once in each interval, and if the clock was set back.

@@ -8,11 +8,9 @@ extension NodeAccess {
     /// Attempts to change grants while others change the bucket's policy.
     private static let attemptsMax = 10
 
-    func buckets() async throws(AdminError) -> BucketList {
+    func buckets() async throws -> BucketList {
         let roster = try await self.roster()
-        let buckets = try await self.mapErrors { () throws(ClusterError) in
-            try await self.store.bucketsWithDocuments()
-        }
+        let buckets = try await self.store.bucketsWithDocuments()
         let sizes = await self.bucketSizes()
         return BucketList(
             buckets: buckets.map { bucket in
@@ -23,8 +21,8 @@ extension NodeAccess {
         )
     }
 
-    func bucket(_ name: String) async throws(AdminError) -> BucketReport {
-        let bucket = try await self.summary(of: try Self.bucketName(name, kind: .unknown))
+    func bucket(_ name: String) async throws -> BucketReport {
+        let bucket = try await self.store.bucket(try Self.bucketName(name, kind: .unknown))
         let roster = try await self.roster()
         var report = BucketReport(bucket, roster)
         report.grants = Self.grants(of: bucket, roster)
@@ -32,7 +30,7 @@ extension NodeAccess {
         return report
     }
 
-    func createBucket(_ request: BucketRequest) async throws(AdminError) -> BucketReport {
+    func createBucket(_ request: BucketRequest) async throws -> BucketReport {
         let name = try Self.bucketName(request.name, kind: .invalid)
         var owner = ""
         if let key = request.owner {
@@ -40,57 +38,52 @@ extension NodeAccess {
             owner = found.source == .root ? "" : found.user.id
         }
         let settings = BucketSettings(access: AccessList(owner: owner))
-        try await self.mapErrors { () throws(ClusterError) in
-            try await self.store.createBucket(name, settings: settings)
-        }
+        try await self.store.createBucket(name, settings: settings)
         return try await self.bucket(request.name)
     }
 
-    func deleteBucket(_ name: String) async throws(AdminError) {
+    func deleteBucket(_ name: String) async throws {
         let name = try Self.bucketName(name, kind: .unknown)
-        try await self.mapErrors { () throws(ClusterError) in
-            try await self.store.deleteBucket(name)
-        }
+        try await self.store.deleteBucket(name)
     }
 
-    func change(_ change: GrantChange) async throws(AdminError) -> GrantReport {
-        let permissions = change.permissions.list
+    /// Grants or revokes permissions of a key's user on a bucket.
+    ///
+    /// - Returns: the permissions in force afterwards.
+    func change(_ permissions: GrantPermissions, of key: String, on bucket: String, isGrant: Bool)
+        async throws -> GrantReport
+    {
+        let permissions = permissions.list
         guard !permissions.isEmpty else {
             throw AdminError(.invalid, "no permission given (valid: read, write, owner)")
         }
-        let name = try Self.bucketName(change.bucket, kind: .unknown)
-        let key = try await self.roster().key(change.key)
+        let name = try Self.bucketName(bucket, kind: .unknown)
+        let key = try await self.roster().key(key)
         guard key.source != .root else {
             throw AdminError(.invalid, "\(key.id) is the root key, which has all permissions")
         }
         for _ in 0..<Self.attemptsMax {
-            let policy = try await self.summary(of: name).settings[.policy]
+            let policy = try await self.store.bucket(name).settings[.policy]
             let changed: BucketSetting
             do throws(BucketGrants.Refusal) {
                 var grants = try BucketGrants(policy: policy, of: name)
                 let before = grants.permissions(of: key.user.id)
-                if change.isGrant {
+                if isGrant {
                     try grants.grant(permissions, to: key.user.id)
                 } else {
                     try grants.revoke(permissions, of: key.user.id)
                 }
                 let after = grants.permissions(of: key.user.id)
-                if after == before { return GrantReport(change.bucket, key.user, after) }
+                if after == before { return GrantReport(bucket, key.user, after) }
                 changed = .replacement(.policy, of: policy, by: try grants.policy(of: name))
             } catch { throw AdminError(error) }
             // Compare and swap: the next iteration reads whether this change took effect.
-            try await self.mapErrors { () throws(ClusterError) in
-                try await self.store.set(changed, of: name)
-            }
+            try await self.store.set(changed, of: name)
         }
         throw AdminError(
             .unavailable,
             "too many concurrent changes of the bucket's policy: retry"
         )
-    }
-
-    private func summary(of name: BucketName) async throws(AdminError) -> BucketSummary {
-        try await self.mapErrors { () throws(ClusterError) in try await self.store.bucket(name) }
     }
 
     static func bucketName(

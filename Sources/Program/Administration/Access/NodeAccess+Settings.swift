@@ -8,18 +8,16 @@ package import StoreModel
 
 /// Export and import of keys, buckets and quotas.
 extension NodeAccess {
-    func exportSettings() async throws(AdminError) -> SettingsDocument {
-        try await self.mapErrors { () throws(ClusterError) in
-            SettingsDocument(
-                try await self.store.accessKeys(),
-                try await self.store.bucketsWithDocuments().map { ($0.name, $0.settings) },
-                try await self.store.metadata.quotas()
-            )
-        }
+    func exportSettings() async throws -> SettingsDocument {
+        SettingsDocument(
+            try await self.store.accessKeys(),
+            try await self.store.bucketsWithDocuments().map { ($0.name, $0.settings) },
+            try await self.store.metadata.quotas()
+        )
     }
 
     /// Validates keys and buckets before it changes anything.
-    func importSettings(_ document: SettingsDocument) async throws(AdminError) {
+    func importSettings(_ document: SettingsDocument) async throws {
         guard document.format == SettingsDocument().format else {
             throw AdminError(.invalid, "unknown format \(document.format) of settings (valid: 1)")
         }
@@ -34,20 +32,16 @@ extension NodeAccess {
         }
         for key in keys { try await self.restore(key) }
         for (name, settings) in buckets {
-            try await self.mapErrors { () throws(ClusterError) in
-                try await self.restore(name, settings: settings)
-            }
+            try await self.restore(name, settings: settings)
         }
         for quota in document.quotas { try await self.set(quota, isUserKnown: true) }
     }
 
-    private func restore(_ key: AccessKey) async throws(AdminError) {
-        let (outcome, keys) = try await self.mapErrors { () throws(ClusterError) in
-            (
-                try await self.store.change(AccessKeysChange.create(key)),
-                try await self.store.accessKeys()
-            )
-        }
+    private func restore(_ key: AccessKey) async throws {
+        let (outcome, keys) = (
+            try await self.store.change(AccessKeysChange.create(key)),
+            try await self.store.accessKeys()
+        )
         guard
             !keys.contains(where: {
                 $0.id == key.id && $0.secret == key.secret && $0.user == key.user

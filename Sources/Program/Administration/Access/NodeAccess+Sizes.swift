@@ -34,16 +34,11 @@ struct ClusterSizes: Sendable {
 }
 
 extension NodeAccess {
-    func sizes() async throws(AdminError) -> ClusterSizes {
+    func sizes() async throws -> ClusterSizes {
         let roster = try await self.roster()
-        let (quotas, buckets, counted) = try await self.mapErrors { () throws(ClusterError) in
-            let metadata = self.store.metadata
-            let buckets = try await metadata.listing().buckets()
-            return (
-                try await metadata.quotas(), buckets,
-                try await metadata.usage(of: buckets.map(\.1.id))
-            )
-        }
+        let buckets = try await self.store.metadata.listing().buckets()
+        let quotas = try await self.store.metadata.quotas()
+        let counted = try await self.store.metadata.usage(of: buckets.map(\.1.id))
         var sums: [QuotaSubject: Usage] = [:]
         var sizes = ClusterSizes(total: counted.buckets.reduce(counted.manifests, +))
         for ((name, record), usage) in zip(buckets, counted.buckets) {
@@ -72,7 +67,7 @@ extension NodeAccess {
     /// Sets the quota of a bucket, which need not exist yet, or of a user.
     ///
     /// With `isUserKnown` a user is named by a canonical id, which is not looked up.
-    func set(_ quota: QuotaReport, isUserKnown: Bool = false) async throws(AdminError) {
+    func set(_ quota: QuotaReport, isUserKnown: Bool = false) async throws {
         guard quota.buckets == nil || quota.bucket == nil else {
             throw AdminError(.invalid, "only the quota of a user can limit buckets")
         }
@@ -84,16 +79,14 @@ extension NodeAccess {
         case (nil, let name?): subject = .user(try await self.roster().recordID(ofUser: name))
         default: throw AdminError(.invalid, "expected exactly one of bucket and user")
         }
-        let isSet = try await self.mapErrors { () throws(ClusterError) in
-            try await self.store.metadata.set(
-                Quota(
-                    of: subject,
-                    bytes: quota.bytes,
-                    objects: quota.objects,
-                    buckets: quota.buckets
-                )
+        let isSet = try await self.store.metadata.set(
+            Quota(
+                of: subject,
+                bytes: quota.bytes,
+                objects: quota.objects,
+                buckets: quota.buckets
             )
-        }
+        )
         guard isSet else {
             throw AdminError(.conflict, "too many quotas (at most \(Limit.quotas)): remove some")
         }

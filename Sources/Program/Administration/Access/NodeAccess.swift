@@ -10,31 +10,27 @@ struct NodeAccess: Sendable {
     let store: Coordinator
     let settings: KeyRoster.Settings
 
-    func keys() async throws(AdminError) -> KeyList {
+    func keys() async throws -> KeyList {
         KeyList(keys: try await self.roster().keys)
     }
 
-    func key(_ name: String) async throws(AdminError) -> KeyReport {
+    func key(_ name: String) async throws -> KeyReport {
         let roster = try await self.roster()
         var key = try roster.key(name)
         guard key.source != .root else { return key }
-        let buckets = try await self.mapErrors { () throws(ClusterError) in
-            try await self.store.bucketsWithDocuments()
-        }
+        let buckets = try await self.store.bucketsWithDocuments()
         key.grants = buckets.flatMap { bucket in
             Self.grants(of: bucket, roster).filter { $0.user.id == key.user.id }
         }
         return key
     }
 
-    func createKey(_ request: KeyRequest) async throws(AdminError) -> NewKey {
+    func createKey(_ request: KeyRequest) async throws -> NewKey {
         let key = try await self.roster().newKey(
             request,
             generated: (RootKeyFile.newAccessKey(), SecretFile.random(40))
         )
-        let outcome = try await self.mapErrors { () throws(ClusterError) in
-            try await self.store.change(AccessKeysChange.create(key))
-        }
+        let outcome = try await self.store.change(AccessKeysChange.create(key))
         switch outcome {
         case .created: break
         case .idTaken: throw KeyRoster.taken(KeyReport(key))
@@ -54,7 +50,7 @@ struct NodeAccess: Sendable {
         return NewKey(key: made, secretKey: key.secret.revealed)
     }
 
-    func deleteKey(_ name: String) async throws(AdminError) -> KeyReport {
+    func deleteKey(_ name: String) async throws -> KeyReport {
         let key = try await self.roster().key(name)
         switch key.source {
         case .cluster: break
@@ -67,24 +63,15 @@ struct NodeAccess: Sendable {
         case .root:
             throw AdminError(.conflict, "\(key.id) is the root key: change root.access_key")
         }
-        _ = try await self.mapErrors { () throws(ClusterError) in
-            try await self.store.change(AccessKeysChange.delete(id: key.id))
-        }
+        _ = try await self.store.change(AccessKeysChange.delete(id: key.id))
         return key
     }
 
-    func roster() async throws(AdminError) -> KeyRoster {
-        let keys = try await self.mapErrors { () throws(ClusterError) in
-            try await self.store.accessKeys()
-        }
+    func roster() async throws -> KeyRoster {
+        let keys = try await self.store.accessKeys()
         return KeyRoster(self.settings, keys)
     }
 
-    func mapErrors<Value: Sendable>(
-        _ work: () async throws(ClusterError) -> Value
-    ) async throws(AdminError) -> Value {
-        do throws(ClusterError) { return try await work() } catch { throw AdminError(error) }
-    }
 }
 
 extension AdminError {

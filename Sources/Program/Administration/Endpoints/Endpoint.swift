@@ -1,6 +1,7 @@
 package import AdminAPI
 import HTTPServer
 package import NIOHTTP1
+import ObjectStore
 import S3Protocol
 
 /// The body of a request or a response that has none.
@@ -32,7 +33,7 @@ package struct Endpoint<Body: Codable & Sendable, Response: Codable & Sendable>:
 
     /// `status` is that of a success; a response without a body has 204.
     ///
-    /// The handler throws ``AdminError``; any other error gives 500.
+    /// The handler throws ``AdminError`` or `ClusterError`; any other error gives 500.
     init(
         _ method: HTTPMethod,
         _ path: String,
@@ -69,7 +70,10 @@ package struct Endpoint<Body: Codable & Sendable, Response: Codable & Sendable>:
                 query: request.target,
                 status: self.status
             )
-            let response = try await self.handler(administrator, &call)
+            let response: Response
+            do { response = try await self.handler(administrator, &call) } catch let error
+                as ClusterError
+            { throw AdminError(error) }
             guard !(response is EmptyBody) else { return HTTPResponse(.noContent) }
             // Responses that need the token may contain secrets.
             return try .json(

@@ -15,71 +15,48 @@ extension Endpoints {
 
     package static let keys = Endpoint<EmptyBody, KeyList>(
         .GET, "/v1/keys", access: .token
-    ) { admin, _ in
-        try await admin.access.keys()
-    }
+    ) { admin, _ in try await admin.access.keys() }
 
     package static let createKey = Endpoint<KeyRequest, NewKey>(
         .POST, "/v1/keys", access: .token, status: .created
-    ) { admin, call in
-        try await admin.access.createKey(call.body)
-    }
+    ) { admin, call in try await admin.access.createKey(call.body) }
 
     package static let key = Endpoint<EmptyBody, KeyReport>(
         .GET, "/v1/keys/*", access: .token
-    ) { admin, call in
-        try await admin.access.key(call.names[0])
-    }
+    ) { admin, call in try await admin.access.key(call.names[0]) }
 
     package static let deleteKey = Endpoint<EmptyBody, KeyReport>(
         .DELETE, "/v1/keys/*", access: .token
-    ) { admin, call in
-        try await admin.access.deleteKey(call.names[0])
-    }
+    ) { admin, call in try await admin.access.deleteKey(call.names[0]) }
 
     package static let grant = Endpoint<GrantPermissions, GrantReport>(
         .PUT, "/v1/keys/*/grants/*", access: .token
     ) { admin, call in
         try await admin.access.change(
-            GrantChange(
-                key: call.names[0],
-                bucket: call.names[1],
-                isGrant: true,
-                permissions: call.body
-            )
+            call.body, of: call.names[0], on: call.names[1], isGrant: true
         )
     }
 
     package static let revoke = Endpoint<EmptyBody, GrantReport>(
         .DELETE, "/v1/keys/*/grants/*", access: .token
     ) { admin, call in
-        try await admin.access.change(
-            GrantChange(
-                key: call.names[0],
-                bucket: call.names[1],
-                isGrant: false,
-                permissions: try GrantPermissions(list: call.query["permissions"])
-            )
+        let named = try GrantPermissions(list: call.query["permissions"])
+        return try await admin.access.change(
+            named, of: call.names[0], on: call.names[1], isGrant: false
         )
     }
 
     package static let buckets = Endpoint<EmptyBody, BucketList>(
         .GET, "/v1/buckets", access: .token
-    ) { admin, _ in
-        try await admin.access.buckets()
-    }
+    ) { admin, _ in try await admin.access.buckets() }
 
     package static let createBucket = Endpoint<BucketRequest, BucketReport>(
         .POST, "/v1/buckets", access: .token, status: .created
-    ) { admin, call in
-        try await admin.access.createBucket(call.body)
-    }
+    ) { admin, call in try await admin.access.createBucket(call.body) }
 
     package static let bucket = Endpoint<EmptyBody, BucketReport>(
         .GET, "/v1/buckets/*", access: .token
-    ) { admin, call in
-        try await admin.access.bucket(call.names[0])
-    }
+    ) { admin, call in try await admin.access.bucket(call.names[0]) }
 
     package static let deleteBucket = Endpoint<EmptyBody, EmptyBody>(
         .DELETE, "/v1/buckets/*", access: .token
@@ -103,9 +80,7 @@ extension Endpoints {
 
     package static let exportSettings = Endpoint<EmptyBody, SettingsDocument>(
         .GET, "/v1/settings", access: .token
-    ) { admin, _ in
-        try await admin.access.exportSettings()
-    }
+    ) { admin, _ in try await admin.access.exportSettings() }
 
     package static let importSettings = Endpoint<SettingsDocument, EmptyBody>(
         .PUT, "/v1/settings", access: .token

@@ -27,27 +27,19 @@ extension Endpoints {
 
     package static let nodes = Endpoint<EmptyBody, NodeList>(
         .GET, "/v1/nodes", access: .localReads
-    ) { admin, _ in
-        NodeList(nodes: await admin.local.nodes())
-    }
+    ) { admin, _ in NodeList(nodes: await admin.local.nodes()) }
 
     package static let status = Endpoint<EmptyBody, StatusReport>(
         .GET, "/v1/status", access: .localReads
-    ) { admin, _ in
-        await admin.cluster.status()
-    }
+    ) { admin, _ in await admin.cluster.status() }
 
     package static let layout = Endpoint<EmptyBody, LayoutReport>(
         .GET, "/v1/layout", access: .localReads
-    ) { admin, _ in
-        await admin.local.layout()
-    }
+    ) { admin, _ in await admin.local.layout() }
 
     package static let planLayout = Endpoint<LayoutChangeRequest, PlanReport>(
         .POST, "/v1/layout/plan", access: .localReads
-    ) { admin, call in
-        try await admin.cluster.plan(call.body)
-    }
+    ) { admin, call in try await admin.cluster.plan(call.body) }
 
     package static let changeLayout = Endpoint<LayoutChangeRequest, LayoutReport>(
         .POST, "/v1/layout/change", access: .localReads
@@ -58,7 +50,5 @@ extension Endpoints {
 
     package static let rotateSecret = Endpoint<RotationRequest, RotationReport>(
         .POST, "/v1/secrets/rotate", access: .token
-    ) { admin, call in
-        try await admin.cluster.rotate(call.body)
-    }
+    ) { admin, call in try await admin.cluster.rotate(call.body) }
 }

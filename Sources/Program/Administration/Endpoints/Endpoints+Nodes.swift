@@ -15,9 +15,7 @@ extension Endpoints {
 
     package static let copies = Endpoint<EmptyBody, CopiesReport>(
         .GET, "/v1/copies", access: .localReads
-    ) { admin, _ in
-        await admin.local.copies()
-    }
+    ) { admin, _ in await admin.local.copies() }
 
     package static let copy = Endpoint<EmptyBody, CopiesReport.Copy>(
         .GET, "/v1/copies/*", access: .localReads
@@ -37,33 +35,23 @@ extension Endpoints {
 
     package static let copiesOfNode = Endpoint<EmptyBody, CopiesReport>(
         .GET, "/v1/nodes/*/copies", access: .localReads
-    ) { admin, call in
-        try await admin.cluster.copies(of: call.names[0])
-    }
+    ) { admin, call in try await admin.cluster.copies(of: call.names[0]) }
 
     package static let repairs = Endpoint<EmptyBody, RepairReport>(
         .GET, "/v1/repairs", access: .localReads
-    ) { admin, _ in
-        await admin.local.repairs()
-    }
+    ) { admin, _ in await admin.local.repairs() }
 
     package static let repair = Endpoint<EmptyBody, RepairReport.Repair>(
         .GET, "/v1/repairs/repair", access: .localReads
-    ) { admin, _ in
-        await admin.local.repairs().repair
-    }
+    ) { admin, _ in await admin.local.repairs().repair }
 
     package static let scrub = Endpoint<EmptyBody, RepairReport.Scrub>(
         .GET, "/v1/repairs/scrub", access: .localReads
-    ) { admin, _ in
-        await admin.local.repairs().scrub
-    }
+    ) { admin, _ in await admin.local.repairs().scrub }
 
     package static let repairsOfNode = Endpoint<EmptyBody, RepairReport>(
         .GET, "/v1/nodes/*/repairs", access: .localReads
-    ) { admin, call in
-        try await admin.cluster.repairs(of: call.names[0], starting: nil)
-    }
+    ) { admin, call in try await admin.cluster.repairs(of: call.names[0], starting: nil) }
 
     static func start(_ work: RepairWork) -> Endpoint<EmptyBody, RepairReport> {
         Endpoint(.POST, "/v1/repairs/\(work.rawValue)", access: .localReads, status: .accepted) {

@@ -68,10 +68,7 @@ extension Salvage {
                 .usage
             )
         }
-        // A directory that has lost the file is read nevertheless: its rows have versions, too.
-        if FileManager.default.fileExists(atPath: path + "/format") {
-            try DirectoryFormat.check(path)
-        }
+        try DirectoryFormat.check(path)
         if let lock = try? PlainFile(path + "/lock", O_RDONLY),
             flock(lock.descriptor, LOCK_SH | LOCK_NB) != 0, errno == EWOULDBLOCK
         {

@@ -11,6 +11,10 @@ import Testing
 struct ClusterFormatTests {
     private static let next = ClusterFormat(ClusterFormat.newest.number + 1)
 
+    private static let upgraded: @Sendable (inout CoordinatorSettings) -> Void = {
+        $0.membership.newestFormat = Self.next
+    }
+
     /// Restarts a node with a release that reads up to `format`, and starts its background jobs.
     private static func restart(
         _ index: Int,
@@ -45,7 +49,7 @@ struct ClusterFormatTests {
 
     @Test("A node adopts the format of another member while a third one is down")
     func adoption() throws {
-        try TestCluster.run(settings: { $0.membership.newestFormat = Self.next }) { cluster in
+        try TestCluster.run(settings: Self.upgraded) { cluster in
             await cluster[0].membership.raiseFormat()
             cluster.nodes[2].machine.crash()
             #expect(cluster.nodes[1].storage.clusterFormat == .newest)
@@ -56,7 +60,7 @@ struct ClusterFormatTests {
 
     @Test("A node of an older release is not added to the layout")
     func oldNode() throws {
-        try TestCluster.run(settings: { $0.membership.newestFormat = Self.next }) { cluster in
+        try TestCluster.run(settings: Self.upgraded) { cluster in
             var cluster = cluster
             cluster.settings.membership.newestFormat = .newest
             let old = try await cluster.adding(cluster.simulator.machine("n4")).nodes[3].storage
