@@ -4,7 +4,7 @@ import PackageDescription
 /// What is built: the variable `TRIOLET_BUILD` selects it, and everything is built without it.
 ///
 ///     core            the layer Core and its tests, without any other package: `cluster/core`
-///     simulation      the simulation and the tests that it speeds up, with assertions in release builds
+///     simulation      the simulation and the tests that it speeds up, optimized, with assertions
 ///     unsimulated     all the rest, so that `cluster/test` compiles no test twice
 ///     fuzzer:LIBRARY  `triolet-fuzz`, linked with this library of libFuzzer: `cluster/fuzz`
 let build = Context.environment["TRIOLET_BUILD"] ?? ""

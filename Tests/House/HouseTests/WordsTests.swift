@@ -62,7 +62,7 @@ struct WordsTests {
         let files =
             directory.isEmpty
             ? try Self.pages.filter(SourceFile.exists).map { try SourceFile($0) }
-            : try SourceFile.all(in: directory) + SourceFile.all(in: directory, Self.extensions)
+            : try SourceFile.all(in: directory, Self.extensions.union(["swift"]))
         #expect(!files.isEmpty)
         for file in files where Self.exceptions[file.path] == nil {
             for (line, phrase) in try Self.find(in: file.lines.joined(separator: "\n")) {

@@ -26,7 +26,7 @@ struct ScanTests {
             #expect(page.rows.count <= limit)
             let liveGroup =
                 page.rows.last?.content == .deleted ? nil : Self.group(of: page.rows.last, subject)
-            // The next page would skip a group whose prefix is the deleted key at the end of this one.
+            // The next page would skip a group whose prefix is the deleted key that ends this one.
             if let next = page.next, liveGroup != next,
                 ScanRequest(subject, after: nil, limit: 1).group(of: next) == next
             {
