@@ -3,12 +3,15 @@ import NIOHTTP1
 import S3Protocol
 
 extension S3Operation {
-    /// All operations but ``preflight``, which answers on every path; the most frequent come first.
+    /// All operations but ``preflight``, which answers on every path.
     static let all: [S3Operation] =
         S3Operation.ofObjects + S3Operation.ofUploads + S3Operation.ofBuckets
         + BucketDocumentType.all.flatMap(\.operations)
 
-    private static let withoutSubresource = S3Operation.all.filter { $0.route.subresource == nil }
+    /// The operations without a subresource, by ``Route/slot``: most requests need no search.
+    private static let bySlot: [S3Operation?] = (0..<Route.slots).map { slot in
+        S3Operation.all.first { $0.route.slot == slot }
+    }
     private static let bySubresource = Dictionary(
         grouping: S3Operation.all,
         by: \.route.subresource
@@ -43,9 +46,12 @@ extension S3Operation {
                 route.variant = .listV2
             }
         }
-        var copy = route
-        copy.variant = .copy
-        guard let operation = (copySource == nil ? nil : Self.find(copy)) ?? Self.find(route) else {
+        var found = Self.find(route)
+        if copySource != nil {
+            route.variant = .copy
+            found = Self.find(route) ?? found
+        }
+        guard let operation = found else {
             throw Subresource.missing(method, resource: resource, subresource: route.subresource)
         }
         if let copySource, operation.route.variant != .copy {
@@ -62,10 +68,8 @@ extension S3Operation {
     }
 
     private static func find(_ route: Route) -> S3Operation? {
-        let candidates =
-            route.subresource == nil
-            ? Self.withoutSubresource : Self.bySubresource[route.subresource]
-        return candidates?.first {
+        if let slot = route.slot { return Self.bySlot[slot] }
+        return Self.bySubresource[route.subresource]?.first {
             $0.route.resource == route.resource && $0.route.variant == route.variant
                 && $0.route.method == route.method
         }
@@ -80,6 +84,26 @@ extension S3Operation {
         }
         // GetPart has `part` and `uploadId`.
         return ["part", "uploadId"].first { subresources.contains($0) } ?? subresources.first
+    }
+}
+
+extension S3Operation.Route {
+    /// Five methods, three resources and three variants.
+    fileprivate static let slots = 5 * 3 * 3
+
+    /// A number of its own for each route without a subresource whose method S3 uses.
+    fileprivate var slot: Int? {
+        let method: Int
+        switch self.method {
+        case .GET: method = 0
+        case .HEAD: method = 1
+        case .PUT: method = 2
+        case .POST: method = 3
+        case .DELETE: method = 4
+        default: return nil
+        }
+        guard self.subresource == nil else { return nil }
+        return (method * 3 + self.resource.rawValue) * 3 + self.variant.rawValue
     }
 }
 

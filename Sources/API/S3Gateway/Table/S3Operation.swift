@@ -14,10 +14,10 @@ final class S3Operation: Hashable, Sendable {
 
     /// The requests that select an operation.
     struct Route: Sendable {
-        enum Resource: Sendable { case service, bucket, object }
+        enum Resource: Int, Sendable { case service, bucket, object }
 
         /// Distinguishes operations that have the same method and subresource.
-        enum Variant: Sendable {
+        enum Variant: Int, Sendable {
             case plain
             /// The request has the header `x-amz-copy-source`.
             case copy
