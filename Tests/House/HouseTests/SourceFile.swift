@@ -60,7 +60,8 @@ struct SourceFile: Sendable {
     }
 
     private static func isDirectory(_ file: URL) -> Bool {
-        (try? file.resourceValues(forKeys: [.isDirectoryKey]).isDirectory) ?? false
+        let target = file.resolvingSymlinksInPath()
+        return (try? target.resourceValues(forKeys: [.isDirectoryKey]).isDirectory) ?? false
     }
 
     init(_ path: String) throws {
