@@ -39,7 +39,7 @@ package enum SealedRow {
     private static func checksum(of content: ArraySlice<UInt8>, under key: [UInt8]) -> UInt32 {
         var checksum = CRC32C()
         checksum.update(key)
-        checksum.update([Self.version])
+        unsafe withUnsafeBytes(of: Self.version) { unsafe checksum.update($0) }
         unsafe content.withUnsafeBytes { unsafe checksum.update($0) }
         return checksum.value
     }

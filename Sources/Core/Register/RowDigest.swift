@@ -28,11 +28,12 @@ package struct RowDigest: Hashable, Sendable, BinaryRecord {
             self = .none
             return
         }
+        let ballot = accepted.encoded
         func half(_ number: UInt8) -> UInt64 {
             var hash = StableHash()
             hash.combine(byte: number)
             hash.combine(row)
-            hash.combine(accepted.encoded)
+            hash.combine(ballot)
             return hash.value
         }
         self.init(high: half(1), low: half(2))

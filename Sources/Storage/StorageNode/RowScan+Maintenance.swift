@@ -26,10 +26,6 @@ extension RowScan {
 }
 
 extension RowScan {
-    var isForDamaged: Bool {
-        if case .damaged = self.request.subject { return true }
-        return false
-    }
 
     mutating func tombstones(before round: UInt64) async throws(MetadataError) -> ScanPage {
         var after: (round: UInt64, row: [UInt8])?
@@ -64,14 +60,8 @@ extension RowScan {
         }
     }
 
-    mutating func damaged(all: Bool) async throws(MetadataError) -> ScanPage {
-        guard !all else {
-            return try await self.range(
-                from: self.request.after.map { $0 + [0] } ?? [],
-                to: nil,
-                nameStart: 0
-            )
-        }
+    /// The rows that are known to be damaged.
+    mutating func damaged() -> ScanPage {
         for row in self.rows.damagedRows {
             if let after = self.request.after, !after.lexicographicallyPrecedes(row) { continue }
             if self.isFull { return ScanPage(rows: self.page, next: self.last) }

@@ -67,7 +67,7 @@ struct RowScan: Sendable {
             )
         case .garbage: return try await self.garbage()
         case .tombstones(let round): return try await self.tombstones(before: round)
-        case .damaged(let all): return try await self.damaged(all: all)
+        case .damaged: return self.damaged()
         case .unconfirmed, .manifests: return try await self.rows(of: RowRange.manifests)
         case .contents: return try await self.rows(of: RowRange.objects)
         case .partRows: return try await self.rows(of: RowRange.parts)
@@ -171,7 +171,7 @@ struct RowScan: Sendable {
         switch row.content {
         case .corrupt: return ScannedRow(key: key, accepted: .zero, content: .corrupt)
         case .row(let content):
-            guard !self.isForDamaged, let value = content.value else { return nil }
+            guard let value = content.value else { return nil }
             let reported: ScannedRow.Content
             switch self.request.subject {
             case .unconfirmed:

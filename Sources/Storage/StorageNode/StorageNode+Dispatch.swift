@@ -119,6 +119,11 @@ extension StorageNode {
     private func scanReply(_ request: ScanRequest) async throws(PeerFailure) -> PeerReply {
         guard let layout = self.layouts.layout else { return .needLayout }
         var page = try await self.onRows { () async throws(MetadataError) in
+            if request.subject == .damaged(all: true),
+                let page = try await self.rowCounter.scrubPage(after: request.after)
+            {
+                return page
+            }
             var scan = RowScan(
                 self.rows,
                 local: LocalPartitions(layout, of: self.id),
@@ -127,11 +132,6 @@ extension StorageNode {
             let page = try await scan.run()
             if request.subject.isListing { self.instruments.scanned(rows: scan.visited) }
             return page
-        }
-        if request.subject == .damaged(all: true), page.next == nil {
-            // A crash triggers both scrub and recount, so a first scrub requests no recount.
-            if self.rows.scrubbed != nil { self.rows.sizes.requestRecount() }
-            self.rows.scrubbed = HybridTime(microseconds: self.environment.time.wallMicroseconds)
         }
         // Read the ballot after the rows, because an accept lowers it before writing its row.
         page.switchBallot = self.rows.switchBallot

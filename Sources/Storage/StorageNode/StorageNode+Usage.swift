@@ -10,13 +10,15 @@ extension StorageNode {
     /// Pages that a request counts itself, so that a small store has its sizes at once.
     private static let countedPagesMax = 4
 
+    var rowCounter: RowCounter { RowCounter(rows: self.rows, time: self.environment.time) }
+
     /// The sizes of the node's rows; starts a count in the background if one is needed.
     func usageReply(_ buckets: [BucketID]) async throws(PeerFailure) -> PeerReply {
         guard let layout = self.layouts.layout else { return .needLayout }
         for _ in 0..<Self.countedPagesMax
         where self.rows.sizes.needsCount && !self.isCounting.load(ordering: .relaxed) {
             try await self.onRows { () async throws(MetadataError) in
-                try await self.rows.sizes.countPage()
+                try await self.rowCounter.countPage()
             }
         }
         if self.rows.sizes.needsCount, !self.isCounting.exchange(true, ordering: .relaxed) {
@@ -30,7 +32,7 @@ extension StorageNode {
         defer { self.isCounting.store(false, ordering: .relaxed) }
         do throws(MetadataError) {
             while self.rows.sizes.needsCount, self.isInService, !Task.isCancelled {
-                try await self.rows.sizes.countPage()
+                try await self.rowCounter.countPage()
             }
         } catch {
             self.logger.debug(

@@ -54,22 +54,33 @@ extension AntiEntropy {
     }
 
     /// Scrubber of rows: reads all rows of the local node, and repairs the damaged ones.
+    ///
+    /// The node remembers a bounded number of damaged rows, so a pass that repairs many is followed
+    /// by another one.
     package func scrub() async -> AntiEntropySummary {
         var summary = AntiEntropySummary()
+        var repairedBefore: Int
+        repeat {
+            repairedBefore = summary.repaired
+            await self.scrubOnce(into: &summary)
+        } while summary.repaired - repairedBefore >= Self.damagedPage && !Task.isCancelled
+        self.instruments.record(summary)
+        return summary
+    }
+
+    private func scrubOnce(into summary: inout AntiEntropySummary) async {
         var after: [UInt8]?
         repeat {
             let scan = ScanRequest(.damaged(all: true), after: after, limit: Self.damagedPage)
             guard let page = await self.ownRows(scan) else {
                 summary.postponed += 1
-                break
+                return
             }
             let repaired = await self.repairAll(page)
             summary.repaired += repaired
             summary.postponed += page.rows.count - repaired
             after = page.next
         } while after != nil && !Task.isCancelled
-        self.instruments.record(summary)
-        return summary
     }
 
     /// - Returns: the number of rows that are intact now.

@@ -54,10 +54,11 @@ struct PartitionDigest: Sendable {
             guard !self.isCounted(key) else { return false }
             return isLast || !(last ?? []).lexicographicallyPrecedes(key)
         }
-        var ballots = Dictionary(page, uniquingKeysWith: { first, _ in first })
-        ballots.merge(self.ended.filter { isInPage($0.key) }) { _, later in later }
-        ballots.merge(inFlight.filter { isInPage($0.key) }) { _, before in before }
-        for (key, ballot) in ballots { self.toggle(key, accepted: ballot) }
+        let changed = self.ended.merging(inFlight) { _, before in before }.filter {
+            isInPage($0.key)
+        }
+        for (key, ballot) in page where changed[key] == nil { self.toggle(key, accepted: ballot) }
+        for (key, ballot) in changed { self.toggle(key, accepted: ballot) }
         if let last { self.counted = last }
         self.isComplete = isLast
         self.ended = self.ended.filter { !self.isCounted($0.key) }

@@ -11,8 +11,6 @@ import Synchronization
 package struct RowSizes: Sendable {
     /// Rows of one page of a count.
     private static let countedRows = 1_000
-    /// The rows of objects, uploads, parts and manifests lie before this key.
-    private static let countedEnd: [UInt8] = [0x21]
 
     let store: MetadataStore
 
@@ -31,7 +29,7 @@ package struct RowSizes: Sendable {
     /// Requests another count, which corrects any drift; the present sizes serve meanwhile.
     package func requestRecount() { self.store.usage.withLock { $0.isStale = true } }
 
-    /// Counts the next page of rows, if ``needsCount``.
+    /// Counts the next page of rows, if ``needsCount``, and records those that are damaged.
     package func countPage() async throws(MetadataError) {
         try await self.store.countLock.run { () async throws(MetadataError) in
             guard self.needsCount else { return }
@@ -40,8 +38,7 @@ package struct RowSizes: Sendable {
                 await self.store.locks.drain()
             }
             let start = self.store.usage.withLock { $0.beginPage() } + [0]
-            let page = try await self.store.iterate(from: start, to: Self.countedEnd, CountedPage())
-            {
+            let page = try await self.store.iterate(from: start, to: nil, CountedPage()) {
                 _,
                 _ in
                 nil
@@ -54,7 +51,7 @@ package struct RowSizes: Sendable {
     }
 
     private struct CountedPage: Sendable {
-        var sizes: [RegisterKey: Usage] = [:]
+        var sizes: [(key: RegisterKey, usage: Usage)] = []
         /// Set when the page is full.
         var last: [UInt8]?
         private var rows = 0
@@ -65,7 +62,7 @@ package struct RowSizes: Sendable {
             // The repair of a damaged row requests another count.
             guard case .row(let content) = row.content, let key = try? RegisterKey(row: row.key)
             else { return }
-            self.sizes[key] = Usage(of: key, content.value)
+            self.sizes.append((key, Usage(of: key, content.value)))
         }
     }
 

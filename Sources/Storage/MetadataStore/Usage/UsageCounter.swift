@@ -71,14 +71,14 @@ struct UsageCounter: Sendable {
         return self.recount?.counted ?? []
     }
 
-    /// Adds the rows of a page that ends with `last`; nil completes the count.
-    mutating func endPage(_ rows: [RegisterKey: Usage], upTo last: [UInt8]?) {
+    /// Adds the rows of the page that was begun, which ends with `last`; nil completes the count.
+    mutating func endPage(_ rows: [(key: RegisterKey, usage: Usage)], upTo last: [UInt8]?) {
         guard let ended = self.recount?.ended, var recount = self.recount.take() else { return }
-        let sizes = rows.merging(ended) { $1 }.merging(recount.inFlight) { $1 }
-        for (key, usage) in sizes where !recount.isCounted(key) {
-            if last?.lexicographicallyPrecedes(key.row) != true {
-                recount.table.add(usage, to: key)
-            }
+        let changed = ended.merging(recount.inFlight) { $1 }
+        for (key, usage) in rows where changed[key] == nil { recount.table.add(usage, to: key) }
+        for (key, usage) in changed
+        where !recount.isCounted(key) && last?.lexicographicallyPrecedes(key.row) != true {
+            recount.table.add(usage, to: key)
         }
         guard let last else {
             self.table = recount.table

@@ -232,6 +232,20 @@ struct CatchUpTests {
         }
     }
 
+    @Test("One scrub repairs more damaged rows than a node remembers")
+    func muchDamage() throws {
+        try TestCluster.run { cluster in
+            for number in 0..<1_100 { try await cluster[0].put(object("\(number)"), content(5)) }
+            await cluster.wait()
+            for number in 0..<1_100 {
+                try await cluster.damage(try await cluster.register(object("\(number)")).key, at: 2)
+            }
+            let summary = await cluster[2].maintenance.antiEntropy.scrub()
+            // Some of the parallel repairs lose against the rising ceiling, and are postponed.
+            #expect(summary.repaired > 1_000, "\(summary)")
+        }
+    }
+
     @Test("The repair of a damaged row keeps the promise that only this row recorded")
     func promiseSurvivesRepair() throws {
         try TestCluster.run { cluster in
