@@ -146,7 +146,7 @@ let base = layer(
     [
         module("Runtime", on: ["StoreModel"], using: [nioCore, logging, metrics]),
         module("Platform", on: ["CPlatform", "Runtime"], using: [nioCore, nioPosix]),
-        module("Wire", on: ["CChecksum", "CZlib", "StoreModel"], using: [nioCore]),
+        module("Wire", on: ["CChecksum", "CLibdeflate", "CZstd", "StoreModel"], using: [nioCore]),
         module("Cryptography", on: ["CLibcrypto", "CXxhash"]),
         tests("RuntimeTests", on: ["Runtime"], using: [logging]),
         tests(
@@ -154,7 +154,7 @@ let base = layer(
             on: ["EventLoopSupport", "Platform", "Runtime", "TestSupport"],
             using: [nioCore, nioPosix]
         ),
-        tests("WireTests", on: ["StoreModel", "TestSupport", "Wire"], using: [nioCore]),
+        tests("WireTests", on: ["CZlib", "StoreModel", "TestSupport", "Wire"], using: [nioCore]),
         tests("CryptographyTests", on: ["Cryptography"]),
     ]
 )
@@ -318,8 +318,8 @@ let api = layer(
         module(
             "S3Gateway",
             on: [
-                "CChecksum", "CZlib", "Cryptography", "HTTPServer", "ObjectStore", "Runtime",
-                "S3Protocol", "StoreModel",
+                "CChecksum", "Cryptography", "HTTPServer", "ObjectStore", "Runtime", "S3Protocol",
+                "StoreModel",
             ],
             using: [nioCore, nioHTTP1, logging, metrics, lifecycle]
         ),
@@ -356,7 +356,7 @@ let program = layer(
             on: [
                 "CYAML", "ChunkClient", "ChunkStore", "Content", "Coordinator", "Cryptography",
                 "HTTPServer", "Maintenance", "MetadataClient", "MetadataStore", "Platform",
-                "S3Client", "S3Gateway", "StoreModel",
+                "S3Client", "S3Gateway", "StoreModel", "Wire",
             ],
             using: [nioCore, nioPosix, logging]
         ),
@@ -450,7 +450,7 @@ let simulation = layer(
 let c = layer(
     "C",
     [
-        .target(name: "CChecksum"),
+        .target(name: "CChecksum", linkerSettings: [.linkedLibrary("isal")]),
         .target(name: "CPlatform"),
         .target(name: "CRocksReads", linkerSettings: [.linkedLibrary("rocksdb")]),
         .systemLibrary(
@@ -473,6 +473,8 @@ let c = layer(
             pkgConfig: "libxxhash",
             providers: [.apt(["libxxhash-dev"])]
         ),
+        .systemLibrary(name: "CZstd", providers: [.apt(["libzstd-dev"])]),
+        .systemLibrary(name: "CLibdeflate", providers: [.apt(["libdeflate-dev"])]),
         .systemLibrary(name: "CRocksDB", providers: [.apt(["librocksdb-dev"])]),
 
     ]

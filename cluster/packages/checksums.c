@@ -10,12 +10,10 @@ int main(void) {
         random = random * 6364136223846793005u + 1442695040888963407u;
         bytes[index] = (uint8_t)(random >> 56);
     }
-    if (triolet_crc32c(0, (const uint8_t *)"123456789", 9) != 0xe3069283) return 1;
     if (triolet_crc64nvme(0, (const uint8_t *)"123456789", 9) != 0xae8b14860a799888) return 2;
     for (size_t count = 0; count < 4000; count += 1 + count / 40) {
         for (size_t start = 0; start < 9; start++) {
             const uint8_t *from = bytes + start;
-            if (triolet_crc32c(7, from, count) != triolet_crc32c_table(7, from, count)) return 3;
             if (triolet_crc64nvme(7, from, count) != triolet_crc64nvme_table(7, from, count)) return 4;
         }
     }

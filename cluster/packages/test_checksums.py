@@ -1,4 +1,4 @@
-"""Checksums by instructions of 64-bit ARM processors, compiled by Swift's clang and run by qemu."""
+"""CRC-64/NVME by instructions of 64-bit ARM processors, compiled by Swift's clang and run by qemu."""
 
 import shutil
 from pathlib import Path
@@ -12,7 +12,7 @@ def test_checksums_of_arm64(tmp_path, processor):
     sources = REPOSITORY / "Sources/C/CChecksum"
     clang = Path(shutil.which("swift")).resolve().with_name("clang")
     objects = []
-    for file in [*sources.glob("*.c"), Path(__file__).with_name("checksums.c")]:
+    for file in [sources / "crc64nvme.c", Path(__file__).with_name("checksums.c")]:
         objects.append(tmp_path / (file.name + ".o"))
         output(
             clang, "--target=aarch64-linux-gnu", "-isystem", "/usr/aarch64-linux-gnu/include", "-O2",

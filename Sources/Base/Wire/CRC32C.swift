@@ -39,15 +39,4 @@ package struct CRC32C: Hashable, Sendable {
         unsafe bytes.withUnsafeBytes { unsafe Self.checksum(of: $0) }
     }
 
-    /// The checksum by tables, as processors without the instruction compute it.
-    static func checksumByTable(of bytes: [UInt8]) -> UInt32 {
-        unsafe bytes.withUnsafeBytes { bytes in
-            guard let start = bytes.baseAddress else { return 0 }
-            return unsafe triolet_crc32c_table(
-                0,
-                start.assumingMemoryBound(to: UInt8.self),
-                bytes.count
-            )
-        }
-    }
 }

@@ -1,8 +1,7 @@
-import Cryptography
 import NIOCore
 import ObjectStore
 
-/// Gathers the buffers of a body into pieces of a given size, and hashes them.
+/// Gathers the buffers of a body into pieces of a given size.
 struct BodyPieces {
     private let body: any BodySource
     /// The rest of a buffer that did not fit into the last piece.
@@ -13,12 +12,8 @@ struct BodyPieces {
 
     /// The next piece: `count` bytes, fewer only at the end of the body.
     ///
-    /// `start`, which has been hashed already, becomes the beginning of the piece.
-    mutating func next(
-        upTo count: Int,
-        _ digest: inout Digest,
-        after start: ByteBuffer? = nil
-    ) async throws -> ByteBuffer {
+    /// `start` becomes the beginning of the piece.
+    mutating func next(upTo count: Int, after start: ByteBuffer? = nil) async throws -> ByteBuffer {
         var piece = start ?? ByteBuffer()
         while piece.readableBytes < count, !self.isAtEnd {
             guard var buffer = try await self.nextBuffer() else {
@@ -28,7 +23,6 @@ struct BodyPieces {
             let wanted = min(count - piece.readableBytes, buffer.readableBytes)
             guard let slice = buffer.readSlice(length: wanted) else { break }
             if buffer.readableBytes > 0 { self.rest = buffer }
-            unsafe slice.withUnsafeReadableBytes { unsafe digest.update($0) }
             if piece.readableBytes == 0 {
                 // A chunk is gathered in one allocation, not in doublings.
                 piece = wanted < count ? Self.copy(slice, capacity: count) : slice

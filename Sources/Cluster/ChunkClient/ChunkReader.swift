@@ -15,17 +15,18 @@ package protocol ChunkedContent: Sendable {
     func explain(_ error: ClusterError) async -> ClusterError
 }
 
-/// Reads a byte range in steps, and prefetches the next step (read-ahead).
+/// Reads a byte range in steps of ``ChunkSettings/readBlocks`` blocks, with read-ahead.
 ///
-/// At most two steps of ``ChunkSettings/readBlocks`` blocks are in memory: the one returned last
-/// and the next. Calls of ``next()`` must not overlap.
+/// Up to ``ChunkSettings/readAheadSteps`` steps are fetched and decompressed in parallel, while the
+/// caller sends the one that it got last. Calls of ``next()`` must not overlap.
 package final class ChunkReader: BodyReader {
     private typealias Step = AsyncPromise<Result<ByteBuffer, ClusterError>>
 
     private struct State {
         /// Nil until the segments are known.
         var plan: BlockRangePlan?
-        var next: Step?
+        /// The steps that were started and not returned yet, in order.
+        var ahead = CircularBuffer<Step>()
     }
 
     private let content: any ChunkedContent
@@ -43,11 +44,11 @@ package final class ChunkReader: BodyReader {
             let plan = try await self.plan()
             self.state.withLock { $0.plan = plan }
         }
-        guard let step = self.takeNext() ?? self.startStep() else { return nil }
+        self.readAhead()
+        guard let step = self.state.withLock({ $0.ahead.popFirst() }) else { return nil }
         switch await step.value {
         case .success(let bytes):
-            let following = self.startStep()
-            self.state.withLock { $0.next = following }
+            self.readAhead()
             return bytes
         case .failure(let error): throw await self.explain(error)
         }
@@ -67,10 +68,10 @@ package final class ChunkReader: BodyReader {
         return explained
     }
 
-    private func takeNext() -> Step? {
-        self.state.withLock { state in
-            defer { state.next = nil }
-            return state.next
+    private func readAhead() {
+        let stepsMax = self.content.chunks.settings.readAheadSteps
+        while self.state.withLock({ $0.ahead.count < stepsMax }), let step = self.startStep() {
+            self.state.withLock { $0.ahead.append(step) }
         }
     }
 

@@ -11,7 +11,7 @@ extension ChunkReplicas {
     /// - Throws: as ``store(_:as:_:)``, if fewer than a write quorum have it.
     package func storePage(_ bytes: [UInt8], as segment: SegmentRun) async throws(ClusterError) {
         let chunk = await self.environment.threads.run {
-            StoredChunk.encode(ByteBuffer(bytes: bytes))
+            StoredChunk.encode(ByteBuffer(bytes: bytes), with: self.codec())
         }
         let finished = AsyncPromise<Void>()
         _ = try await self.store(

@@ -4,6 +4,7 @@ package import PeerProtocol
 package import Placement
 package import Runtime
 package import StoreModel
+package import Wire
 
 /// The replicas of chunks: stores chunks on as many nodes as their storage class needs, and reads
 /// them from the nearest.
@@ -19,6 +20,8 @@ package final class ChunkReplicas: Sendable {
     let layouts: LayoutHolder
     let environment: Environment
     let health: NodeHealth
+    /// Returns the codec of new chunks.
+    let codec: @Sendable () -> BlockCodec
     let stragglers: StragglerWrites
     /// Copies that reads and writes have found damaged or missing.
     package let repairs: RepairQueue
@@ -35,6 +38,7 @@ package final class ChunkReplicas: Sendable {
         layouts: LayoutHolder,
         environment: Environment,
         health: NodeHealth,
+        codec: @escaping @Sendable () -> BlockCodec,
         settings: ChunkSettings,
         logger: Logger = Logger(label: "triolet.chunks") { _ in SwiftLogNoOpLogHandler() }
     ) {
@@ -42,6 +46,7 @@ package final class ChunkReplicas: Sendable {
         self.layouts = layouts
         self.environment = environment
         self.health = health
+        self.codec = codec
         self.stragglers = StragglerWrites(
             caller: caller,
             health: health,

@@ -24,6 +24,8 @@ package struct ChunkSettings: Sendable {
     package var piggybackBytes = 256 << 10
     /// Blocks that are read in one step (1 MiB).
     var readBlocks = 8
+    /// Steps of one read that are fetched at once; with the one being sent they take 4 MiB.
+    var readAheadSteps = 3
     /// How long the first chunk of an upload waits for its share of ``uploadBytes``; then the
     /// upload fails with 503 SlowDown.
     var admissionTimeout: Duration = .seconds(10)

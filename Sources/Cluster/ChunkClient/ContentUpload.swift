@@ -28,7 +28,7 @@ package struct UploadedContent<Receipt: Sendable>: Sendable {
 package struct ContentUpload<Receipt: Sendable>: Sendable {
     /// Maximum size of a chunk that is encoded on the calling thread, in bytes.
     ///
-    /// Encoding takes 7 us if incompressible and 130 us for text; a thread hop takes up to 80 us.
+    /// Encoding takes 7 us if incompressible and about 250 us otherwise; a thread hop up to 80 us.
     private static var encodedInlineBytes: Int { 64 << 10 }
 
     /// How long each chunk after the first of a body waits for memory.
@@ -83,39 +83,34 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
         announced: UInt64?
     ) async throws -> UploadedContent<Receipt> {
         var pieces = BodyPieces(body)
-        var digest = Digest(.md5)
         guard let inlineBytes = self.inlineBytes else {
-            return try await self.upload(
-                nil,
-                pieces: &pieces,
-                digest: &digest,
-                announced: announced
-            )
+            return try await self.upload(nil, pieces: &pieces, announced: announced)
         }
-        let first = try await pieces.next(upTo: inlineBytes + 1, &digest)
+        let first = try await pieces.next(upTo: inlineBytes + 1)
         if first.readableBytes <= inlineBytes {
+            let bytes = Array(first.readableBytesView)
             return UploadedContent(
-                bytes: UInt64(first.readableBytes),
-                etag: Hexadecimal.text(digest.finalize()),
-                content: .inline(Array(first.readableBytesView))
+                bytes: UInt64(bytes.count),
+                etag: Hexadecimal.text(Digest.md5(of: bytes)),
+                content: .inline(bytes)
             )
         }
-        return try await self.upload(first, pieces: &pieces, digest: &digest, announced: announced)
+        return try await self.upload(first, pieces: &pieces, announced: announced)
     }
 
     private func upload(
         _ first: ByteBuffer?,
         pieces: inout BodyPieces,
-        digest: inout Digest,
         announced: UInt64?
     ) async throws -> UploadedContent<Receipt> {
         try await withThrowingTaskGroup(of: Void.self) { group in
             var manifest = ManifestProgress.absent
+            var hasher = BodyHasher(self.replicas.environment)
             var bytes: UInt64 = 0
             var start = first
             var index: UInt32 = 0
             while true {
-                let piece = try await pieces.next(upTo: Limit.chunkBytes, &digest, after: start)
+                let piece = try await pieces.next(upTo: Limit.chunkBytes, after: start)
                 start = nil
                 if piece.readableBytes == 0 { break }
                 bytes += UInt64(piece.readableBytes)
@@ -126,6 +121,7 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
                         facts: ["bytes": "\(bytes)"]
                     )
                 }
+                await hasher.add(piece)
                 if case .absent = manifest,
                     max(announced ?? 0, bytes) > self.replicas.settings.openManifestBytes
                 {
@@ -155,7 +151,7 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
             try await group.waitForAll()
             return UploadedContent(
                 bytes: bytes,
-                etag: Hexadecimal.text(digest.finalize()),
+                etag: await hasher.etag,
                 content: .chunks(segments, try await receipt)
             )
         }
@@ -181,12 +177,14 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
         as name: ChunkName,
         creation: ManifestCreation? = nil
     ) async throws(ClusterError) -> ChunkReplicas.Stored {
-        let bytes = content.readableBytes
+        let (bytes, codec) = (content.readableBytes, self.replicas.codec())
         let chunk =
             if bytes <= Self.encodedInlineBytes {
-                StoredChunk.encode(content)
+                StoredChunk.encode(content, with: codec)
             } else {
-                await self.replicas.environment.threads.run { StoredChunk.encode(content) }
+                await self.replicas.environment.threads.run {
+                    StoredChunk.encode(content, with: codec)
+                }
             }
         let observer = ChunkObserver(finished: {
             self.replicas.uploads.release(bytes)

@@ -67,6 +67,7 @@ package final class Coordinator: Sendable {
             layouts: layouts,
             environment: environment,
             health: health,
+            codec: { local.blockCodec },
             settings: settings.chunks,
             logger: makeLogger("triolet.chunks")
         )

@@ -1,5 +1,6 @@
 package import Register
 package import StoreModel
+package import Wire
 
 /// Direct access to the rows and chunks of the local node, for maintenance and for its registers.
 ///
@@ -16,6 +17,9 @@ package protocol LocalStorage: Sendable {
 
     /// The format that all members are known to read; never decreases, also across restarts.
     var clusterFormat: ClusterFormat { get }
+
+    /// The codec of the blocks that this node encodes now; every member can read it.
+    var blockCodec: BlockCodec { get }
 
     /// When all rows were last read for damage; nil after a crash, until they are.
     var rowsScrubbed: HybridTime? { get }

@@ -45,7 +45,7 @@ package enum DirectoryFormat {
     package static func create(in directory: String) throws(SystemError) {
         guard !FileManager.default.fileExists(atPath: directory + "/rows/CURRENT") else { return }
         let file = try PlainFile(directory + "/format", O_WRONLY | O_CREAT | O_TRUNC)
-        try file.write("\(ClusterFormat.first.number)\n")
+        try file.write("\(ClusterFormat.newest.number)\n")
         let folder = try PlainFile(directory, O_RDONLY)
         guard fsync(file.descriptor) == 0, fsync(folder.descriptor) == 0 else {
             throw SystemError()

@@ -8,6 +8,7 @@ import Maintenance
 import MetadataClient
 import MetadataStore
 package import StoreModel
+package import Wire
 
 /// The validated configuration of a node.
 ///
@@ -89,6 +90,8 @@ package struct NodeConfiguration: Sendable {
     package var users: UsersFile
     package var buckets: [BucketName]
     package var coordinator: CoordinatorSettings
+    /// The codec of new blocks.
+    package var codec: BlockCodec
     /// Free disk space that chunks leave for metadata, in bytes.
     package var diskReserveBytes = ChunkStoreSettings().reserveBytes
     /// Block cache of the metadata store, in bytes.
@@ -130,6 +133,7 @@ package struct NodeConfiguration: Sendable {
         let coordinator = Self.coordinator(&reader)
         let diskReserve = reader.size("tuning.disk_reserve")
         let rowCache = reader.size("tuning.row_cache")
+        let compression = reader.choice("node.compression")
         let identity = Identity(
             name: reader.given("node.name") ?? ProcessInfo.processInfo.hostName,
             data: reader.text("node.data"),
@@ -156,6 +160,7 @@ package struct NodeConfiguration: Sendable {
         self.users = users
         self.buckets = buckets
         self.coordinator = coordinator
+        self.codec = compression == "none" ? .raw : compression == "deflate" ? .deflate : .zstd
         if let diskReserve { self.diskReserveBytes = diskReserve }
         if let rowCache { self.rowCacheBytes = Int(rowCache) }
         self.log = Log(level: level, format: format)

@@ -36,6 +36,13 @@ extension Setting {
             "Failure domain, such as a rack or a room. Replicas are spread over zones if possible."
         ),
         Setting(
+            "node.compression",
+            .choice(["zstd", "deflate", "none"]),
+            "zstd",
+            "Codec of the content that this node receives. Nodes read every codec, so it can be "
+                + "changed at any time."
+        ),
+        Setting(
             "node.capacity",
             .size((64 << 20)...(1 << 60)),
             "[the size of the file system]",

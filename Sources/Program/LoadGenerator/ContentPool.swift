@@ -1,11 +1,11 @@
 import Wire
 
-/// Incompressible content of all objects: slices of one pool.
+/// The content of all objects: slices of one pool, which is random or taken from a file.
 ///
 /// The content follows from the key, so that readers can verify it without storing it.
 struct ContentPool: Sendable {
     /// Size of the pool; a copy of its start follows, so that slices can wrap around.
-    static let bytes = 8 << 20
+    static let bytes = LoadSettings.contentBytesMax
     /// Longest slice.
     static let sliceBytesMax = 1 << 20
 
@@ -24,6 +24,14 @@ struct ContentPool: Sendable {
         }
         pool.append(contentsOf: pool[..<Self.sliceBytesMax])
         self.pool = pool
+    }
+
+    /// Repeats `content` until the pool is full.
+    ///
+    /// - Precondition: `content` is not empty.
+    init(repeating content: [UInt8]) {
+        let pool = (0..<Self.bytes).map { content[$0 % content.count] }
+        self.pool = pool + pool[..<Self.sliceBytesMax]
     }
 
     /// Passes the slices of a content to `use`, in order.

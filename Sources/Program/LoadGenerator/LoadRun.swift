@@ -25,7 +25,8 @@ package final class LoadRun {
         self.phase = Phase(
             origins: settings.origins,
             identity: settings.identity,
-            pool: ContentPool(seed: settings.seed),
+            pool: settings.content.map(ContentPool.init(repeating:))
+                ?? ContentPool(seed: settings.seed),
             seed: settings.seed
         )
     }

@@ -1,5 +1,8 @@
 /// Settings of a load generator run.
 package struct LoadSettings: Sendable {
+    /// The bytes of ``content`` that are used (8 MiB).
+    package static let contentBytesMax = 8 << 20
+
     package var label = "triolet"
     /// Clients are spread over them; never empty.
     package var origins: [LoadOrigin]
@@ -15,6 +18,8 @@ package struct LoadSettings: Sendable {
     package var time: Duration = .seconds(5)
     package var operations = 100_000
     package var seed: UInt64 = 42
+    /// The bytes that objects are cut from, never empty; nil for random ones.
+    package var content: [UInt8]?
 
     package init(origins: [LoadOrigin], identity: LoadIdentity) {
         precondition(!origins.isEmpty, "The load generator needs a server.")

@@ -24,6 +24,7 @@ extension NodeConfiguration {
             address: self.peer.advertise.description
         )
         settings.chunks.reserveBytes = self.diskReserveBytes
+        settings.codec = self.codec
         return settings
     }
 

@@ -11,6 +11,7 @@ import SimulatedRuntime
 import StorageNode
 import StoreModel
 import Synchronization
+import Wire
 
 /// One node of the simulated cluster: a machine with a storage node and a coordinator.
 ///
@@ -168,6 +169,9 @@ final class Member: Sendable {
             capacityBytes: 1 << 40,
             address: self.address
         )
+        // The nodes of one cluster write different codecs.
+        let codecs = BlockCodec.allCases
+        settings.codec = codecs[Int(self.name.utf8.last ?? 0) % codecs.count]
         settings.rows.detachedListBytes = coordinator.metadata.detachedListBytes
         // Few, so that some have to be written to make room.
         settings.rows.promisesMax = 4

@@ -45,7 +45,7 @@ extension ChunkPuller {
         }
         let whole = content
         let (chunk, digest) = await self.threads.run {
-            (StoredChunk.encode(whole), Self.digest(of: whole))
+            (StoredChunk.encode(whole, with: self.codec()), Self.digest(of: whole))
         }
         try await self.write(request.target, chunk)
         return Fetched(bytes: moved, digest: digest)

@@ -26,6 +26,8 @@ final class ChunkPuller: Sendable {
     let reader: ChunkReader
     let own: NodeID
     let time: any TimeSource
+    /// Returns the codec of composed chunks.
+    let codec: @Sendable () -> BlockCodec
     let threads: any ThreadPool
     private let background: any Background
     private let settings: StorageNodeSettings
@@ -38,6 +40,7 @@ final class ChunkPuller: Sendable {
         _ chunks: ChunkStore,
         reader: ChunkReader,
         own: NodeID,
+        codec: @escaping @Sendable () -> BlockCodec,
         environment: Environment,
         settings: StorageNodeSettings,
         instruments: NodeInstruments,
@@ -46,6 +49,7 @@ final class ChunkPuller: Sendable {
         self.chunks = chunks
         self.reader = reader
         self.own = own
+        self.codec = codec
         self.time = environment.time
         self.threads = environment.threads
         self.background = environment.background

@@ -2,9 +2,12 @@ import MetadataStore
 package import PeerProtocol
 import Placement
 package import StoreModel
+package import Wire
 
 extension StorageNode: LocalStorage {
     package var clusterFormat: ClusterFormat { self.rows.clusterFormat }
+
+    package var blockCodec: BlockCodec { self.settings.codec.written(under: self.clusterFormat) }
 
     package var rowsScrubbed: HybridTime? { self.rows.scrubbed }
 

@@ -70,6 +70,7 @@ package final class StorageNode: PeerHandler {
             chunks,
             reader: self.reader,
             own: rows.node,
+            codec: { settings.codec.written(under: rows.clusterFormat) },
             environment: environment,
             settings: settings,
             instruments: self.instruments,

@@ -1,6 +1,7 @@
 package import ChunkStore
 package import MetadataStore
 import StoreModel
+package import Wire
 
 /// Identity, capacity and limits of a storage node.
 package struct StorageNodeSettings: Hashable, Sendable {
@@ -31,6 +32,8 @@ package struct StorageNodeSettings: Hashable, Sendable {
     package var hedgeDelay: Duration
     /// No further source is tried after this time.
     package var pullTimeout: Duration
+    /// The codec of new blocks; blocks of every codec are read.
+    package var codec = BlockCodec.zstd
     /// Settings of the chunk store.
     package var chunks = ChunkStoreSettings()
     /// Settings of the metadata store.

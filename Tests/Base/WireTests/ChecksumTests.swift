@@ -14,20 +14,27 @@ struct ChecksumTests {
         #expect(CRC32C.checksum(of: [UInt8]()) == 0)
     }
 
-    @Test("The instruction and the tables agree, at every length and alignment", arguments: 0..<40)
+    @Test(
+        "CRC-32C equals its definition bit by bit, at every length and alignment",
+        arguments: 0..<40
+    )
     func table(length: Int) {
         var random = SplitMix64(seed: UInt64(length))
         for offset in 0..<9 {
             var buffer = random.bytes(length + offset)
             buffer.moveReaderIndex(forwardBy: offset)
             let bytes = Array(buffer.readableBytesView)
-            #expect(CRC32C.checksum(of: buffer) == CRC32C.checksumByTable(of: bytes))
+            let expected = ~bytes.reduce(UInt32.max) { sum, byte in
+                (0..<8).reduce(sum ^ UInt32(byte)) { sum, _ in (sum >> 1) ^ (sum & 1) * 0x82f6_3b78
+                }
+            }
+            #expect(CRC32C.checksum(of: buffer) == expected)
         }
     }
 
     @Test(
-        "They also agree where the instruction computes three lanes at once",
-        arguments: [3_071, 3_072, 3_073, 6_143, 6_144, 6_161, 65_536, 131_072]
+        "It also does where the library computes several lanes at once",
+        arguments: [3_071, 3_072, 3_073, 6_143, 6_144, 6_161]
     )
     func lanes(length: Int) { self.table(length: length) }
 

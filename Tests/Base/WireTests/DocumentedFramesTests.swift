@@ -68,7 +68,7 @@ struct DocumentedFramesTests {
     @Test("Chunk and slice headers are those of docs/protocol/blocks.md")
     func blocks() throws {
         let page = try DocumentedBytes(page: "docs/protocol/blocks.md")
-        let raw = StoredChunk.encode(ByteBuffer(string: "abc"))
+        let raw = StoredChunk.encode(ByteBuffer(string: "abc"), with: .zstd)
         #expect(raw.header.encoded == (try page.bytes("chunk header")))
         #expect(raw.blocks == ByteBuffer(string: "abc"))
 
@@ -81,6 +81,14 @@ struct DocumentedFramesTests {
         )
         #expect(header.table.map(\.codec) == [.deflate])
         #expect(try chunk.content() == ByteBuffer(repeating: UInt8(ascii: "a"), count: 200))
+
+        reader = ByteReader(try page.bytes("zstd chunk header"))
+        let zstd = try StoredChunk(
+            header: ChunkHeader(from: &reader),
+            blocks: try page.buffer("zstd chunk blocks")
+        )
+        #expect(zstd.table.map(\.codec) == [.zstd])
+        #expect(try zstd.content() == chunk.content())
 
         var sliceReader = ByteReader(try page.bytes("slice header"))
         let slice = try ChunkSliceHeader(from: &sliceReader)

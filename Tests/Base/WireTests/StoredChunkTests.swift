@@ -25,8 +25,7 @@ extension SplitMix64 {
         return Self.repeating(buffer, to: count)
     }
 
-    /// Bytes that are drawn; longer content repeats them, out of sight of deflate's window of 32
-    /// KiB.
+    /// Bytes that are drawn; longer content repeats them, which zstd sees and deflate does not.
     private static let drawnBytes = 72 << 10
 
     private static func repeating(_ drawn: ByteBuffer, to count: Int) -> ByteBuffer {
@@ -70,11 +69,15 @@ struct StoredChunkTests {
         5 * Limit.blockBytes + 77, Limit.chunkBytes - 1, Limit.chunkBytes,
     ]
 
-    @Test("Content of any kind and length comes back unchanged", arguments: lengths)
-    func roundTrip(length: Int) throws {
+    @Test(
+        "Content of any kind and length comes back unchanged",
+        arguments: lengths,
+        BlockCodec.allCases
+    )
+    func roundTrip(length: Int, codec: BlockCodec) throws {
         for kind in ContentKind.allCases {
             let content = kind.content(length, seed: UInt64(length))
-            let chunk = StoredChunk.encode(content)
+            let chunk = StoredChunk.encode(content, with: codec)
             #expect(chunk.contentBytes == length)
             #expect(chunk.blocks.readableBytes == chunk.header.storedBytes)
             #expect(chunk.header.storedBytes <= length)
@@ -88,17 +91,17 @@ struct StoredChunkTests {
         var random = SplitMix64(seed: 3)
         var content = random.text(300_000)
         content.moveReaderIndex(forwardBy: 1_234)
-        let chunk = StoredChunk.encode(content)
+        let chunk = StoredChunk.encode(content, with: .zstd)
         #expect(try chunk.content() == content)
     }
 
-    @Test("What deflates well is deflated; what does not is stored as it is, without a copy")
+    @Test("What shrinks is compressed; what does not is stored as it is, without a copy")
     func choice() throws {
-        let text = StoredChunk.encode(ContentKind.text.content(300_000, seed: 1))
-        #expect(text.table.allSatisfy { $0.codec == .deflate })
+        let text = StoredChunk.encode(ContentKind.text.content(300_000, seed: 1), with: .zstd)
+        #expect(text.table.allSatisfy { $0.codec == .zstd })
         #expect(text.header.storedBytes < 100_000)
         let content = ContentKind.random.content(300_000, seed: 1)
-        let random = StoredChunk.encode(content)
+        let random = StoredChunk.encode(content, with: .zstd)
         #expect(random.table.allSatisfy { $0.codec == .raw })
         let isShared = unsafe content.withVeryUnsafeBytes { content in
             unsafe random.blocks.withVeryUnsafeBytes { stored in
@@ -110,20 +113,23 @@ struct StoredChunkTests {
     }
 
     @Test(
-        "A block is deflated only if that saves an eighth",
+        "A block is compressed only if that saves an eighth",
         arguments: [0.0, 0.05, 0.1, 0.2, 0.5]
     )
     func saving(share: Double) {
         var random = SplitMix64(seed: 9)
         let zeroes = Int(Double(Limit.blockBytes) * share)
         var content = ByteBuffer(repeating: 0, count: zeroes)
-        content.writeImmutableBuffer(random.bytes(Limit.blockBytes - zeroes))
-        let entry = StoredChunk.encode(content).table[0]
+        // `random.bytes` repeats itself within the window of zstd.
+        content.writeBytes(
+            (zeroes..<Limit.blockBytes).map { _ in UInt8(truncatingIfNeeded: random.next()) }
+        )
+        let entry = StoredChunk.encode(content, with: .zstd).table[0]
         switch entry.codec {
         case .raw: #expect(entry.storedBytes == Limit.blockBytes)
-        case .deflate: #expect(entry.storedBytes * 8 < Limit.blockBytes * 7)
+        case .deflate, .zstd: #expect(entry.storedBytes * 8 < Limit.blockBytes * 7)
         }
-        #expect(entry.codec == (share >= 0.2 ? .deflate : .raw))
+        #expect(entry.codec == (share >= 0.2 ? .zstd : .raw))
     }
 
     @Test("Any range of blocks gives exactly its part of the content", arguments: UInt64(0)..<16)
@@ -131,7 +137,7 @@ struct StoredChunkTests {
         var random = SplitMix64(seed: seed)
         let length = Int.random(in: 1...(9 * Limit.blockBytes), using: &random)
         let content = ContentKind.mixed.content(length, seed: seed)
-        let chunk = StoredChunk.encode(content)
+        let chunk = StoredChunk.encode(content, with: .zstd)
         let first = Int.random(in: 0..<chunk.table.count, using: &random)
         let end = Int.random(in: (first + 1)...chunk.table.count, using: &random)
         let slice = try chunk.slice(ofBlocks: first..<end)
@@ -160,7 +166,10 @@ struct StoredChunkTests {
         arguments: [3..<3, -1..<1, 0..<4, 4..<5]
     )
     func noSuchBlocks(range: Range<Int>) {
-        let chunk = StoredChunk.encode(ByteBuffer(repeating: 7, count: 3 * Limit.blockBytes))
+        let chunk = StoredChunk.encode(
+            ByteBuffer(repeating: 7, count: 3 * Limit.blockBytes),
+            with: .zstd
+        )
         #expect(throws: BlockError.noSuchBlocks(range)) { try chunk.slice(ofBlocks: range) }
     }
 
@@ -168,7 +177,10 @@ struct StoredChunkTests {
     func bitFlips(seed: UInt64) throws {
         var random = SplitMix64(seed: seed)
         let kind = ContentKind.allCases[Int(seed) % ContentKind.allCases.count]
-        let chunk = StoredChunk.encode(kind.content(2 * Limit.blockBytes + 500, seed: seed))
+        let chunk = StoredChunk.encode(
+            kind.content(2 * Limit.blockBytes + 500, seed: seed),
+            with: .zstd
+        )
         var blocks = chunk.blocks
         let index = blocks.readerIndex + Int.random(in: 0..<blocks.readableBytes, using: &random)
         let byte = try #require(blocks.getInteger(at: index, as: UInt8.self))
@@ -180,7 +192,7 @@ struct StoredChunkTests {
 
     @Test("Blocks of another length than the table's are refused")
     func wrongLength() {
-        let chunk = StoredChunk.encode(ByteBuffer(repeating: 1, count: 1_000))
+        let chunk = StoredChunk.encode(ByteBuffer(repeating: 1, count: 1_000), with: .zstd)
         var blocks = chunk.blocks
         blocks.writeInteger(UInt8(0))
         #expect(throws: BlockError.self) { try StoredChunk(header: chunk.header, blocks: blocks) }

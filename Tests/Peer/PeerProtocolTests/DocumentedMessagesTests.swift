@@ -189,7 +189,7 @@ struct DocumentedMessagesTests {
             limit: 100
         )
         try self.expect(.scan(parts), "parts head")
-        let stored = StoredChunk.encode(ByteBuffer(string: "abc"))
+        let stored = StoredChunk.encode(ByteBuffer(string: "abc"), with: .zstd)
         try self.expect(.writeChunk(Self.chunk(5), stored), "writeChunk head")
         let first = RegisterValue(
             changeNumber: 1,

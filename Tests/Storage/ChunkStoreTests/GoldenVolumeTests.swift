@@ -24,7 +24,7 @@ struct GoldenVolumeTests {
         attempt: 0,
         index: 1
     )
-    private static let chunk = StoredChunk.encode(ByteBuffer(string: "Hello, copy!"))
+    private static let chunk = StoredChunk.encode(ByteBuffer(string: "Hello, copy!"), with: .zstd)
     private static let place = RecordPlace(volume: 1, offset: 4_096)
 
     private static let header = Self.header(attaching: [])

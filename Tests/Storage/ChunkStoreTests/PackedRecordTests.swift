@@ -84,7 +84,8 @@ struct PackedRecordTests {
             let machine = simulator.machine("a")
             let store = try await Self.open(machine)
             let chunk = StoredChunk.encode(
-                try #require(Samples.noise.getSlice(at: 0, length: 4_096))
+                try #require(Samples.noise.getSlice(at: 0, length: 4_096)),
+                with: .zstd
             )
             try await store.write(Samples.name(99, 0), chunk)
             let volume = try #require(store.acquire(1))
@@ -260,7 +261,9 @@ struct PackedRecordTests {
         try Simulator.run { simulator in
             let machine = simulator.machine("a")
             let store = try await Self.open(machine)
-            let (short, long) = (Self.chunk(Self.names[0]), StoredChunk.encode(Samples.noise))
+            let (short, long) = (
+                Self.chunk(Self.names[0]), StoredChunk.encode(Samples.noise, with: .zstd)
+            )
             try await store.write(Self.names[0], short)
             for (name, (chunk, bytes)) in zip(Self.names, [(short, 1), (long, 1), (short, 2_049)]) {
                 let attachment = Self.attachment(

@@ -254,7 +254,10 @@ struct RealDiskTests {
                 let nonce = try VolumeHeader(Array(bytes.prefix(4_096))).nonce
                 let guess = knowsNonce ? nonce : ~nonce
                 let content = try Self.forgery(Samples.name(7, 7), nonce: guess)
-                try await place.store.write(Samples.name(8, 8), StoredChunk.encode(content))
+                try await place.store.write(
+                    Samples.name(8, 8),
+                    StoredChunk.encode(content, with: .zstd)
+                )
                 return volume
             }
             // The header of the record that holds the forgery is lost, and so is the index.

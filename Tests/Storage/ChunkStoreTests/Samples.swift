@@ -42,7 +42,7 @@ enum Samples {
             }
         }
         content.moveWriterIndex(to: length)
-        return StoredChunk.encode(content)
+        return StoredChunk.encode(content, with: .zstd)
     }
 
     /// Small volumes, so that tests fill them.

@@ -160,7 +160,8 @@ func chunkName(_ number: Int, of id: ManifestID = manifest()) -> ChunkName {
 func chunk(_ bytes: Int, seed: UInt64 = 1) -> StoredChunk {
     var random = SplitMix64(seed: seed)
     return StoredChunk.encode(
-        ByteBuffer(bytes: (0..<bytes).map { _ in UInt8(truncatingIfNeeded: random.next()) })
+        ByteBuffer(bytes: (0..<bytes).map { _ in UInt8(truncatingIfNeeded: random.next()) }),
+        with: .zstd
     )
 }
 

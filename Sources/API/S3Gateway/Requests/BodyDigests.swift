@@ -1,5 +1,4 @@
 import CChecksum
-import CZlib
 import Cryptography
 import NIOCore
 import S3Protocol
@@ -127,8 +126,7 @@ enum RunningChecksum {
         let first = unsafe start.assumingMemoryBound(to: UInt8.self)
         switch self {
         case .crc32(let value):
-            let next = unsafe crc32_z(UInt(value), first, bytes.count)
-            self = .crc32(UInt32(truncatingIfNeeded: next))
+            self = unsafe .crc32(triolet_crc32(value, first, bytes.count))
         case .crc32c(let value):
             self = unsafe .crc32c(triolet_crc32c(value, first, bytes.count))
         case .crc64nvme(let value):

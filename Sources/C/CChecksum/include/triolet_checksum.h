@@ -4,12 +4,13 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/// CRC-32C (Castagnoli) of `count` bytes, continuing from `crc` (0 to begin).
-/// Uses the processor's instruction where there is one. Source: RFC 3720, appendix B.4.
-uint32_t triolet_crc32c(uint32_t crc, const uint8_t *bytes, size_t count);
+/// CRC-32 of `count` bytes, continuing from `crc` (0 to begin), by ISA-L.
+/// Source: RFC 1952, section 8.
+uint32_t triolet_crc32(uint32_t crc, const uint8_t *bytes, size_t count);
 
-/// Computes CRC-32C with a lookup table, for tests and for processors without the instruction.
-uint32_t triolet_crc32c_table(uint32_t crc, const uint8_t *bytes, size_t count);
+/// CRC-32C (Castagnoli) of `count` bytes, continuing from `crc` (0 to begin), by ISA-L.
+/// Source: RFC 3720, appendix B.4.
+uint32_t triolet_crc32c(uint32_t crc, const uint8_t *bytes, size_t count);
 
 /// CRC-64 of the NVM Express specification of `count` bytes, continuing from `crc` (0 to begin).
 /// Uses the processor's carry-less multiplication where there is one.

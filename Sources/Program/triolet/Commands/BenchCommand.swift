@@ -1,7 +1,9 @@
 import ArgumentParser
 import Configuration
 import FoundationEssentials
+import Glibc
 import LoadGenerator
+import Platform
 import S3Protocol
 
 /// Load generator: measures an S3 server and verifies all its responses.
@@ -67,6 +69,9 @@ struct BenchCommand: AsyncParsableCommand {
     @Option(help: "Runs of each workload.")
     var runs = 1
 
+    @Option(help: "Cut the content of objects from the first 8 MiB of this file. Default: random.")
+    var file: String?
+
     @Flag(help: "Print one JSON object per run.")
     var json = false
 
@@ -127,7 +132,18 @@ struct BenchCommand: AsyncParsableCommand {
         settings.runs = self.runs
         settings.time = time
         settings.operations = self.operations
+        settings.content = try self.file.map(Self.content(of:))
         return settings
+    }
+
+    private static func content(of path: String) throws(Failure) -> [UInt8] {
+        let bytes: [UInt8]
+        do { bytes = try PlainFile(path, O_RDONLY).read(upTo: LoadSettings.contentBytesMax) } catch
+        {
+            throw Failure("cannot read \(path): \(error)", .usage)
+        }
+        guard !bytes.isEmpty else { throw Failure("\(path) is empty", .usage) }
+        return bytes
     }
 
     private func origins(_ cluster: LocalCluster?) throws -> [LoadOrigin] {

@@ -1,5 +1,9 @@
 import Coordinator
+import MetadataClient
+import NIOCore
 import Node
+import ObjectStore
+import PeerProtocol
 import Runtime
 import SimulatedRuntime
 import StorageNode
@@ -8,7 +12,7 @@ import Testing
 
 @testable import Maintenance
 
-/// Background work does not grow with the store.
+/// Background work and memory do not grow with the store.
 struct GrowthTests {
     @Test("The orphan search finishes a list of 200 pages in little more than 60 intervals")
     func orphanSearch() throws {
@@ -23,6 +27,36 @@ struct GrowthTests {
             #expect(search.state.chunks.pages == 59)
             await cluster.wait(.seconds(5 * 60))
             #expect(search.state.chunks.pages < 5)
+        }
+    }
+
+    @Test("A reader fetches three steps of 1 MiB ahead of its caller, whatever the object's size")
+    func readAhead() throws {
+        try TestCluster.run(1) { cluster in
+            try await cluster[0].put(object("large"), content(9 << 20))
+            let reader = try await cluster[0].open(object("large")).read(0..<(9 << 20))
+            cluster.clearLedgers()
+            for step in 1...9 {
+                #expect(try await reader.next()?.readableBytes == 1 << 20)
+                await cluster.wait()
+                #expect(cluster.nodes[0].ledger.counts["read chunk"] == min(step + 3, 9))
+            }
+        }
+    }
+
+    @Test("A start after a crash reads the rows once for sizes and damage, and the index once")
+    func startAfterCrash() throws {
+        try TestCluster.run(1) { cluster in
+            for number in 0..<2_500 { try await cluster[0].put(object("\(number)"), content(5)) }
+            cluster.nodes[0].machine.crash()
+            let node = try await cluster.restarted(0).nodes[0]
+            let before = node.machine.engine.iterationCounts
+            _ = try await node.storage.digests(of: nil)
+            _ = try await node.coordinator.metadata.usage(of: [])
+            node.start([node.coordinator.maintenance.antiEntropy])
+            await cluster.wait()
+            #expect(node.storage.rowsScrubbed != nil)
+            #expect((5_000..<5_100).contains((node.machine.engine.iterationCounts - before).rows))
         }
     }
 

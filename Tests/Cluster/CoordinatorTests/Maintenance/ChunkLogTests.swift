@@ -52,6 +52,7 @@ struct ChunkLogTests {
             layouts: own.layouts,
             environment: own.environment,
             health: own.health,
+            codec: own.codec,
             settings: own.settings,
             logger: Logger(label: "test") { _ in log }
         )
@@ -95,7 +96,7 @@ struct ChunkLogTests {
                 _ = try await chunks.store(
                     chunk,
                     as: .reducedRedundancy,
-                    .writeChunk(.encode(content(100)))
+                    .writeChunk(.encode(content(100), with: .zstd))
                 )
             }
             let lines = log.lines.filter { $0.request == request }.map(\.text)

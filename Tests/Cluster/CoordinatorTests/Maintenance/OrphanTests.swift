@@ -190,7 +190,7 @@ struct OrphanTests {
 
     /// Stores a chunk of a manifest on all nodes.
     private static func store(_ name: ChunkName, _ cluster: TestCluster) async {
-        let chunk = StoredChunk.encode(content(1_000))
+        let chunk = StoredChunk.encode(content(1_000), with: .zstd)
         for index in cluster.nodes.indices { await cluster.ask(index, .writeChunk(name, chunk)) }
     }
 

@@ -1,18 +1,22 @@
 import Coordinator
 import Membership
+import MetadataClient
+import NIOCore
 import ObjectStore
+import PeerProtocol
 import Placement
 import SimulatedRuntime
 import StorageNode
 import StoreModel
 import Testing
+import Wire
 
-/// Rolling upgrades to a later release, which reads one more format.
+@testable import ChunkClient
+
+/// Rolling upgrades from the first release to this one.
 struct ClusterFormatTests {
-    private static let next = ClusterFormat(ClusterFormat.newest.number + 1)
-
-    private static let upgraded: @Sendable (inout CoordinatorSettings) -> Void = {
-        $0.membership.newestFormat = Self.next
+    private static let old: @Sendable (inout CoordinatorSettings) -> Void = {
+        $0.membership.newestFormat = .first
     }
 
     /// Restarts a node with a release that reads up to `format`, and starts its background jobs.
@@ -30,39 +34,62 @@ struct ClusterFormatTests {
 
     @Test("A newer format is written once all members read it; then no older release starts")
     func rollingUpgrade() throws {
-        try TestCluster.run { cluster in
+        try TestCluster.run(settings: Self.old) { cluster in
             var cluster = cluster
             for index in 0..<3 {
-                #expect(cluster.nodes.allSatisfy { $0.storage.clusterFormat == .newest })
-                try await Self.restart(index, reading: Self.next, in: &cluster)
+                #expect(cluster.nodes.allSatisfy { $0.storage.clusterFormat == .first })
+                try await Self.restart(index, reading: .newest, in: &cluster)
             }
-            #expect(cluster.nodes.allSatisfy { $0.storage.clusterFormat == Self.next })
+            #expect(cluster.nodes.allSatisfy { $0.storage.clusterFormat == .newest })
 
             cluster.nodes[2].machine.crash()
-            try await Self.restart(0, reading: Self.next, in: &cluster)
-            #expect(cluster.nodes[0].storage.clusterFormat == Self.next, "The format is durable.")
+            try await Self.restart(0, reading: .newest, in: &cluster)
+            #expect(cluster.nodes[0].storage.clusterFormat == .newest, "The format is durable.")
             await #expect(throws: StorageNodeError.self) {
-                try await Self.restart(2, reading: .newest, in: &cluster)
+                try await Self.restart(2, reading: .first, in: &cluster)
             }
+        }
+    }
+
+    @Test("Chunks are written in zstd only once all members read it, and both kinds stay readable")
+    func codec() throws {
+        try TestCluster.run(settings: Self.old) { cluster in
+            var cluster = cluster
+            let body = ByteBuffer(repeating: 7, count: 300_000)
+            for (index, codec) in [BlockCodec.deflate, .deflate, .zstd].enumerated() {
+                try await Self.restart(index, reading: .newest, in: &cluster)
+                let known = cluster.manifests()
+                try await cluster[0].put(object("\(index)"), body)
+                await cluster.wait()
+                let manifest = try #require(cluster.manifests().first { !known.contains($0) })
+                let slice = try await cluster[0].metadata.caller.readChunk(
+                    ChunkPlace(manifest: manifest, storageClass: .standard).chunk(0),
+                    blocks: nil,
+                    on: cluster.nodes[1].storage.id,
+                    within: .seconds(1)
+                )
+                #expect(slice.header.table.map(\.codec) == [codec, codec, codec])
+            }
+            for index in 0..<3 { #expect(try await cluster[2].get(object("\(index)")) == body) }
         }
     }
 
     @Test("A node adopts the format of another member while a third one is down")
     func adoption() throws {
-        try TestCluster.run(settings: Self.upgraded) { cluster in
+        try TestCluster.run { cluster in
             await cluster[0].membership.raiseFormat()
             cluster.nodes[2].machine.crash()
-            #expect(cluster.nodes[1].storage.clusterFormat == .newest)
+            #expect(cluster.nodes[1].storage.clusterFormat == .first)
             await cluster[1].membership.raiseFormat()
-            #expect(cluster.nodes[1].storage.clusterFormat == Self.next)
+            #expect(cluster.nodes[1].storage.clusterFormat == .newest)
         }
     }
 
     @Test("A node of an older release is not added to the layout")
     func oldNode() throws {
-        try TestCluster.run(settings: Self.upgraded) { cluster in
+        try TestCluster.run { cluster in
             var cluster = cluster
-            cluster.settings.membership.newestFormat = .newest
+            cluster.settings.membership.newestFormat = .first
             let old = try await cluster.adding(cluster.simulator.machine("n4")).nodes[3].storage
                 .description
             let error = await #expect(throws: ClusterError.self) {

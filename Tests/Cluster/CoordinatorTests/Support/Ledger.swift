@@ -220,6 +220,7 @@ struct CountingStorage: LocalStorage {
 
     var id: NodeID { self.node.id }
     var clusterFormat: ClusterFormat { self.node.clusterFormat }
+    var blockCodec: BlockCodec { self.node.blockCodec }
     var rowsScrubbed: HybridTime? { self.node.rowsScrubbed }
 
     func fence(of bucket: BucketID) -> UInt64 { self.node.fence(of: bucket) }

@@ -6,7 +6,7 @@ import Wire
 ///
 /// With the flag, checksums and total length are corrected first, so that inputs reach the decoder.
 ///
-/// * The content has the announced length, or decoding fails, whatever a stream inflates to.
+/// * The content has the announced length, or decoding fails, whatever a stream decompresses to.
 /// * Each block can be decoded separately.
 /// * Encoding and decoding restore the content.
 enum BlockTarget {
@@ -54,8 +54,10 @@ enum BlockTarget {
         }
         try require(joined == content, "separately decoded blocks differ")
         guard bytes <= Self.againBytes else { return }
-        let chunk = StoredChunk.encode(content)
-        try require(try chunk.content() == content, "encoded and decoded content differs")
+        for codec in BlockCodec.allCases {
+            let chunk = StoredChunk.encode(content, with: codec)
+            try require(try chunk.content() == content, "encoded and decoded content differs")
+        }
     }
 
     /// Corrects the checksum of each block.

@@ -29,23 +29,24 @@ package struct StoredChunk: Hashable, Sendable {
         self.blocks = blocks
     }
 
-    /// Cuts content into blocks, and deflates those that shrink by an eighth or more.
+    /// Cuts content into blocks, and compresses those that shrink by an eighth or more.
     ///
-    /// Takes up to 50 ms for a chunk of text: run it on `ThreadPool`. Copies no content if no
+    /// Takes up to 40 ms for a whole chunk: run it on `ThreadPool`. Copies no content if no
     /// block shrinks.
     ///
     /// - Precondition: 1 to ``Limit/chunkBytes`` readable bytes.
-    package static func encode(_ content: ByteBuffer) -> StoredChunk {
+    package static func encode(_ content: ByteBuffer, with codec: BlockCodec) -> StoredChunk {
         precondition((1...Limit.chunkBytes).contains(content.readableBytes))
         var table: [BlockEntry] = []
         var parts: [ByteBuffer] = []
+        var encoder = BlockEncoder(codec)
         for index in 0..<ChunkHeader.blockCount(contentBytes: content.readableBytes) {
             let bytes = ChunkHeader.contentBytes(ofBlock: index, in: content.readableBytes)
             let start = content.readerIndex + index * Limit.blockBytes
             guard let block = content.getSlice(at: start, length: bytes) else {
                 preconditionFailure("Block \(index) lies outside \(content).")
             }
-            let (entry, stored) = BlockCodec.encode(block)
+            let (entry, stored) = encoder.encode(block)
             table.append(entry)
             parts.append(stored)
         }

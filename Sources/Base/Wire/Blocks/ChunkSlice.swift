@@ -50,7 +50,7 @@ package struct ChunkSlice: Hashable, Sendable {
     ///
     /// Returned without a copy if all blocks are stored uncompressed.
     ///
-    /// - Throws: ``BlockError/damaged(block:)`` or ``BlockError/notInflatable(block:)`` for the
+    /// - Throws: ``BlockError/damaged(block:)`` or ``BlockError/undecodable(block:)`` for the
     ///   first block that is damaged; no content is returned then.
     package func content() throws(BlockError) -> ByteBuffer {
         if self.header.table.allSatisfy({ $0.codec == .raw }) {
@@ -59,21 +59,11 @@ package struct ChunkSlice: Hashable, Sendable {
         }
         let bytes = self.header.contentRange.count
         var content = ByteBufferAllocator().buffer(capacity: bytes)
+        var decoder = BlockDecoder()
         try self.forEachBlock { block, entry, stored throws(BlockError) in
-            switch entry.codec {
-            case .raw:
-                content.writeImmutableBuffer(stored)
-            case .deflate:
-                let isWhole = BlockCodec.inflate(
-                    stored,
-                    contentBytes: ChunkHeader.contentBytes(
-                        ofBlock: block,
-                        in: self.header.contentBytes
-                    ),
-                    into: &content
-                )
-                guard isWhole else { throw .notInflatable(block: block) }
-            }
+            let bytes = ChunkHeader.contentBytes(ofBlock: block, in: self.header.contentBytes)
+            guard decoder.decode(stored, codec: entry.codec, contentBytes: bytes, into: &content)
+            else { throw .undecodable(block: block) }
         }
         assert(content.readableBytes == bytes, "The content is as long as its blocks.")
         return content

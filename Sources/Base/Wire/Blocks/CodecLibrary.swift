@@ -1,0 +1,127 @@
+import CLibdeflate
+import CZstd
+
+/// A compression library and its state, which it allocates at the first use.
+///
+/// Why these libraries and levels: docs/decisions/0005-block-codec.md.
+protocol CodecLibrary: AnyObject {
+    /// - Returns: the bytes written; nil if they do not fit into `target`.
+    func compress(_ content: UnsafeRawBufferPointer, into target: UnsafeMutableRawBufferPointer)
+        -> Int?
+
+    /// - Returns: whether `stored` is exactly one valid stream whose content fills `target`.
+    func decompress(_ stored: UnsafeRawBufferPointer, into target: UnsafeMutableRawBufferPointer)
+        -> Bool
+}
+
+extension BlockCodec {
+    /// - Returns: nil for ``raw``.
+    func makeLibrary() -> (any CodecLibrary)? {
+        switch self {
+        case .raw: nil
+        case .deflate: Libdeflate()
+        case .zstd: Zstd()
+        }
+    }
+}
+
+/// Streams in zlib's format (RFC 1950), at level 1.
+@safe
+private final class Libdeflate: CodecLibrary {
+    private var compressor: OpaquePointer?
+    private var decompressor: OpaquePointer?
+
+    deinit {
+        unsafe libdeflate_free_compressor(self.compressor)
+        unsafe libdeflate_free_decompressor(self.decompressor)
+    }
+
+    func compress(_ content: UnsafeRawBufferPointer, into target: UnsafeMutableRawBufferPointer)
+        -> Int?
+    {
+        unsafe self.compressor = self.compressor ?? libdeflate_alloc_compressor(1)
+        guard let compressor = unsafe self.compressor else { return nil }
+        let bytes = unsafe libdeflate_zlib_compress(
+            compressor,
+            content.baseAddress,
+            content.count,
+            target.baseAddress,
+            target.count
+        )
+        return bytes > 0 ? bytes : nil
+    }
+
+    func decompress(_ stored: UnsafeRawBufferPointer, into target: UnsafeMutableRawBufferPointer)
+        -> Bool
+    {
+        unsafe self.decompressor = self.decompressor ?? libdeflate_alloc_decompressor()
+        precondition(unsafe self.decompressor != nil, "Memory is exhausted.")
+        var (read, written) = (0, 0)
+        let result = unsafe libdeflate_zlib_decompress_ex(
+            self.decompressor,
+            stored.baseAddress,
+            stored.count,
+            target.baseAddress,
+            target.count,
+            &read,
+            &written
+        )
+        return result == LIBDEFLATE_SUCCESS && read == stored.count && written == target.count
+    }
+}
+
+/// Zstandard frames (RFC 8878), at level 1, with a checksum of their content.
+@safe
+private final class Zstd: CodecLibrary {
+    /// The start of a frame of RFC 8878.
+    ///
+    /// The library also has decoders for formats from before that standard, which no block may
+    /// reach.
+    private static let magic: [UInt8] = [0x28, 0xB5, 0x2F, 0xFD]
+
+    private var compressor: OpaquePointer?
+    private var decompressor: OpaquePointer?
+
+    deinit {
+        unsafe ZSTD_freeCCtx(self.compressor)
+        unsafe ZSTD_freeDCtx(self.decompressor)
+    }
+
+    func compress(_ content: UnsafeRawBufferPointer, into target: UnsafeMutableRawBufferPointer)
+        -> Int?
+    {
+        unsafe self.compressor = self.compressor ?? ZSTD_createCCtx()
+        guard let compressor = unsafe self.compressor else { return nil }
+        // An attempt that did not fit leaves its frame open, and parameters cannot be set then.
+        unsafe ZSTD_CCtx_reset(compressor, ZSTD_reset_session_only)
+        unsafe ZSTD_CCtx_setParameter(compressor, ZSTD_c_compressionLevel, 1)
+        unsafe ZSTD_CCtx_setParameter(compressor, ZSTD_c_checksumFlag, 1)
+        let bytes = unsafe ZSTD_compress2(
+            compressor,
+            target.baseAddress,
+            target.count,
+            content.baseAddress,
+            content.count
+        )
+        return ZSTD_isError(bytes) == 0 ? bytes : nil
+    }
+
+    func decompress(_ stored: UnsafeRawBufferPointer, into target: UnsafeMutableRawBufferPointer)
+        -> Bool
+    {
+        guard unsafe stored.starts(with: Self.magic),
+            unsafe ZSTD_findFrameCompressedSize(stored.baseAddress, stored.count) == stored.count
+        else { return false }
+        unsafe self.decompressor = self.decompressor ?? ZSTD_createDCtx()
+        precondition(unsafe self.decompressor != nil, "Memory is exhausted.")
+        // This call uses `target` as its window, so a frame cannot make it allocate one.
+        let bytes = unsafe ZSTD_decompressDCtx(
+            self.decompressor,
+            target.baseAddress,
+            target.count,
+            stored.baseAddress,
+            stored.count
+        )
+        return bytes == target.count
+    }
+}
