@@ -4,7 +4,7 @@ import math
 
 SIZES = {"1MiB": 1, "64MiB": 64, "1GiB": 1_024, "5GiB": 5_120}
 TIMES = {"0.1 ms": 0.1, "1 ms": 1, "10 ms": 10, "100 ms": 100, "1 s": 1e3, "10 s": 1e4, "100 s": 1e5}
-COLORS = ["#b45309", "#1d4ed8"]
+COLORS = ["#1d4ed8", "#b91c1c", "#047857", "#b45309"]
 
 
 def x(size):
@@ -26,10 +26,10 @@ def copies(series):
         parts.append(f'<path d="M70 {y(time)}H495" stroke="#e5e7eb"/>')
         parts.append(f'<text x="62" y="{y(time) + 4}" text-anchor="end">{label}</text>')
     parts += [f'<text x="{x(size)}" y="288" text-anchor="middle">{size[:-3]} {size[-3:]}</text>' for size in SIZES]
-    for color, (name, times) in zip(COLORS, series.items()):
+    for row, (color, (name, times)) in enumerate(zip(COLORS, series.items())):
         points = [(x(size), y(time)) for size, time in times.items()]
         line = " ".join(f"{left},{top}" for left, top in points)
         parts.append(f'<polyline points="{line}" fill="none" stroke="{color}" stroke-width="2"/>')
         parts += [f'<circle cx="{left}" cy="{top}" r="4" fill="{color}"/>' for left, top in points]
-        parts.append(f'<text x="{points[-1][0] + 12}" y="{points[-1][1] + 4}" fill="{color}">{name}</text>')
+        parts.append(f'<text x="515" y="{70 + 20 * row}" fill="{color}">{name}</text>')
     return "\n".join(parts + ["</svg>", ""])
