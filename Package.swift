@@ -41,11 +41,13 @@ let settings: [SwiftSetting] =
 func module(
     _ name: String,
     on modules: [String] = [],
-    using products: [Target.Dependency] = []
+    using products: [Target.Dependency] = [],
+    excluding others: [String] = []
 ) -> Target {
     .target(
         name: name,
         dependencies: modules.map { .target(name: $0) } + products,
+        exclude: others,
         swiftSettings: settings
     )
 }
@@ -328,6 +330,15 @@ let api = layer(
             on: ["HTTPServer", "Runtime", "S3Protocol"],
             using: [nioCore, nioHTTP1, logging, coreMetrics, lifecycle]
         ),
+        module(
+            "Console",
+            on: [
+                "AdminAPI", "CConsoleFiles", "Cryptography", "HTTPServer", "ObjectStore", "Runtime",
+                "S3Gateway", "S3Protocol", "StoreModel",
+            ],
+            using: [nioCore, nioHTTP1, logging, lifecycle],
+            excluding: ["Web"]
+        ),
         module("S3Client", on: ["S3Protocol"], using: [nioCore, nioPosix, nioHTTP1]),
         tests("S3ProtocolTests", on: ["Cryptography", "S3Protocol", "StoreModel", "TestSupport"]),
         tests(
@@ -354,9 +365,9 @@ let program = layer(
         module(
             "Configuration",
             on: [
-                "CYAML", "ChunkClient", "ChunkStore", "Content", "Coordinator", "Cryptography",
-                "HTTPServer", "Maintenance", "MetadataClient", "MetadataStore", "Platform",
-                "S3Client", "S3Gateway", "StoreModel", "Wire",
+                "CYAML", "ChunkClient", "ChunkStore", "Console", "Content", "Coordinator",
+                "Cryptography", "HTTPServer", "Maintenance", "Membership", "MetadataClient",
+                "MetadataStore", "Platform", "S3Client", "S3Gateway", "StoreModel", "Wire",
             ],
             using: [nioCore, nioPosix, logging]
         ),
@@ -371,22 +382,22 @@ let program = layer(
         module(
             "Administration",
             on: [
-                "AdminAPI", "ChunkStore", "Configuration", "Content", "Coordinator", "Cryptography",
-                "HTTPServer", "Maintenance", "Membership", "MetadataClient", "Node", "ObjectStore",
-                "PeerProtocol", "Placement", "Platform", "Runtime", "S3Gateway", "S3Protocol",
-                "StorageNode", "StoreModel",
+                "AdminAPI", "ChunkStore", "Configuration", "Console", "Content", "Coordinator",
+                "Cryptography", "HTTPServer", "Maintenance", "Membership", "MetadataClient", "Node",
+                "ObjectStore", "PeerProtocol", "Placement", "Platform", "Runtime", "S3Gateway",
+                "S3Protocol", "StorageNode", "StoreModel",
             ],
             using: [nioHTTP1, logging, metrics]
         ),
         module(
             "NodeProcess",
             on: [
-                "AdminAPI", "Administration", "ChunkStore", "Configuration", "Coordinator",
-                "HTTPServer", "MetadataClient", "MetadataStore", "Node", "ObjectStore",
-                "PeerProtocol", "Peering", "Placement", "Platform", "Runtime", "S3Gateway",
-                "S3Protocol", "StorageNode", "StoreModel",
+                "AdminAPI", "Administration", "ChunkStore", "Configuration", "Console",
+                "Coordinator", "HTTPServer", "MetadataClient", "MetadataStore", "Node",
+                "ObjectStore", "PeerProtocol", "Peering", "Placement", "Platform", "Runtime",
+                "S3Gateway", "S3Protocol", "StorageNode", "StoreModel",
             ],
-            using: [nioCore, nioPosix, nioHTTP1, nioSSL, logging, metrics, lifecycle, unixSignals]
+            using: [nioCore, nioPosix, nioSSL, logging, metrics, lifecycle, unixSignals]
         ),
         module(
             "LoadGenerator",
@@ -396,12 +407,12 @@ let program = layer(
         tool(
             "triolet",
             on: [
-                "AdminAPI", "Administration", "ChunkStore", "Configuration", "Coordinator",
-                "Cryptography", "LoadGenerator", "MetadataStore", "Node", "NodeProcess",
-                "ObjectStore", "Platform", "Runtime", "S3Client", "S3Gateway", "S3Protocol",
-                "Salvage", "StorageNode", "StoreModel",
+                "AdminAPI", "Administration", "ChunkStore", "Configuration", "Console",
+                "Coordinator", "Cryptography", "LoadGenerator", "MetadataStore", "Node",
+                "NodeProcess", "ObjectStore", "Platform", "Runtime", "S3Client", "S3Gateway",
+                "S3Protocol", "Salvage", "StorageNode", "StoreModel",
             ],
-            using: [nioCore, nioPosix, nioHTTP1, logging, unixSignals, arguments] + pinned,
+            using: [nioCore, nioPosix, nioHTTP1, nioSSL, logging, unixSignals, arguments] + pinned,
             linked: staticRuntime
         ),
         tests(
@@ -451,6 +462,7 @@ let c = layer(
     "C",
     [
         .target(name: "CChecksum", linkerSettings: [.linkedLibrary("isal")]),
+        .target(name: "CConsoleFiles"),
         .target(name: "CPlatform"),
         .target(name: "CRocksReads", linkerSettings: [.linkedLibrary("rocksdb")]),
         .systemLibrary(

@@ -136,7 +136,7 @@ def client_table(section, files, is_writing):
         (client, test): (version, schemes, result)
         for client, version, schemes, test, result in re.findall(pattern, section.text, re.MULTILINE)
     }
-    found = client_rows(files)
+    found = {name: cells for name, cells in client_rows(files).items() if cells[-1] != SKIPPED or name not in committed}
     if not is_writing:
         # Other versions of a client are no error.
         found = {
@@ -145,7 +145,7 @@ def client_table(section, files, is_writing):
         }
     tests = {
         name: (file, " ".join((text or "").split()))
-        for file in sorted(MATRIX.glob("test_*.py"))
+        for file in sorted(MATRIX.glob("test_*.py")) if file.name != "test_copies.py"  # It has a table of its own.
         for name, text in tests_in(ast.parse(file.read_text()))
     }
     missing = set(tests) - {test for _, test in committed | found}

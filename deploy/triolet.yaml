@@ -16,6 +16,10 @@ admin:
   # listen: 0.0.0.0:7331. The package creates the file; root's commands on this machine read it.
   token_file: /etc/triolet/admin.token
 
+# The web console. For other machines use 0.0.0.0:7333, with TLS; none turns it off.
+# console:
+#   listen: 127.0.0.1:7333
+
 # A cluster of several nodes: set both parts before the first start. Only peer.advertise differs
 # between nodes. Each secret is made once and copied to all nodes:
 #   (umask 077; openssl rand -hex 32 > /etc/triolet/peer.secret)

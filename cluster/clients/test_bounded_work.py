@@ -7,6 +7,7 @@ import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
+from botocore.exceptions import ConnectionClosedError
 
 from lib.cluster import code, started
 
@@ -46,7 +47,7 @@ def test_the_largest_ordinary_policy_allows_a_thousand_deletions(node):
     assert len(s3.delete_objects(Bucket="shared", Delete=keys)["Deleted"]) == 1_000
 
 
-def test_refused_completions_keep_a_page_of_parts_in_memory(node):
+def test_completions_of_the_most_pieces_take_bounded_memory(node):
     s3, _ = node.user("bob")
     s3.create_bucket(Bucket="bobs")
     s3.put_object(Bucket="bobs", Key="0", Body=os.urandom(5 * MIB))
@@ -56,11 +57,19 @@ def test_refused_completions_keep_a_page_of_parts_in_memory(node):
             upload["UploadId"] = s3.create_multipart_upload(**upload)["UploadId"]
             copies = pool.map(lambda n: s3.upload_part_copy(**upload, PartNumber=n + 1, CopySource=f"bobs/{source}"), range(count))
             parts = [{"PartNumber": n, "ETag": copy["CopyPartResult"]["ETag"]} for n, copy in enumerate(copies, 1)]
-            return lambda _=None: code(s3.complete_multipart_upload, **upload, MultipartUpload={"Parts": parts})
+
+            def complete(_=None):
+                try:
+                    return code(s3.complete_multipart_upload, **upload, MultipartUpload={"Parts": parts})
+                except ConnectionClosedError:
+                    # A refusal that comes after the keep-alive response has begun resets the connection.
+                    return "reset"
+
+            return complete
 
         assert completion(0, 40)() is None and completion(1, 25)() is None
-        complete, before = completion(2, 500), node.memory(1)
-        assert None not in pool.map(complete, range(16))
+        complete, before = completion(2, 70), node.memory(1)
+        assert None in list(pool.map(complete, range(16)))
     assert node.memory(1) - before < 128 * MIB
 
 

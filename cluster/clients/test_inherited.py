@@ -82,7 +82,7 @@ def test_a_required_acl_header_does_not_cover_another_list_in_the_body(users):
     name = {"Bucket": bucket, "Key": "target"}
     root.put_object(**name, Body=b"x")
     grant = {"Grantee": {"Type": "Group", "URI": "http://acs.amazonaws.com/groups/global/AllUsers"}, "Permission": "READ"}
-    assert code(s3.put_object_acl, **name, ACL="private", AccessControlPolicy={"Grants": [grant]}) == "InvalidRequest"
+    assert code(s3.put_object_acl, **name, ACL="private", AccessControlPolicy={"Grants": [grant]}) == "UnexpectedContent"
     s3.put_object_acl(**name, ACL="private")
 
 

@@ -247,6 +247,9 @@ def test_parameters(s3, operation):
         answer = status, _, message = Request(s3, operation).send(member)
         if row.answer == "501":
             is_right = status == 501 and (operation.startswith("Head") or name.lower() in message.lower())
+        elif (operation, member) == ("CompleteMultipartUpload", "IfNoneMatch"):
+            # The object was deleted during the upload.
+            is_right = status == 409
         elif member in WRONG:
             # It is unknown whether S3 checks other algorithms than CRC64NVME for uploads created without one.
             is_known = operation != "CompleteMultipartUpload" or member in ("ChecksumCRC64NVME", "ExpectedBucketOwner")

@@ -43,7 +43,7 @@ def are_free(base, nodes):
     taken = []
     try:
         for node in range(nodes):
-            for offset in range(3):
+            for offset in range(4):
                 listener = socket.socket()
                 taken.append(listener)
                 # Ports of recently closed connections are free.

@@ -70,7 +70,7 @@ def test_commands_act_on_all_nodes_unless_one_is_named(fresh_cluster):
     cluster.command("repair", "start", "--node", "n2", "--wait", "1m")
     assert "20 manifests" not in cluster.command("repair", "status", "--node", "n2").stdout
     assert cluster.command("repair", "status", "--node", "n9", check=False).returncode == 4
-    assert cluster.command("copy", "list").stdout == "no copies\n"
+    assert cluster.command("job", "list", "--copies").stdout == "no copies\n"
     assert cluster.command("health", node=2).stdout == "ready\n"
 
 

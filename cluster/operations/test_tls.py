@@ -1,6 +1,7 @@
 """The S3 port with TLS: clients, replaced certificates and invalid files."""
 
 import http.client
+import json
 import os
 import shutil
 import socket
@@ -69,6 +70,21 @@ def test_boto3_puts_copies_and_gets_over_tls_through_all_nodes(secure, tmp_path)
         other = client(secure, node % 3 + 1)
         assert other.get_object(Bucket=BUCKET, Key=f"small{node}")["Body"].read() == b"hello"
         assert other.get_object(Bucket=BUCKET, Key=f"copy{node}")["Body"].read() == body
+
+
+def test_a_policy_sees_the_version_of_tls(secure):
+    s3 = client(secure, 1)
+    s3.create_bucket(Bucket="modern")
+    s3.put_object(Bucket="modern", Key="k")
+    statement = {"Effect": "Allow", "Principal": "*", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::modern/*",
+                 "Condition": {"NumericGreaterThan": {"s3:TlsVersion": "1.2"}}}
+    s3.put_bucket_policy(Bucket="modern", Policy=json.dumps({"Version": "2012-10-17", "Statement": [statement]}))
+    for version, status in ((ssl.TLSVersion.TLSv1_2, 403), (ssl.TLSVersion.TLSv1_3, 200)):
+        context = ssl.create_default_context(cafile=str(secure.files / "ca.pem"))
+        context.maximum_version = version
+        connection = http.client.HTTPSConnection(secure.host(1), context=context)
+        connection.request("GET", "/modern/k")
+        assert connection.getresponse().status == status
 
 
 def test_aws_cli_copies_moves_and_syncs_over_tls(secure, tmp_path):

@@ -20,6 +20,8 @@ package struct AdminError: Error, Hashable, Sendable {
         case notJSON
         /// The `Host` header does not name this node.
         case misdirected
+        /// Too many sign-ins have failed.
+        case throttled
         /// Too few nodes reply; a change may have been made nevertheless.
         case unavailable
     }

@@ -12,6 +12,11 @@ package enum AdminJSON {
         return try encoder.encode(value)
     }
 
+    /// The name of a property's field: `nodes_up` for `nodesUp`.
+    static func name(of property: String) -> String {
+        property.map { $0.isUppercase ? "_" + $0.lowercased() : "\($0)" }.joined()
+    }
+
     package static func decode<Value: Decodable>(_ type: Value.Type, from data: Data) throws
         -> Value
     {

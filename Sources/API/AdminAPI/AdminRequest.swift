@@ -1,19 +1,23 @@
 import FoundationEssentials
-import HTTPServer
+package import HTTPServer
 import NIOCore
-import NIOHTTP1
+package import NIOHTTP1
 package import S3Protocol
 
 /// One request to the admin port.
 package struct AdminRequest: Sendable {
     /// Largest body in bytes (2 MiB).
-    static let bodyBytesMax = 2 << 20
+    package static let bodyBytesMax = 2 << 20
 
-    let method: HTTPMethod
-    let headers: HTTPHeaders
+    package let method: HTTPMethod
+    package let headers: HTTPHeaders
     package let target: RequestTarget
-    let remote: SocketAddress?
-    /// The path segments that match a `*` of the route, in order.
+    /// The segments of the path, each decoded once.
+    let segments: [Substring]
+    package let client: ClientAddress
+    /// "http" or "https".
+    package let scheme: String
+    /// The path segments that match a `{name}` of the route, in order.
     package var parameters: [String] = []
     private let body: HTTPRequestBody
 
@@ -31,27 +35,34 @@ package struct AdminRequest: Sendable {
         }
         self.method = head.method
         self.headers = HTTPHeaders(head.headers.map { ($0.name, $0.value.withoutEndSpace) })
-        self.remote = exchange.client.socket
+        (self.client, self.scheme) = (exchange.client, exchange.scheme)
+        // An encoded slash stays in its segment. The target has been decoded without an error.
+        let path = head.uri.hasPrefix("/") ? head.uri : self.target.canonicalPath
+        self.segments = path.prefix { $0 != "?" }.split(separator: "/").map {
+            Substring(decoding: PercentEncoding.decode($0.utf8) ?? [], as: UTF8.self)
+        }
         self.body = exchange.body
     }
 
     /// Whether the client runs on this machine.
     var isLocal: Bool {
-        guard let address = self.remote?.ipAddress else { return false }
+        guard let address = self.client.socket?.ipAddress else { return false }
         return address.hasPrefix("127.") || address == "::1" || address.hasPrefix("::ffff:127.")
     }
 
     /// Decodes the JSON body.
     ///
-    /// - Throws: ``AdminError`` if it is larger than ``bodyBytesMax`` or does not decode,
+    /// - Throws: ``AdminError`` if it is larger than `bytesMax` or does not decode,
     ///   ``HTTPConnectionError`` if the connection ends first.
-    package func decode<Value: Decodable>(_ type: Value.Type) async throws -> Value {
+    package func decode<Value: Decodable>(_ type: Value.Type, bytesMax: Int = Self.bodyBytesMax)
+        async throws -> Value
+    {
         var bytes = Data()
         while let part = try await self.body.next() {
             bytes.append(contentsOf: part.readableBytesView)
-            guard bytes.count <= Self.bodyBytesMax else {
-                let limit = "at most \(Self.bodyBytesMax >> 20) MiB"
-                throw AdminError(.tooLarge, "the body is too large (valid: \(limit))")
+            guard bytes.count <= bytesMax else {
+                let limit = bytesMax < 1 << 20 ? "\(bytesMax >> 10) KiB" : "\(bytesMax >> 20) MiB"
+                throw AdminError(.tooLarge, "the body is too large (valid: at most \(limit))")
             }
         }
         do { return try AdminJSON.decode(type, from: bytes) } catch let error as DecodingError {
@@ -61,9 +72,7 @@ package struct AdminRequest: Sendable {
 
     private static func text(_ error: DecodingError) -> String {
         func name(_ path: [any CodingKey]) -> String {
-            path.map(\.stringValue).joined(separator: ".").map {
-                $0.isUppercase ? "_" + $0.lowercased() : "\($0)"
-            }.joined()
+            AdminJSON.name(of: path.map(\.stringValue).joined(separator: "."))
         }
         return switch error {
         case .keyNotFound(let key, let context):

@@ -16,7 +16,7 @@ extension HTTPResponse {
         return response
     }
 
-    static func text(
+    package static func text(
         _ text: String,
         _ status: HTTPResponseStatus = .ok,
         type: String = "text/plain; charset=utf-8"
@@ -26,13 +26,11 @@ extension HTTPResponse {
     }
 
     /// `{"error":{"message":"..."}}` with the status of the error.
-    static func error(_ error: AdminError) throws -> HTTPResponse {
-        struct Body: Encodable {
-            struct Reason: Encodable { let message: String }
-            let error: Reason
-        }
-        let body = Body(error: .init(message: error.message))
-        return try .json(body, error.status, headers: error.headers)
+    package static func error(_ error: AdminError) -> HTTPResponse {
+        let body = ErrorBody(error: .init(message: error.message))
+        // Encoding one string does not fail.
+        return (try? .json(body, error.status, headers: error.headers))
+            ?? HTTPResponse(error.status)
     }
 }
 
@@ -48,6 +46,7 @@ extension AdminError {
         case .tooLarge: .payloadTooLarge
         case .notJSON: .unsupportedMediaType
         case .misdirected: .misdirectedRequest
+        case .throttled: .tooManyRequests
         case .unavailable: .serviceUnavailable
         }
     }
@@ -57,6 +56,23 @@ extension AdminError {
         case .unauthorized: ["WWW-Authenticate": "Bearer realm=\"triolet admin\""]
         case .wrongMethod(let allowed): ["Allow": allowed]
         default: [:]
+        }
+    }
+}
+
+/// The body of every error.
+struct ErrorBody: Codable {
+    struct Reason: Codable { let message: String }
+
+    let error: Reason
+}
+
+extension NodeReadiness {
+    /// The response to a health check: 200, or 503 with the reason.
+    package var response: HTTPResponse {
+        switch self {
+        case .ready: .text("ready\n")
+        case .notReady(let reason): .text("not ready: \(reason)\n", .serviceUnavailable)
         }
     }
 }

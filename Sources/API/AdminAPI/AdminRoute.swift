@@ -14,20 +14,24 @@ package struct AdminRoute: Sendable {
     }
 
     package let method: HTTPMethod
-    /// The segments of the path; `*` matches any one segment.
+    /// The segments of the path; `{name}` matches any one segment.
     package let path: [Substring]
     package let access: Access
+    /// Nil for a route that is in no OpenAPI document.
+    let description: OperationDescription?
     let handler: @Sendable (AdminRequest) async throws -> HTTPResponse
 
     package init(
         _ method: HTTPMethod,
         _ path: String,
         access: Access,
+        description: OperationDescription? = nil,
         handler: @escaping @Sendable (AdminRequest) async throws -> HTTPResponse
     ) {
         self.method = method
         self.path = path.split(separator: "/")
         self.access = access
+        self.description = description
         self.handler = handler
     }
 
@@ -36,6 +40,12 @@ package struct AdminRoute: Sendable {
     }
 
     func matches(_ path: [Substring]) -> Bool {
-        path.count == self.path.count && zip(path, self.path).allSatisfy { $0 == $1 || $1 == "*" }
+        path.count == self.path.count
+            && zip(path, self.path).allSatisfy { $0 == $1 || $1.isParameter }
     }
+}
+
+extension Substring {
+    /// Whether this segment of a route's path stands for a name.
+    var isParameter: Bool { self.hasPrefix("{") }
 }

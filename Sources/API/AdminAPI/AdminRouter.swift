@@ -1,6 +1,6 @@
 import FoundationEssentials
-import HTTPServer
-import Logging
+package import HTTPServer
+package import Logging
 import NIOCore
 import NIOHTTP1
 import S3Protocol
@@ -9,19 +9,27 @@ import S3Protocol
 ///
 /// A known path with another method gives status 405 and `Allow`. `HEAD` gives the response of
 /// `GET` without its body. Every change is logged with its client and its status.
-struct AdminRouter: HTTPResponder {
-    let routes: [AdminRoute]
-    let token: AdminToken?
-    let browsers: BrowserRequests
-    let logger: Logger
+package struct AdminRouter: HTTPResponder {
+    private let routes: [AdminRoute]
+    private let logger: Logger
+    private let authorize: @Sendable (AdminRequest, AdminRoute.Access) async throws -> Void
 
-    func answer(_ exchange: HTTPExchange) async {
+    /// `authorize` throws an ``AdminError`` to refuse a request; open routes skip it.
+    package init(
+        routes: [AdminRoute],
+        logger: Logger,
+        authorize: @escaping @Sendable (AdminRequest, AdminRoute.Access) async throws -> Void
+    ) {
+        (self.routes, self.logger, self.authorize) = (routes, logger, authorize)
+    }
+
+    package func answer(_ exchange: HTTPExchange) async {
         guard let head = exchange.head else { return }
         var response: HTTPResponse
         do {
             response = try await self.respond(to: AdminRequest(head, exchange))
         } catch let error as AdminError {
-            response = self.response(to: error)
+            response = .error(error)
         } catch let end as HTTPConnectionError {
             // Without a response the connection is reset.
             guard let refusal = self.refusal(of: end, from: exchange.client) else { return }
@@ -57,9 +65,9 @@ struct AdminRouter: HTTPResponder {
         )
     }
 
-    func refusal(of end: HTTPConnectionError, from _: ClientAddress) -> HTTPResponse? {
+    package func refusal(of end: HTTPConnectionError, from _: ClientAddress) -> HTTPResponse? {
         switch end {
-        case .malformed: self.response(to: AdminError(.invalid, "invalid HTTP request"))
+        case .malformed: .error(AdminError(.invalid, "invalid HTTP request"))
         case .headerTooLarge: HTTPResponse(.requestHeaderFieldsTooLarge)
         case .headerTooSlow, .bodyTooSlow: HTTPResponse(.requestTimeout)
         case .closed, .idle, .responseNotRead, .stopping: nil
@@ -68,7 +76,7 @@ struct AdminRouter: HTTPResponder {
 
     private func respond(to request: AdminRequest) async throws -> HTTPResponse {
         let path = String(decoding: request.target.path, as: UTF8.self)
-        let segments = path.split(separator: "/")
+        let segments = request.segments
         let found = self.routes.filter { $0.matches(segments) }
         guard !found.isEmpty else { throw AdminError(.unknown, "no such path: \(path)") }
         guard let route = found.first(where: { $0.accepts(request.method) }) else {
@@ -80,19 +88,12 @@ struct AdminRouter: HTTPResponder {
                 "invalid method \(request.method.rawValue) for \(path) (valid: \(allowed))"
             )
         }
-        if route.access != .open {
-            try self.browsers.check(request)
-            try BearerAuthentication(token: self.token, guardsReads: route.access == .token).check(
-                request
-            )
-        }
+        if route.access != .open { try await self.authorize(request, route.access) }
         var request = request
-        request.parameters = zip(segments, route.path).filter { $1 == "*" }.map { String($0.0) }
+        request.parameters = zip(segments, route.path).filter { $1.isParameter }.map {
+            String($0.0)
+        }
         return try await route.handler(request)
     }
 
-    private func response(to error: AdminError) -> HTTPResponse {
-        // Encoding one string does not fail.
-        (try? .error(error)) ?? HTTPResponse(error.status)
-    }
 }

@@ -85,10 +85,7 @@ package struct AdminServer: Service {
         let builtIn = [
             AdminRoute(.GET, "/health/live", access: .open) { _ in .text("alive\n") },
             AdminRoute(.GET, "/health/ready", access: .open) { _ in
-                switch await self.readiness() {
-                case .ready: .text("ready\n")
-                case .notReady(let reason): .text("not ready: \(reason)\n", .serviceUnavailable)
-                }
+                await self.readiness().response
             },
             AdminRoute(.GET, "/metrics", access: .localReads) { _ in
                 await self.refreshMetrics()
@@ -96,11 +93,12 @@ package struct AdminServer: Service {
                 return .text(self.registry.text(), type: PrometheusText.contentType)
             },
         ]
-        return AdminRouter(
-            routes: builtIn + self.routes,
-            token: self.settings.token,
-            browsers: BrowserRequests(hosts: Set(self.settings.hosts.map { $0.lowercased() })),
-            logger: self.logger
-        )
+        let browsers = BrowserRequests(hosts: Set(self.settings.hosts.map { $0.lowercased() }))
+        return AdminRouter(routes: builtIn + self.routes, logger: self.logger) { request, access in
+            try browsers.check(request)
+            try BearerAuthentication(token: self.settings.token, guardsReads: access == .token)
+                .check(request)
+        }
+
     }
 }

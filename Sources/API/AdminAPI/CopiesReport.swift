@@ -7,7 +7,7 @@ package struct CopiesReport: Hashable, Sendable, Codable {
 
     /// One copy: `GET /v1/copies/{id}`.
     package struct Copy: Hashable, Sendable, Codable {
-        package enum State: String, Hashable, Sendable, Codable {
+        package enum State: String, Hashable, Sendable, Codable, CaseIterable {
             case running
             /// The client has disconnected; chunks written so far are being discarded.
             case stopping

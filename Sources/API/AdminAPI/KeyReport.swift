@@ -1,7 +1,7 @@
 /// An access key without its secret: `GET /v1/keys/ID`.
 package struct KeyReport: Hashable, Sendable, Codable {
     /// Origin of a key; only those of the cluster can be deleted at runtime.
-    package enum Source: String, Hashable, Sendable, Codable {
+    package enum Source: String, Hashable, Sendable, Codable, CaseIterable {
         /// Created at runtime.
         case cluster
         /// From the file of the setting `users.file`.

@@ -1,6 +1,6 @@
 /// The layout from the point of view of one node: `GET /v1/layout`.
 package struct LayoutReport: Hashable, Sendable, Codable {
-    package enum State: String, Hashable, Sendable, Codable {
+    package enum State: String, Hashable, Sendable, Codable, CaseIterable {
         /// The cluster has no layout yet.
         case forming
         case stable
@@ -9,7 +9,7 @@ package struct LayoutReport: Hashable, Sendable, Codable {
     }
 
     package struct Node: Hashable, Sendable, Codable {
-        package enum State: String, Hashable, Sendable, Codable {
+        package enum State: String, Hashable, Sendable, Codable, CaseIterable {
             case member
             /// A member from the next stable layout on.
             case joining
@@ -62,14 +62,18 @@ package struct LayoutReport: Hashable, Sendable, Codable {
     package var partitions: [[Int]]
     /// The replica set of the system partition.
     package var system: [Int]
+    /// During a change the old replica set of each partition; otherwise null.
+    package var oldPartitions: [[Int]]?
 
     package init(
         epoch: UInt64,
         state: State,
         nodes: [Node],
         partitions: [[Int]],
-        system: [Int]
+        system: [Int],
+        oldPartitions: [[Int]]? = nil
     ) {
+        self.oldPartitions = oldPartitions
         self.epoch = epoch
         self.state = state
         self.nodes = nodes

@@ -13,6 +13,8 @@ final class CounterSeries: MetricSeries, CounterHandler {
 
     private let value = Atomic<Int64>(0)
 
+    var count: Int64 { self.value.load(ordering: .relaxed) }
+
     func increment(by amount: Int64) {
         self.value.wrappingAdd(amount, ordering: .relaxed)
     }
@@ -20,7 +22,7 @@ final class CounterSeries: MetricSeries, CounterHandler {
     func reset() { self.value.store(0, ordering: .relaxed) }
 
     func write(_ name: String, _ labels: MetricLabels, to text: inout PrometheusText) {
-        text.sample(name, labels, self.value.load(ordering: .relaxed))
+        text.sample(name, labels, self.count)
     }
 }
 
@@ -79,6 +81,9 @@ final class HistogramSeries: MetricSeries, RecorderHandler, TimerHandler {
 
     private let bounds: [Double]
     private let counts: Mutex<Counts>
+
+    /// The count of each bucket; not cumulative.
+    var buckets: [UInt64] { self.counts.withLock { $0.buckets } }
 
     init(bounds: [Double]) {
         precondition(!bounds.isEmpty && zip(bounds, bounds.dropFirst()).allSatisfy { $0 < $1 })

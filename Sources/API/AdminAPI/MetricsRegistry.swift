@@ -78,6 +78,33 @@ package final class MetricsRegistry: MetricsFactory {
         self.families.withLock { $0[Self.name(label)] = samples.isEmpty ? nil : family }
     }
 
+    /// The sum of the counters of a name, or of those whose `label` has a value with this prefix.
+    package func total(_ name: String, where filter: (label: String, prefix: String)? = nil)
+        -> Int64
+    {
+        let all = self.families.withLock { $0[Self.name(name)]?.series } ?? [:]
+        return all.reduce(0) { sum, entry in
+            let isIncluded = filter.map { filter in
+                entry.key.pairs.contains {
+                    $0.name == filter.label && $0.value.hasPrefix(filter.prefix)
+                }
+            }
+            return isIncluded == false ? sum : sum &+ ((entry.value as? CounterSeries)?.count ?? 0)
+        }
+    }
+
+    /// The upper bounds of the buckets of a timer, in seconds; one more bucket has no bound.
+    package static let timerBounds = HistogramSeries.seconds
+
+    /// The counts in each bucket, summed over the timers of a name; not cumulative.
+    package func buckets(ofTimer name: String) -> [Int64] {
+        let all = self.families.withLock { $0[Self.name(name)]?.series } ?? [:]
+        let none = Array(repeating: Int64(0), count: Self.timerBounds.count + 1)
+        return all.values.compactMap { $0 as? HistogramSeries }.reduce(none) { sums, series in
+            zip(sums, series.buckets).map { $0 &+ Int64(clamping: $1) }
+        }
+    }
+
     /// All series in the Prometheus text format, sorted by name and labels.
     package func text() -> String {
         let families = self.families.withLock { $0 }

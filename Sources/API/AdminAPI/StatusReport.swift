@@ -1,6 +1,6 @@
 /// The state of the whole cluster: `GET /v1/status`.
 package struct StatusReport: Hashable, Sendable, Codable {
-    package enum Health: String, Hashable, Sendable, Codable {
+    package enum Health: String, Hashable, Sendable, Codable, CaseIterable {
         case ok
         /// All data is available, but there are warnings.
         case degraded

@@ -9,7 +9,7 @@ struct ExchangeState {
         case ended
     }
 
-    private(set) var keepsAlive = false
+    var keepsAlive = false
     private(set) var isHead = false
     private(set) var version = HTTPVersion.http1_1
     /// Whether the head declares the length of the body.

@@ -73,7 +73,16 @@ package struct HTTPChannel: Sendable {
                 try pipeline.addHandler(ProxyProtocolHandler { self.admit($0, on: connection) })
             }
             // The handshake counts as part of the first head: it has the same timeout.
-            if let tls = self.tls { try pipeline.addHandler(tls(), name: Self.tlsHandlerName) }
+            if let tls = try self.tls?() {
+                try pipeline.addHandler(tls, name: Self.tlsHandlerName)
+                if let source = tls as? any TLSVersionSource {
+                    try pipeline.addHandler(
+                        TLSVersionRecorder(source) { version in
+                            connection.tlsVersion.withLock { $0 = version }
+                        }
+                    )
+                }
+            }
             try pipeline.addHandlers([self.decoder(), handler])
             return connection
         }
@@ -171,7 +180,8 @@ package struct HTTPChannel: Sendable {
 
     /// - Returns: whether the connection takes another request.
     private func answer(_ head: HTTPRequestHead, on connection: HTTPConnection) async -> Bool {
-        let state = ExchangeState(head)
+        var state = ExchangeState(head)
+        if self.connections.isDraining { state.keepsAlive = false }
         await connection.with(state) { $0.beginExchange($1) }
         let exchange = HTTPExchange(head: head, state, connection: connection)
         await self.responder.answer(exchange)

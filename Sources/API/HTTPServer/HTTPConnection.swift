@@ -18,6 +18,8 @@ final class HTTPConnection: Sendable {
     let channel: any Channel
     /// Whether the connection uses TLS.
     let isSecure: Bool
+    /// Set once, before the first request of a connection with TLS.
+    let tlsVersion = Mutex<String?>(nil)
     /// Set if the other end is a proxy that names the client in each request.
     let proxies: TrustedProxies?
     /// Changes at most once, before the first request.

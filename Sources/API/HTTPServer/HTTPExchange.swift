@@ -15,9 +15,14 @@ package final class HTTPExchange: Sendable {
     package let client: ClientAddress
     private let isHead: Bool
     private let connection: HTTPConnection
+    /// Set only for an exchange that was forwarded.
+    private let fixedHeaders: ResponseHeaders?
 
     /// Whether the connection is encrypted (TLS).
     package var isSecure: Bool { self.connection.isSecure }
+
+    /// "1.2" or "1.3"; nil without TLS.
+    package var tlsVersion: String? { self.connection.tlsVersion.withLock { $0 } }
 
     /// The scheme of URLs that refer the client to this server.
     package var scheme: String { self.isSecure ? "https" : "http" }
@@ -29,7 +34,24 @@ package final class HTTPExchange: Sendable {
         self.head = head
         self.hasUnclearLength = state.hasUnclearLength
         self.isHead = state.isHead
+        self.fixedHeaders = nil
         self.connection = connection
+    }
+
+    private init(_ other: HTTPExchange, head: HTTPRequestHead, fixedHeaders: ResponseHeaders) {
+        (self.head, self.fixedHeaders) = (head, fixedHeaders)
+        (self.client, self.connection) = (other.client, other.connection)
+        (self.hasUnclearLength, self.isHead) = (other.hasUnclearLength, other.isHead)
+    }
+
+    /// The same exchange with another head, for a responder that passes it to another one.
+    ///
+    /// Every response gets `fixedHeaders` in the place of its own fields of those names.
+    ///
+    /// - Precondition: `head` has the method and the framing of the original one.
+    package func forwarded(as head: HTTPRequestHead, fixedHeaders: ResponseHeaders) -> HTTPExchange
+    {
+        HTTPExchange(self, head: head, fixedHeaders: fixedHeaders)
     }
 
     /// The body as it arrives, unchecked.
@@ -52,6 +74,8 @@ package final class HTTPExchange: Sendable {
     /// - Throws: the error of the body, or ``HTTPConnectionError``; the connection has been reset.
     @discardableResult
     package func send(_ response: HTTPResponse) async throws -> UInt64 {
+        var response = response
+        if let fixedHeaders { response.headers.replaceOrAdd(contentsOf: fixedHeaders) }
         switch response.body {
         case .stream(let length, let stream) where !self.isHead && length > 0:
             await self.connection.with(response) { $0.beginResponse($1) }
@@ -84,7 +108,9 @@ package final class HTTPExchange: Sendable {
         _ headers: ResponseHeaders,
         flush: Bool = true
     ) async {
-        await self.connection.with { handler in
+        var headers = headers
+        if let fixedHeaders { headers.replaceOrAdd(contentsOf: fixedHeaders) }
+        await self.connection.with { [headers] handler in
             handler.beginResponse(status, headers, length: nil)
             if flush { handler.flush() }
         }

@@ -41,9 +41,16 @@ package struct ResponseHeaders: Sendable, ExpressibleByDictionaryLiteral {
 
     /// Replaces all fields of a name, in any case.
     package mutating func replaceOrAdd(name: String, value: String) {
-        let others = self.fields.filter { $0.name.lowercased() != name.lowercased() }
+        self.replaceOrAdd(contentsOf: [name: value])
+    }
+
+    /// Replaces all fields whose names are in `other`, in any case.
+    package mutating func replaceOrAdd(contentsOf other: ResponseHeaders) {
+        let names = Set(other.fields.map { $0.name.lowercased() })
+        let kept = self.fields.filter { !names.contains($0.name.lowercased()) }
         self.lines = []
-        for field in others + [(name, value)] { self.add(name: field.name, value: field.value) }
+        for field in kept { self.add(name: field.name, value: field.value) }
+        self.add(contentsOf: other)
     }
 
     /// The fields, parsed from their lines.

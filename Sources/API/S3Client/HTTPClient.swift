@@ -10,6 +10,8 @@ package struct HTTPClient: Sendable {
     package let origin: HTTPOrigin
     /// Timeout without any byte in either direction.
     package var idleTimeout: TimeAmount = .seconds(120)
+    /// Creates the TLS handler of a connection; nil for plain HTTP.
+    package var tls: (@Sendable () throws -> any ChannelHandler)?
 
     package init(_ origin: HTTPOrigin) { self.origin = origin }
 
@@ -65,7 +67,7 @@ package struct HTTPClient: Sendable {
     }
 
     private func connect() async throws -> Connection {
-        let idleTimeout = self.idleTimeout
+        let (idleTimeout, tls) = (self.idleTimeout, self.tls)
         do {
             return try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
                 .connectTimeout(.seconds(5))
@@ -73,6 +75,7 @@ package struct HTTPClient: Sendable {
                 .connect(host: self.origin.host, port: self.origin.port) { channel in
                     channel.eventLoop.makeCompletedFuture {
                         let pipeline = channel.pipeline.syncOperations
+                        if let tls { try pipeline.addHandler(try tls()) }
                         try pipeline.addHandler(IdleStateHandler(allTimeout: idleTimeout))
                         try pipeline.addHTTPClientHandlers()
                         try pipeline.addHandler(IdleHandler())

@@ -29,6 +29,12 @@ package struct S3Client: Sendable {
         set { self.http.idleTimeout = newValue }
     }
 
+    /// Creates the TLS handler of a connection; nil for plain HTTP.
+    package var tls: (@Sendable () throws -> any ChannelHandler)? {
+        get { self.http.tls }
+        set { self.http.tls = newValue }
+    }
+
     /// Sends any request whose body and response fit into memory.
     ///
     /// Throws an error that follows the status 200, too.
@@ -50,7 +56,8 @@ package struct S3Client: Sendable {
                 query: request.query.map { .init(name: $0.0, value: $0.1) }
             ),
             headers,
-            payload: request.body == nil ? .empty : .unsigned,
+            payload: request.body == nil
+                ? .empty : request.bodyHash.map { .sha256($0) } ?? .unsigned,
             body: next
         ) { head, body in S3Response(head, text: try await body.text()) }
         if let failure = S3Failure(status: answer.status, text: answer.text) { throw failure }

@@ -11,6 +11,8 @@ package struct S3Request: Sendable {
     package var headers: [HeaderField] = []
     /// Nil for none.
     package var body: ByteBuffer?
+    /// The SHA-256 of the body, if the signature is to cover that.
+    package var bodyHash: [UInt8]?
 
     package init(_ method: String, _ bucket: String, _ key: String? = nil) {
         self.method = method

@@ -51,6 +51,7 @@ extension S3Error {
         case noSuchBucket = "NoSuchBucket"
         case noSuchBucketPolicy = "NoSuchBucketPolicy"
         case noSuchCORSConfiguration = "NoSuchCORSConfiguration"
+        case noSuchJob = "NoSuchJob"
         case noSuchKey = "NoSuchKey"
         case noSuchLifecycleConfiguration = "NoSuchLifecycleConfiguration"
         case noSuchPart = "NoSuchPart"
@@ -74,6 +75,7 @@ extension S3Error {
         case signatureDoesNotMatch = "SignatureDoesNotMatch"
         case slowDown = "SlowDown"
         case tooManyBuckets = "TooManyBuckets"
+        case unexpectedContent = "UnexpectedContent"
         case unresolvableGrantByEmailAddress = "UnresolvableGrantByEmailAddress"
         case contentSHA256Mismatch = "XAmzContentSHA256Mismatch"
 
@@ -84,7 +86,8 @@ extension S3Error {
             case .accessDenied, .accessForbidden, .invalidAccessKeyId, .requestTimeTooSkewed,
                 .signatureDoesNotMatch, .quotaExceeded:
                 403
-            case .noSuchBucket, .noSuchBucketPolicy, .noSuchCORSConfiguration, .noSuchKey,
+            case .noSuchBucket, .noSuchBucketPolicy, .noSuchCORSConfiguration, .noSuchJob,
+                .noSuchKey,
                 .noSuchLifecycleConfiguration, .noSuchPart, .noSuchPublicAccessBlock, .noSuchTagSet,
                 .noSuchUpload, .noSuchVersion, .noSuchWebsiteConfiguration,
                 .objectLockConfigurationNotFound, .ownershipControlsNotFound,
@@ -194,6 +197,7 @@ extension S3Error {
             case .noSuchBucket: "The specified bucket does not exist"
             case .noSuchBucketPolicy: "The bucket policy does not exist"
             case .noSuchCORSConfiguration: "The CORS configuration does not exist"
+            case .noSuchJob: "The specified job does not exist, or has ended long ago."
             case .noSuchKey: "The specified key does not exist."
             case .noSuchLifecycleConfiguration: "The lifecycle configuration does not exist"
             case .noSuchPart: "The specified part does not exist."
@@ -229,6 +233,7 @@ extension S3Error {
                 "The request signature we calculated does not match the signature you provided. "
                     + "Check your key and signing method."
             case .slowDown: "Please reduce your request rate."
+            case .unexpectedContent: "This request does not support content"
             case .unresolvableGrantByEmailAddress:
                 "The email address you provided does not match any account on record."
             case .contentSHA256Mismatch:

@@ -50,9 +50,16 @@ package final class ConnectionLimiter: Sendable {
     private let connectionsMax: Int
     private let connectionsPerClient: Int
     private let table = Mutex(Table())
+    private let draining = Atomic(false)
     private let gauges: [OpenConnection.State: Gauge]
     private let replaced: Counter
     private let refused: Counter
+
+    /// Whether each connection closes after its next response, because the port closes soon.
+    package var isDraining: Bool {
+        get { self.draining.load(ordering: .relaxed) }
+        set { self.draining.store(newValue, ordering: .relaxed) }
+    }
 
     /// `port` is the label of the metrics.
     ///

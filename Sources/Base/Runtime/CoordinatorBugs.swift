@@ -185,6 +185,10 @@ package struct CoordinatorBugs: OptionSet, Hashable, Sendable {
     package static let sealIgnoresFreedParts = CoordinatorBugs(rawValue: 1 << 92)
     /// Lifecycle expiry deletes a key that its scan has found due, whatever the key has by then.
     package static let expiryTrustsScan = CoordinatorBugs(rawValue: 1 << 94)
+    /// A move deletes its source even if that has changed since it was copied (J4).
+    package static let moveIgnoresSourceChange = CoordinatorBugs(rawValue: 1 << 95)
+    /// A job replaces a target that a client has written after the job's own copy (J2).
+    package static let jobReplacesLaterWrite = CoordinatorBugs(rawValue: 1 << 96)
     /// The creation of a manifest that a layout change has interrupted is given up.
     package static let creationNotRepeated = CoordinatorBugs(rawValue: 1 << 93)
 }

@@ -38,4 +38,6 @@ package enum Failpoint: String, Hashable, Sendable, CaseIterable {
     case readPages, changeWithPages
     /// Before the orphan search reads the owner of an unconfirmed reference.
     case checkReference
+    /// Before a job copies a version that it has read, and after it has copied a key.
+    case job
 }

@@ -68,6 +68,8 @@ package enum MessageKind: UInt8, Hashable, Sendable, CaseIterable {
     case writeChunkAndManifest = 37
     /// What the sender has synced, and whether its disk is full → done.
     case heartbeat = 38
+    /// Nothing → the time since the node's coordinator has got a request of a client.
+    case idleTime = 39
     /// A forwarded change of a register → changeReply.
     case change = 18
 

@@ -57,25 +57,29 @@ extension Coordinator: ObjectStore {
         _ request: PutRequest,
         body: any BodySource
     ) async throws(ClusterError) -> ObjectSummary {
-        try await self.operations.writer.put(request, body: body)
+        self.jobs.activity.recordRequest()
+        return try await self.operations.writer.put(request, body: body)
     }
 
     package func open(
         _ name: ObjectName,
         version: VersionName?
     ) async throws(ClusterError) -> any ObjectHandle {
-        try await self.operations.opener.open(name, version: version)
+        self.jobs.activity.recordRequest()
+        return try await self.operations.opener.open(name, version: version)
     }
 
     @discardableResult
     package func delete(_ request: DeleteRequest) async throws(ClusterError) -> DeleteResult {
-        try await self.operations.deleter.delete(request)
+        self.jobs.activity.recordRequest()
+        return try await self.operations.deleter.delete(request)
     }
 
     package func delete(
         _ requests: [DeleteRequest]
     ) async -> [Result<DeleteResult, ClusterError>] {
-        await self.operations.deleter.delete(requests)
+        self.jobs.activity.recordRequest()
+        return await self.operations.deleter.delete(requests)
     }
 
     package func edit(
@@ -88,21 +92,25 @@ extension Coordinator: ObjectStore {
     }
 
     package func copy(_ request: CopyRequest) async throws(ClusterError) -> CopyResult {
-        try await self.operations.copier.copy(request)
+        self.jobs.activity.recordRequest()
+        return try await self.operations.copier.copy(request)
     }
 
     package func rename(_ request: RenameRequest) async throws(ClusterError) -> ObjectSummary {
-        try await self.operations.renamer.rename(request)
+        self.jobs.activity.recordRequest()
+        return try await self.operations.renamer.rename(request)
     }
 
     package func list(_ request: ListRequest) async throws(ClusterError) -> ListPage {
-        try await self.operations.lister.list(request)
+        self.jobs.activity.recordRequest()
+        return try await self.operations.lister.list(request)
     }
 
     package func listVersions(
         _ request: ListVersionsRequest
     ) async throws(ClusterError) -> VersionPage {
-        try await self.operations.lister.listVersions(request)
+        self.jobs.activity.recordRequest()
+        return try await self.operations.lister.listVersions(request)
     }
 
     // MARK: - Multipart uploads
@@ -121,11 +129,13 @@ extension Coordinator: ObjectStore {
         _ request: PutPartRequest,
         body: any BodySource
     ) async throws(ClusterError) -> PartSummary {
-        try await self.operations.partWriter.putPart(request, body: body)
+        self.jobs.activity.recordRequest()
+        return try await self.operations.partWriter.putPart(request, body: body)
     }
 
     package func copyPart(_ request: CopyPartRequest) async throws(ClusterError) -> CopyPartResult {
-        try await self.operations.partCopier.copyPart(request)
+        self.jobs.activity.recordRequest()
+        return try await self.operations.partCopier.copyPart(request)
     }
 
     package func completeUpload(

@@ -27,6 +27,7 @@ package final class Coordinator: Sendable {
     package let membership: Membership
     /// Executes the changes that other nodes forward to this one.
     package let receiver: ChangeReceiver
+    package let jobs: JobRegistry
     let operations: ClientOperations
 
     /// Composes a coordinator for the local node of `network`.
@@ -101,6 +102,11 @@ package final class Coordinator: Sendable {
             maintenance: self.maintenance,
             local: local,
             settings: settings
+        )
+        self.jobs = JobRegistry(
+            operations: self.operations,
+            activity: ClientActivity(metadata: self.metadata, local: inFlightOperations),
+            settings: settings.jobs
         )
         // After a restart requests may arrive before the node has joined the cluster again.
         if let index = layouts.layout?.index(of: network.own) { ballots.become(node: index) }

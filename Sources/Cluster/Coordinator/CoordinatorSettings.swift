@@ -16,6 +16,7 @@ package struct CoordinatorSettings: Sendable {
     package var manifests = ManifestSettings()
     package var maintenance = MaintenanceSettings()
     package var membership = MembershipSettings()
+    package var jobs = JobSettings()
     /// Hedge delay of requests for chunks: how long one may take before another node gets it too.
     ///
     /// Longer than a sync on a busy disk, and short enough for clients not to notice a node that

@@ -159,7 +159,7 @@ extension ClusterError.Code {
         case .objectNotFound, .versionNotFound, .versionIsMarker, .sourceBucketNotFound,
             .sourceNotFound, .sourceIsMarker, .preconditionFailed, .sourcePreconditionFailed,
             .entityTooLarge, .tooManyVersions, .bucketKeepsVersions, .uploadNotFound,
-            .uploadConflict, .quotaExceeded:
+            .uploadConflict, .keyChanged, .quotaExceeded:
             true
         case .bucketNotFound, .bucketAlreadyOwned, .bucketNotEmpty, .tooManyBuckets, .versionGone,
             .tokenReused,

@@ -99,11 +99,12 @@ extension ManifestStore {
         let child = self.metadata.ballots.manifest(in: request.partition)
         self.inFlightOperations.begin(.manifest(child))
         defer { self.inFlightOperations.end(.manifest(child)) }
-        guard let segments = try await self.segments(of: content, at: parent) else { return .gone }
+        guard let lists = try await self.lists(of: content, at: parent) else { return .gone }
         let record = ManifestRecord(
             state: .sealed,
             storageClass: content.storageClass,
-            segments: segments,
+            segments: lists.segments,
+            parts: lists.parts,
             borrows: [parent],
             references: [request.reference]
         )
@@ -137,19 +138,22 @@ extension ManifestStore {
         preconditionFailure("Both have succeeded.")
     }
 
-    /// All segments of content; nil if it is gone.
+    /// All segments of content, and its parts; nil if it is gone.
     ///
-    /// A version omits a long segment list (``VersionContent``), which is then read from `parent`.
-    private func segments(
-        of content: SharedContent,
-        at parent: ManifestID
-    ) async throws(ClusterError) -> [SegmentRun]? {
-        guard content.segments.isEmpty else { return content.segments }
+    /// A version omits the parts and a long segment list, which are then read from `parent`.
+    private func lists(of content: SharedContent, at parent: ManifestID) async throws(ClusterError)
+        -> ManifestLists?
+    {
+        guard content.segments.isEmpty || content.hasParts else {
+            return ManifestLists(segments: content.segments, parts: nil)
+        }
         let state: RegisterState
         do throws(RegisterError) {
             state = try await self.metadata.writer.proposer.read(.manifest(parent), generation: 0)
         } catch { throw ClusterError(error) }
-        return try Self.record(in: state)?.segments
+        return try Self.record(in: state).map {
+            ManifestLists(segments: $0.segments, parts: $0.parts)
+        }
     }
 
     /// Deletes a child that no version will name.

@@ -24,11 +24,11 @@ extension ManifestStore {
 
     /// The parts that a version was uploaded in; nil if they are unknown.
     ///
-    /// A copy is one part, as in S3. Empty content has no manifest, and so no list.
+    /// A copy has the parts of its source. Empty content has no manifest, and so no list.
     ///
     /// - Throws: `dataUnavailable` if no replica returns the list.
     package func parts(of version: Version) async throws(ClusterError) -> PartList? {
-        guard version.upload != nil,
+        guard version.isMultipart,
             case .manifest(let manifest, _, let digest, _) = version.content
         else { return nil }
         return try await self.lists(of: manifest, digest: digest).parts

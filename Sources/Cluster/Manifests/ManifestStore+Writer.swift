@@ -65,6 +65,7 @@ extension ManifestStore {
         _ writer: ManifestWriter,
         _ segments: [SegmentRun],
         _ progress: ManifestProgress,
+        parts: PartList? = nil,
         borrows: [ManifestID] = []
     ) async throws(ClusterError) -> ManifestReference {
         switch progress {
@@ -72,6 +73,7 @@ extension ManifestStore {
             let outcome = try await self.seal(
                 writer.manifest,
                 segments,
+                parts: parts,
                 borrows: borrows,
                 for: writer.reference
             )
@@ -79,12 +81,13 @@ extension ManifestStore {
                 throw ClusterError(.busy, facts: ["seal": "\(outcome)"])
             }
         case .absent:
-            try await self.create(
-                writer.manifest,
-                as: writer.storageClass,
+            var record = ManifestRecord(
+                writer.storageClass,
                 segments: segments,
                 for: writer.reference
             )
+            record.parts = parts
+            try await self.create(writer.manifest, record)
         case .proposed(let creation, let stored):
             let isChosen = self.metadata.proposer.isChosen(
                 .manifest(writer.manifest),

@@ -7,6 +7,8 @@ package struct SharedContent: Sendable {
     /// Empty if the version has the digest only.
     package let segments: [SegmentRun]
     package let digest: UInt64
+    /// Whether the manifest may list parts, which a child of it has to list, too.
+    package var hasParts = false
 
     package init(
         manifest: ManifestID,
@@ -18,5 +20,21 @@ package struct SharedContent: Sendable {
         self.storageClass = storageClass
         self.segments = segments
         self.digest = digest
+    }
+
+    /// The content of a version; nil if that is inline.
+    ///
+    /// `segments` replace those of the version, which omits a long list.
+    package init?(of version: Version, segments: [SegmentRun]? = nil) {
+        guard case .manifest(let manifest, let listed, let digest, _) = version.content else {
+            return nil
+        }
+        self.init(
+            manifest: manifest,
+            storageClass: version.storageClass,
+            segments: segments ?? listed,
+            digest: digest
+        )
+        self.hasParts = version.isMultipart
     }
 }

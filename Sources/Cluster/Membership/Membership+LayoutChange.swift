@@ -70,7 +70,7 @@ extension Membership {
     }
 
     /// Retries until the stable layout that follows a joint one is in force.
-    private func complete(_ joint: Layout, operation: String) async throws(ClusterError) {
+    func complete(_ joint: Layout, operation: String) async throws(ClusterError) {
         let migration = self.migration(to: joint)
         for _ in 0..<Self.attemptsMax {
             if await self.attemptCompletion(of: joint, migration) { return }
@@ -124,7 +124,7 @@ extension Membership {
     /// Has the system replicas of one layout choose the layout that follows it.
     ///
     /// - Returns: the chosen one: the given layout, or another that was chosen before.
-    private func choose(
+    func choose(
         _ next: LayoutRecord,
         after layout: Layout
     ) async throws(ClusterError) -> LayoutRecord {

@@ -16,6 +16,10 @@ package struct MembershipSettings: Sendable {
     /// How long a layout change waits until each chunk is on all of its primary replicas; then as
     /// many copies as a write needs are enough.
     package var contentTimeout: Duration = .seconds(600)
+    /// Whether waiting nodes become members without an operator.
+    ///
+    /// Then no layout change gives up a chunk of which it finds no copy; it waits instead.
+    package var isAutomatic = false
     #if INJECTED_BUGS
     package var injectedBugs: CoordinatorBugs = []
     #endif

@@ -76,6 +76,9 @@ package final class MetadataClient: Sendable {
 
     var local: any LocalStorage { self.proposer.replicas.client.local }
 
+    /// The newest format of records that all members read.
+    package var clusterFormat: ClusterFormat { self.local.clusterFormat }
+
     /// How this coordinator has changed registers since its start.
     package var writeCounts: WriteCounts { self.instruments.writes.value }
 

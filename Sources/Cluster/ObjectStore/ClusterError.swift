@@ -57,6 +57,8 @@ package struct ClusterError: Error, Sendable, CustomStringConvertible {
         ///
         /// Repeat that completion, or abort the upload.
         case uploadConflict
+        /// A completion has a condition, and the key has changed since its upload was opened.
+        case keyChanged
         /// The parts consist of more pieces than one object may have.
         case tooFragmented
         /// The client's body ended early, or failed its checks.
@@ -162,6 +164,7 @@ extension ClusterError.Code {
         case .tokenReused: "the client token was used with other parameters"
         case .uploadNotFound: "the upload is not open"
         case .uploadConflict: "another list of parts is sealed"
+        case .keyChanged: "the key has changed since the upload was opened"
         case .tooFragmented: "the parts consist of too many pieces"
         case .bodyInvalid: "the body ended early or failed its checks"
         case .busy: "too many conflicting or waiting operations"

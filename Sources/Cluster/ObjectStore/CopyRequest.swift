@@ -29,12 +29,8 @@ package struct CopyRequest: Sendable {
     package var sizeMax: UInt64
     /// Checks the source version before anything is written; its errors fail the copy.
     package var sourceCheck: @Sendable (ObjectSummary) throws(ClusterError) -> Void
-    /// Wraps the source's bytes to compute the target's checksums, if the source has others.
-    ///
-    /// The coordinator then reads the whole source through the returned body, whose
-    /// ``BodySource/checksumsAtEnd()`` become the target's. Nil keeps the source's checksums. The
-    /// copy is by reference all the same.
-    package var observe: (@Sendable (ObjectSummary, any BodySource) -> (any BodySource)?)?
+    /// The target keeps the checksums of the source, unless these require another one.
+    package var checksums = CopyChecksums()
 
     package init(
         source: ObjectName,

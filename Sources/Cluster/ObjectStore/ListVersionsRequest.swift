@@ -6,9 +6,9 @@ package struct ListVersionsRequest: Hashable, Sendable {
         /// A key or a common prefix.
         package let name: [UInt8]
         /// Nil: after all of the key's versions.
-        package let version: VersionName?
+        package let version: VersionMarker?
 
-        package init(_ name: [UInt8], version: VersionName? = nil) {
+        package init(_ name: [UInt8], version: VersionMarker? = nil) {
             self.name = name
             self.version = version
         }
@@ -62,7 +62,7 @@ package struct ListedVersion: Hashable, Sendable {
         self.size = version.size
         self.storageClass = version.storageClass
         self.modified = version.modified
-        self.checksums = version.checksums
+        self.checksums = version.shownChecksums
         self.owner = version.access.owner
     }
 }

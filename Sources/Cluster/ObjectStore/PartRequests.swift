@@ -25,7 +25,7 @@ package struct PartSummary: Hashable, Sendable {
     package let etag: String
     package let size: UInt64
     package let modified: HybridTime
-    /// The client's and a computed one; those of the source if the part is all of it.
+    /// The client's and computed ones; for a copy those that follow from the source's.
     package let checksums: [Checksum]
     /// The range of another object that the part references; nil if it has chunks of its own.
     package let source: SourceRange?
@@ -54,12 +54,7 @@ package struct CopyPartRequest: Sendable {
     package var mode: CopyRequest.Mode
     /// Checks the source version before anything is written; its errors fail the copy.
     package var sourceCheck: @Sendable (ObjectSummary) throws(ClusterError) -> Void
-    /// Wraps the source's bytes to compute the part's checksums.
-    ///
-    /// All bytes then pass through the coordinator and the returned body, whose
-    /// ``BodySource/checksumsAtEnd()`` become the part's. Nil copies by reference, or from node to
-    /// node.
-    package var observe: (@Sendable (any BodySource) -> any BodySource)?
+    package var checksums = CopyChecksums()
 
     package init(
         source: ObjectName,
@@ -67,8 +62,7 @@ package struct CopyPartRequest: Sendable {
         number: PartNumber,
         range: Range<UInt64>? = nil,
         mode: CopyRequest.Mode = .automatic,
-        sourceCheck: @escaping @Sendable (ObjectSummary) throws(ClusterError) -> Void = { _ in },
-        observe: (@Sendable (any BodySource) -> any BodySource)? = nil
+        sourceCheck: @escaping @Sendable (ObjectSummary) throws(ClusterError) -> Void = { _ in }
     ) {
         self.source = source
         self.upload = upload
@@ -76,7 +70,7 @@ package struct CopyPartRequest: Sendable {
         self.range = range
         self.mode = mode
         self.sourceCheck = sourceCheck
-        self.observe = observe
+
     }
 }
 

@@ -123,8 +123,8 @@ package struct DeleteChange: RegisterChange, PagedChange {
         pages: inout PageSet
     ) -> Effect {
         let version = pages.version(name, of: record)
-        let subject = version.flatMap { $0.isMarker ? nil : $0 }
-        if let refusal = self.condition.refusal(on: subject) {
+
+        if let refusal = self.condition.refusal(on: version) {
             return .unchanged(.refused(refusal))
         }
         guard let version else { return .unchanged(.absent) }
@@ -144,7 +144,7 @@ package struct DeleteChange: RegisterChange, PagedChange {
         ballot: Ballot
     ) -> Effect {
         assert(marker.isMarker, "Only a delete marker hides versions.")
-        if let refusal = self.condition.refusal(on: record.current) {
+        if let refusal = self.condition.refusal(on: record.newest) {
             return .unchanged(.refused(refusal))
         }
         switch record.makeRoom(for: marker, at: ballot) {

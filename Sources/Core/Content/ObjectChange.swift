@@ -66,7 +66,7 @@ package struct PutChange: RegisterChange {
             return .keep(.repeated(first))
         }
         var record = try ObjectRecord(value)
-        if let refusal = self.condition.refusal(on: record.current) {
+        if let refusal = self.condition.refusal(on: record.newest) {
             return .keep(.refused(refusal))
         }
         switch record.makeRoom(for: self.version, at: ballot) {

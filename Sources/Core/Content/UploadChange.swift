@@ -13,6 +13,8 @@ package struct CompleteUploadChange: RegisterChange {
         case repeated(RecentRequest)
         /// The upload was completed to another version; nothing changes.
         case notOpen
+        /// The condition holds, but the key has changed since the upload was opened.
+        case keyChanged
         case refused(WriteRefusal)
     }
 
@@ -23,6 +25,8 @@ package struct CompleteUploadChange: RegisterChange {
     package var version: Version
     package let condition: WriteCondition
     package var attempt: RequestTry?
+    /// What the key must still have if the completion has a condition.
+    package var base = Upload.Base.unknown
     /// The manifest of the upload's parts.
     package let manifest: ManifestID
 
@@ -51,6 +55,7 @@ package struct CompleteUploadChange: RegisterChange {
         if let refusal = self.condition.refusal(on: record.current) {
             return .keep(.refused(refusal))
         }
+        if self.condition != .none, self.base.isOutdated(by: record) { return .keep(.keyChanged) }
         for dropping in [
             self.close(in: &record, at: ballot),
             record.makeRoom(for: self.version, at: ballot),

@@ -49,9 +49,10 @@ package enum Limit {
     /// The part of ``referenceBytes`` reserved for child manifests: 32 owners of 19 bytes.
     package static let childReferenceBytes =
         (references - versionReferences) * (1 + ManifestID.byteCount)
-    /// Segment runs of one manifest: ``parts`` × 3, since a part copied from the middle of an
-    /// object has a run of whole chunks and two ends.
-    package static let segmentRuns = 30_000
+    /// Segment runs of one manifest: 2.8 MB, which fit into a register's value beside the parts.
+    ///
+    /// Each uploaded part is one run, so only an object that is joined from others can have more.
+    package static let segmentRuns = 70_000
     /// Segment runs stored in a version; longer lists are stored in its manifest only.
     package static let inlineRuns = 32
     /// Manifests from which one manifest borrows chunks: one for each part.
@@ -70,8 +71,11 @@ package enum Limit {
     package static let partBytesMax: UInt64 = 5 << 30
     /// Largest object, in bytes: ``parts`` × ``partBytesMax`` (48.8 TiB).
     package static let assembledBytes = UInt64(parts) * partBytesMax
-    /// Segment runs of one part: ``partBytesMax`` ÷ ``partBytesMin``.
-    package static let partRuns = 1_024
+    /// Segment runs of one part.
+    ///
+    /// A range of ``partBytesMax`` touches 1,026 parts of its source at most. Each of these has up
+    /// to three runs if it was copied, and the completion adds one at each end of the range.
+    package static let partRuns = 3 * 1_026 + 2
     /// Runs of equal part sizes stored in a version.
     package static let partSizes = 32
     /// Manifests referenced for one part, over all its uploads.
@@ -155,6 +159,15 @@ package enum Limit {
     ///
     /// Source: AWS Identity and Access Management, CreateUser.
     package static let userNameBytes = 64
+    /// Jobs that the cluster remembers, active ones included: 26 KB each at most, 3.3 MB in all.
+    package static let jobs = 128
+
+    /// Jobs that have not ended.
+    package static let activeJobs = 32
+
+    /// Active jobs of a user other than root; so many are also reserved for root.
+    package static let userJobs = 4
+
     /// Nodes of one layout.
     package static let nodes = 1_024
     /// Replicas of metadata and of STANDARD chunks.

@@ -1,3 +1,4 @@
+package import Runtime
 package import StoreModel
 import Synchronization
 
@@ -35,6 +36,7 @@ package enum InFlightOperation: Hashable, Sendable, BinaryRecord {
 /// node executes at once. Source: docs/protocol/content.md.
 package final class InFlightOperations: Sendable {
     private let operations = Mutex<Set<InFlightOperation>>([])
+    private let lastRequest = Mutex<MonotonicInstant?>(nil)
 
     package init() {}
 
@@ -44,6 +46,16 @@ package final class InFlightOperations: Sendable {
 
     package func end(_ operation: InFlightOperation) {
         self.operations.withLock { _ = $0.remove(operation) }
+    }
+
+    /// Records that a client's request on objects begins, so that jobs yield to it.
+    package func recordRequest(at now: MonotonicInstant) { self.lastRequest.withLock { $0 = now } }
+
+    /// The time since the last request of a client; a day at most.
+    package func idleTime(at now: MonotonicInstant) -> Duration {
+        let day = Duration.seconds(86_400)
+        return self.lastRequest.withLock { $0 }.map { min(day, max(.zero, now.elapsed(since: $0))) }
+            ?? day
     }
 
     package func contains(_ operation: InFlightOperation) -> Bool {

@@ -52,6 +52,13 @@ extension PeerCaller {
         try await self.execute(.clock, node: node, under: nil, within: timeout)
     }
 
+    /// The time since a node has got a request of a client.
+    package func idleTime(of node: NodeID, within timeout: Duration) async throws(PeerCallError)
+        -> Duration
+    {
+        .microseconds(try await self.execute(.idleTime, node: node, under: nil, within: timeout))
+    }
+
     /// The sizes of the node's rows: see ``PeerReply/usage(_:)``.
     package func usage(
         of buckets: [BucketID],

@@ -200,7 +200,8 @@ extension PeerReply {
         case .register, .scan, .fence, .writeChunk, .readChunk, .pullChunk, .dropManifest,
             .pushLayout, .describe, .digests, .ballots, .announce, .inFlight, .haveChunks,
             .listChunks, .dropCopies, .scrubChunks, .heldRows, .install, .fences, .raiseFences,
-            .floors, .raiseFloors, .change, .composeChunk, .format, .clock, .compareRows, .usage,
+            .floors, .raiseFloors, .change, .composeChunk, .format, .clock, .idleTime, .compareRows,
+            .usage,
             .batch, .admin, .pullShortChunk, .writeChunkAndManifest, .heartbeat:
             throw .unknownTag(message.kind)
         }

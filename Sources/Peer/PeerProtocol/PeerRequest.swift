@@ -27,6 +27,8 @@ package enum PeerRequest: Sendable {
     case format
     /// The node's wall clock, in microseconds since 1970; answered in any epoch.
     case clock
+    /// Microseconds since the node's last request of a client; answered in any epoch.
+    case idleTime
     /// The digests of a partition's ranges; nil requests one digest for each partition.
     case digests(PartitionID?)
     case ballots(BallotRequest)
@@ -104,7 +106,7 @@ extension PeerRequest {
             manifest.encode(into: &writer)
             writer.writeList(kept) { $1.encode(into: &$0) }
         case .pushLayout(let layout): layout.encode(into: &writer)
-        case .describe, .format, .clock: break
+        case .describe, .format, .clock, .idleTime: break
         case .digests(let partition): writer.writeOptional(partition) { $1.encode(into: &$0) }
         case .ballots(let request): request.encode(into: &writer)
         case .compareRows(let rows): writer.writeList(rows) { $1.encode(into: &$0) }
@@ -156,6 +158,7 @@ extension PeerRequest {
         case .describe: .describe
         case .format: .format
         case .clock: .clock
+        case .idleTime: .idleTime
         case .digests: .digests
         case .ballots: .ballots
         case .compareRows: .compareRows
@@ -230,6 +233,7 @@ extension PeerRequest {
         case .describe: self = .describe
         case .format: self = .format
         case .clock: self = .clock
+        case .idleTime: self = .idleTime
         case .digests:
             self = .digests(
                 try reader.readOptional(PartitionID.init(from:))

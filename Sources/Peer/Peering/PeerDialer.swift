@@ -95,7 +95,10 @@ final class PeerDialer: Sendable {
                 }
             }
             .connect(host: address.host, port: address.port)
-            .whenFailure { dialed.fail($0) }
+            .whenFailure { error in
+                if expected == nil { self.reportSilence(of: address, error: error) }
+                dialed.fail(error)
+            }
         return dialed.futureResult
     }
 
@@ -114,6 +117,26 @@ final class PeerDialer: Sendable {
             handshake,
             timeout: self.settings.handshakeTimeout,
             completion: completion
+        )
+    }
+
+    /// Logs why an address, such as that of a seed, accepts no connection.
+    private func reportSilence(of address: PeerAddress, error: any Error) {
+        let attempts = (error as? NIOConnectionError)?.connectionErrors
+        let cause = attempts?.first?.error ?? error
+        let reason =
+            if attempts?.isEmpty == true {
+                "the name does not resolve"
+            } else if cause is IOError {
+                "\(cause)"
+            } else {
+                "no answer from the host, or from the name server"
+            }
+        let times = self.failures.withLock { $0.count(address, nil, reason) }
+        self.logger.log(
+            level: DialFailures.isLogged(times) ? .info : .debug,
+            "no node answers at an address",
+            metadata: ["peer.address": "\(address)", "reason": "\(reason)", "times": "\(times)"]
         )
     }
 

@@ -1,7 +1,10 @@
 package import AdminAPI
 import Configuration
+import Coordinator
 package import FoundationEssentials
 import Logging
+import Membership
+import NIOHTTP1
 package import Runtime
 import StorageNode
 
@@ -13,6 +16,7 @@ package struct Administrator: Sendable {
     let access: NodeAccess
     /// Operations that involve other nodes.
     let cluster: ClusterOperations
+    private let registry: MetricsRegistry
 
     /// Also makes the node answer the requests of operators that other nodes relay.
     ///
@@ -21,12 +25,19 @@ package struct Administrator: Sendable {
         _ local: NodeAdmin,
         rootKey: String,
         secrets: [RotatingSecret],
+        registry: MetricsRegistry,
         certificateExpiry: @escaping @Sendable () -> Date?
     ) {
         let relay = NodeRelay(
-            monitor: NodeMonitor(local, secrets: secrets, certificateExpiry: certificateExpiry)
+            monitor: NodeMonitor(
+                local,
+                secrets: secrets,
+                traffic: TrafficHistory(registry: registry),
+                certificateExpiry: certificateExpiry
+            )
         )
         self.local = local
+        self.registry = registry
         self.access = NodeAccess(
             store: local.coordinator,
             settings: KeyRoster.Settings(
@@ -39,20 +50,58 @@ package struct Administrator: Sendable {
     }
 
     /// The server of the admin port.
-    package func server(_ settings: AdminServer.Settings, registry: MetricsRegistry) -> AdminServer
-    {
+    package func server(_ settings: AdminServer.Settings) -> AdminServer {
         AdminServer(
             settings: settings,
-            routes: Endpoints.all.map { $0.route(to: self) },
+            routes: self.routes + self.healthRoutes,
             readiness: { await self.local.readiness() },
             refreshMetrics: { await self.local.refreshMetrics() },
-            registry: registry,
+            registry: self.registry,
             logger: Logger(label: "triolet.admin")
         )
     }
 
-    /// The job that keeps the metrics of the whole cluster up to date.
-    package func gauges(in registry: MetricsRegistry) -> any Worker {
-        ClusterGauges(relay: self.cluster.relay, access: self.access, registry: registry)
+    /// The health checks for rollouts, besides those that ``AdminServer`` has.
+    private var healthRoutes: [AdminRoute] {
+        [
+            AdminRoute(.GET, "/health/serving", access: .open) { _ in
+                await self.local.startup.serving().response
+            },
+            AdminRoute(.GET, "/health/may-stop", access: .open) { _ in
+                guard let reason = await self.cluster.mayStop().reason else {
+                    return .text("may stop\n")
+                }
+                return .text("must not stop: \(reason)\n", .serviceUnavailable)
+            },
+        ]
+    }
+
+    /// The routes of all endpoints, and that of their OpenAPI document.
+    package var routes: [AdminRoute] {
+        let routes = Endpoints.all.map { $0.route(to: self) }
+        let document = OpenAPIDocument(
+            title: "Triolet admin API",
+            version: ProductVersion.text,
+            routes: routes
+        )
+        let described = AdminRoute(.GET, "/v1/openapi.json", access: .localReads) { _ in
+            try document.response()
+        }
+        return routes + [described]
+    }
+
+    /// The jobs of administration: the traffic, metrics of the whole cluster, and rollouts.
+    package var workers: [any Worker] {
+        let admission = self.local.coordinator.membership.automaticWorker(
+            connector: self.local.connector
+        ) {
+            self.local.introductions.addresses
+        }
+        return [
+            ClusterGauges(relay: self.cluster.relay, access: self.access, registry: self.registry),
+            self.cluster.relay.monitor.traffic,
+            ReachabilityCheck(relay: self.cluster.relay),
+            admission,
+        ].compactMap(\.self)
     }
 }

@@ -37,22 +37,16 @@ struct ClusterOperations: Sendable {
 
     /// The status of each member that responds; nil if this release cannot read its report.
     private func statuses() async -> [NodeID: NodeStatus?] {
-        await withTaskGroup(of: (NodeID, NodeStatus?)?.self) { group in
-            for node in self.members {
-                group.addTask {
-                    do throws(AdminError) {
-                        return (node.id, try await self.relay.send(.status, to: node) as NodeStatus)
-                    } catch {
-                        return error.kind == .unavailable ? nil : (node.id, nil)
-                    }
-                }
-            }
-            var replies: [NodeID: NodeStatus?] = [:]
-            for await case (let node, let status)? in group {
-                replies.updateValue(status, forKey: node)
-            }
-            return replies
-        }
+        await self.relay.gather(.status, from: self.members)
+    }
+
+    func traffic() async -> TrafficReport {
+        let replies: [NodeID: [TrafficHistory.Counts]?] =
+            await self.relay.gather(.traffic, from: self.members)
+        return TrafficReport(
+            replies.values.flatMap { $0 ?? [] },
+            now: Int(Date().timeIntervalSince1970)
+        )
     }
 
     func plan(_ request: LayoutChangeRequest) async throws(AdminError) -> PlanReport {

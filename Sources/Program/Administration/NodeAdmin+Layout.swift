@@ -93,7 +93,8 @@ extension NodeAdmin {
             state: record.isJoint ? .joint : .stable,
             nodes: nodes,
             partitions: record.replicaSets.map { $0.map(Int.init) },
-            system: record.systemSet.map(Int.init)
+            system: record.systemSet.map(Int.init),
+            oldPartitions: record.old?.ring.map { $0.map(Int.init) }
         )
     }
 }

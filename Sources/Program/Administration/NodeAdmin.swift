@@ -25,6 +25,7 @@ package struct NodeAdmin: Sendable {
     private let connections: [ConnectionLimiter]
     private let gauges = NodeGauges()
     let introductions = Introductions()
+    let stopClaim = StopClaim()
 
     package init(
         _ startup: NodeStartup,

@@ -3,6 +3,7 @@ import Coordinator
 import FoundationEssentials
 import Membership
 import PeerProtocol
+import Placement
 import StorageNode
 import StoreModel
 
@@ -15,6 +16,10 @@ struct NodeRelay: Sendable {
         /// The sender waits to be added.
         case introduce(address: String)
         case copies
+        case traffic
+        /// The ids of the members that respond to the receiver.
+        case reachable
+        case stopIntent
         case repairs(start: RepairWork?)
         case secret(
             kind: SecretKind,
@@ -61,10 +66,34 @@ struct NodeRelay: Sendable {
         return value
     }
 
+    /// Sends a request to several members at once.
+    ///
+    /// - Returns: the reply of each one that responds; nil if this release cannot read it.
+    func gather<Value: Codable & Sendable>(_ request: Request, from nodes: [LayoutNode]) async
+        -> [NodeID: Value?]
+    {
+        await withTaskGroup(of: (NodeID, Value?)?.self) { group in
+            for node in nodes {
+                group.addTask {
+                    do throws(AdminError) {
+                        return (node.id, try await self.send(request, to: node) as Value)
+                    } catch {
+                        return error.kind == .unavailable ? nil : (node.id, nil)
+                    }
+                }
+            }
+            var replies: [NodeID: Value?] = [:]
+            for await case (let node, let value)? in group {
+                replies.updateValue(value, forKey: node)
+            }
+            return replies
+        }
+    }
+
     /// Sends the address of this node to all members, if it waits to be added.
     func introduce() async {
         let admin = self.monitor.admin
-        guard !admin.coordinator.membership.isMember else { return }
+        guard admin.node.layouts.layout?.members.contains(admin.node.id) == false else { return }
         await withDiscardingTaskGroup { group in
             for member in admin.coordinator.layout?.nodes ?? [] where member.capacityBytes > 0 {
                 // Repeated a second later.
@@ -89,6 +118,15 @@ struct NodeRelay: Sendable {
                 admin.introductions.add(address)
                 return Self.encode(Reply(value: true))
             case .copies?: return Self.encode(Reply(value: await admin.copies()))
+            case .traffic?: return Self.encode(Reply(value: self.monitor.traffic.intervals))
+            case .reachable?:
+                let up = await admin.answering(admin.node.layouts.layout?.members ?? [])
+                return Self.encode(Reply(value: up.map { "\($0)" }))
+            case .stopIntent?:
+                let isReady = await admin.readiness() == .ready
+                return Self.encode(
+                    Reply(value: StopClaim.Report(isReady: isReady, intent: admin.stopClaim.intent))
+                )
             case .repairs(let work)?:
                 if let work { await admin.start(work) }
                 return Self.encode(Reply(value: await admin.repairs()))

@@ -5,7 +5,7 @@ import Logging
 import Membership
 import MetadataClient
 package import Node
-import ObjectStore
+package import ObjectStore
 import Placement
 package import Runtime
 import StorageNode
@@ -16,6 +16,7 @@ import Synchronization
 package final class NodeStartup: Sendable {
     /// Start of the readiness reason that only a layout change resolves.
     package static let notMember = "not a member of the cluster"
+    private static let noQuorum = NodeReadiness.notReady("no quorum of nodes answers")
 
     package let node: ClusterNode
     let configuration: NodeConfiguration
@@ -24,6 +25,11 @@ package final class NodeStartup: Sendable {
     private let logger = Logger(label: "triolet.node")
     /// Whether the buckets of the settings exist.
     private let hasBuckets = Atomic(false)
+    /// The names of the members with which this node has had no contact in both directions since
+    /// its start; nil before the first check (``ReachabilityCheck``).
+    let unconnected = Mutex<[String]?>(nil)
+    private let wasReady = Atomic(false)
+    private let isStopping = Atomic(false)
 
     /// `isSecretRefused` returns whether other nodes have refused the cluster secret.
     package init(
@@ -40,11 +46,12 @@ package final class NodeStartup: Sendable {
     }
 
     /// Runs the node until the task is cancelled.
-    package func run() async {
+    package func run(jobRights: any JobAuthority) async {
         do {
             try await self.node.run(
                 seeds: self.configuration.peer.seeds,
                 connector: self.connector,
+                jobRights: jobRights,
                 plan: LayoutPlan.first(nodes:)
             ) {
                 self.logDifferences()
@@ -91,17 +98,35 @@ package final class NodeStartup: Sendable {
         }
     }
 
-    /// Ready if this node is a member with a usable clock, has announced its restart, and a quorum
+    /// Ready if this node is a member with a usable clock, the others reach it, and a quorum
     /// replies.
     ///
     /// A quorum read of a bucket that does not exist proves the latter. In a rolling restart the
     /// next node may stop once this one is ready.
     package func readiness() async -> NodeReadiness {
+        guard !self.isStopping.load(ordering: .relaxed) else { return .notReady("stopping") }
         let readiness = await self.localReadiness()
+        if readiness == .ready { self.wasReady.store(true, ordering: .relaxed) }
         guard readiness != .ready, self.isSecretRefused() else { return readiness }
         return .notReady(
             "the other nodes refuse this node's cluster secret: correct peer.secret_file"
         )
+    }
+
+    /// Makes the node not ready for good: it has got a signal to stop.
+    package func beginStopping() { self.isStopping.store(true, ordering: .relaxed) }
+
+    /// Like ``readiness()``, but also ready if the node has lost its quorum and so have all others.
+    ///
+    /// If the members that it cannot reach are no majority, no other node serves better. Clients
+    /// then get 503 with the reason from it, instead of refused connections from a load balancer.
+    func serving() async -> NodeReadiness {
+        let readiness = await self.readiness()
+        guard readiness == Self.noQuorum, self.wasReady.load(ordering: .relaxed),
+            let members = self.node.storage.layouts.layout?.members
+        else { return readiness }
+        let up = await self.node.coordinator.metadata.nodesUp()
+        return members.count { !up.contains($0) } > members.count / 2 ? readiness : .ready
     }
 
     private func localReadiness() async -> NodeReadiness {
@@ -125,7 +150,7 @@ package final class NodeStartup: Sendable {
         do throws(ClusterError) {
             _ = try await coordinator.bucket(probe)
         } catch  where error.code != .bucketNotFound {
-            return .notReady("no quorum of nodes answers")
+            return Self.noQuorum
         } catch {}
         guard let skew = coordinator.membership.clocks.skew else {
             return .notReady("comparing the clock with the other nodes")
@@ -141,6 +166,14 @@ package final class NodeStartup: Sendable {
             coordinator.metadata.quotaLedger.isInitialized
         else {
             return .notReady("negotiating the cluster format, creating buckets and reading quotas")
+        }
+        guard let names = self.unconnected.withLock({ $0 }) else {
+            return .notReady("checking that the other nodes reach this one")
+        }
+        guard names.isEmpty else {
+            return .notReady(
+                "waiting for connections in both directions with \(names.joined(separator: ", "))"
+            )
         }
         return .ready
     }

@@ -23,11 +23,15 @@ package struct MinIOOptions: Hashable, Sendable {
     package private(set) var aliases: [Alias] = []
     package private(set) var ignored: [String] = []
     package private(set) var errors: [String] = []
-    /// The address of the console.
-    package private(set) var console: SocketName?
     private var directories: [String] = []
 
     package init(arguments: [String], environment: [String: String]) {
+        var environment = environment
+        if let path = environment.removeValue(forKey: "MINIO_CONFIG_ENV_FILE") {
+            environment.merge(Self.variables(inFile: path)) { _, fromFile in fromFile }
+        }
+        // MinIO takes an empty variable for an absent one.
+        environment = environment.filter { !$0.key.hasPrefix("MINIO_") || !$0.value.isEmpty }
         self.environment = environment.filter { !$0.key.hasPrefix("MINIO_") }
         let names = environment.keys.filter { $0.hasPrefix("MINIO_") }.sorted()
         // The first name of a setting counts: the present one, not MINIO_ACCESS_KEY.
@@ -35,11 +39,18 @@ package struct MinIOOptions: Hashable, Sendable {
         for name in present + names.filter({ !$0.hasPrefix("MINIO_ROOT_") }) {
             self.add(variable: name, environment[name] ?? "")
         }
+        self.environment.merge(Self.defaults) { given, _ in given }
         var options = ["address": ":9000"]
+        options["certs-dir"] = environment["HOME"].map { $0 + "/.minio/certs" }.flatMap {
+            Self.hasCertificate($0) ? $0 : nil
+        }
         if let address = environment["MINIO_ADDRESS"] { options["address"] = address }
         options["console-address"] = environment["MINIO_CONSOLE_ADDRESS"]
         self.read(arguments, into: &options)
         self.add(options)
+        if environment["MINIO_BROWSER"] == "off" {
+            self.set("console.listen", "MINIO_BROWSER", "none")
+        }
         if self.directories.isEmpty, let volumes = environment["MINIO_VOLUMES"] {
             self.directories = volumes.split(separator: " ").map(String.init)
         }
@@ -48,7 +59,36 @@ package struct MinIOOptions: Hashable, Sendable {
 
     // MARK: Arguments
 
-    private static let flagsWithoutValue: Set = ["anonymous", "json", "no-compat", "quiet"]
+    /// The settings whose defaults follow MinIO.
+    private static let defaults = [
+        Setting.variable(of: "s3.cors_origins"): "*",
+        Setting.variable(of: "s3.signature_v2"): "true",
+    ]
+
+    private static let flagsWithoutValue: Set = [
+        "", "anonymous", "compat", "json", "log-compress", "no-compat", "quiet",
+    ]
+
+    /// The arguments of the program, with `server` first if MinIO's flags precede it.
+    package static func commandFirst(_ arguments: [String]) -> [String] {
+        var rest = arguments[...]
+        while let word = rest.first, word.hasPrefix("-") {
+            let hasValue =
+                word.contains("=")
+                || Self.flagsWithoutValue.contains(String(word.drop { $0 == "-" }))
+            rest = rest.dropFirst(hasValue ? 1 : 2)
+        }
+        guard rest.first == "server" else { return arguments }
+        return ["server"] + arguments[..<rest.startIndex] + rest.dropFirst()
+    }
+
+    private static func isUnreadable(_ folder: String) -> Bool {
+        unsafe access(folder + "/public.crt", F_OK) != 0 && errno == EACCES
+    }
+
+    private static func hasCertificate(_ folder: String) -> Bool {
+        FileManager.default.fileExists(atPath: folder + "/public.crt")
+    }
 
     private mutating func read(_ arguments: [String], into options: inout [String: String]) {
         var rest = arguments[...]
@@ -71,14 +111,15 @@ package struct MinIOOptions: Hashable, Sendable {
     }
 
     private mutating func add(_ options: [String: String]) {
-        for (name, value) in options.sorted(by: { $0.key < $1.key }) {
+        for (name, value) in options.sorted(by: { $0.key < $1.key }) where !value.isEmpty {
             switch name {
             case "address":
                 self.set("s3.listen", "--address", self.address(value, "--address")?.description)
             case "console-address":
-                self.console = self.address(value, "--console-address")
-                self.aliases.append(Alias(name: "--console-address", setting: "a status page"))
-            case "certs-dir":
+                let address = self.address(value, "--console-address")
+                self.set("console.listen", "--console-address", address?.description)
+            // Charts always name the folder. One that cannot be read must not turn TLS off.
+            case "certs-dir" where Self.hasCertificate(value) || Self.isUnreadable(value):
                 self.set("tls.cert", "--certs-dir", value + "/public.crt")
                 self.set("tls.key", "--certs-dir", value + "/private.key")
             default: self.ignored.append("--" + name)
@@ -146,6 +187,7 @@ package struct MinIOOptions: Hashable, Sendable {
         "MINIO_ROOT_PASSWORD": "root.secret_key", "MINIO_SECRET_KEY": "root.secret_key",
         "MINIO_REGION": "s3.region", "MINIO_REGION_NAME": "s3.region",
         "MINIO_SITE_REGION": "s3.region", "MINIO_DOMAIN": "s3.domains",
+        "MINIO_API_CORS_ALLOW_ORIGIN": "s3.cors_origins", "MINIO_SERVER_URL": "console.s3_url",
     ]
 
     /// Prefixes of variables that change how data is stored.
@@ -153,6 +195,27 @@ package struct MinIOOptions: Hashable, Sendable {
         "MINIO_KMS_", "MINIO_STORAGE_CLASS_", "MINIO_ERASURE_", "MINIO_SITE_REPLICATION",
         "MINIO_REPLICATION_",
     ]
+
+    /// The lines `NAME=value` and `export NAME="value"` of a file; as in MinIO it may be missing.
+    private static func variables(inFile path: String) -> [String: String] {
+        var variables: [String: String] = [:]
+        for line in ((try? PlainFile(path, O_RDONLY).text()) ?? "").split(
+            whereSeparator: \.isNewline
+        ) {
+            let parts = String(line).trimmed().trimmingPrefix("export ").split(
+                separator: "=",
+                maxSplits: 1
+            )
+            guard parts.count == 2, parts[0].hasPrefix("MINIO_") else { continue }
+            let isQuoted =
+                parts[1].count > 1 && parts[1].first == parts[1].last
+                && ["\"", "'"].contains(parts[1].prefix(1))
+            variables[String(parts[0])] = String(
+                isQuoted ? parts[1].dropFirst().dropLast() : parts[1]
+            )
+        }
+        return variables
+    }
 
     private mutating func add(variable name: String, _ value: String) {
         let own = name.hasSuffix("_FILE") ? String(name.dropLast(5)) : name
@@ -167,11 +230,15 @@ package struct MinIOOptions: Hashable, Sendable {
             }
             self.environment.merge([Setting.variable(of: setting): text]) { own, _ in own }
             self.aliases.append(Alias(name: name, setting: setting))
-        } else if Self.dataVariables.contains(where: name.hasPrefix) {
+        } else if Self.dataVariables.contains(where: name.hasPrefix),
+            !["off", "false", "ec:0"].contains(value.lowercased())
+        {
             self.errors.append(
                 "\(name) is not supported: remove it if data may be stored without it"
             )
-        } else if !["MINIO_ADDRESS", "MINIO_CONSOLE_ADDRESS", "MINIO_VOLUMES"].contains(name) {
+        } else if !["MINIO_ADDRESS", "MINIO_CONSOLE_ADDRESS", "MINIO_VOLUMES", "MINIO_BROWSER"]
+            .contains(name)
+        {
             self.ignored.append(name)
         }
     }

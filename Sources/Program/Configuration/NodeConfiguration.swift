@@ -4,7 +4,9 @@ import Content
 package import Coordinator
 import FoundationEssentials
 package import HTTPServer
+import Logging
 import Maintenance
+import Membership
 import MetadataClient
 import MetadataStore
 package import StoreModel
@@ -36,6 +38,10 @@ package struct NodeConfiguration: Sendable {
         /// Declared by the operator, for all nodes.
         package var hasEncryptedDisks: Bool
         package var recognizesRetries: Bool
+        package var acceptsSignatureV2: Bool
+        package var corsOrigins: [String]
+        package var drainDelay: Duration
+        package var stopTimeout: Duration
     }
 
     package struct TLS: Hashable, Sendable {
@@ -81,6 +87,8 @@ package struct NodeConfiguration: Sendable {
     /// nil: plain HTTP.
     package var tls: TLS?
     package var admin: Admin
+    /// nil: no web console.
+    package var console: Console?
     package var peer: Peer
     /// nil: read from the data directory, generated at the first start.
     package var root: RootKey?
@@ -96,25 +104,29 @@ package struct NodeConfiguration: Sendable {
     package var diskReserveBytes = ChunkStoreSettings().reserveBytes
     /// Block cache of the metadata store, in bytes.
     package var rowCacheBytes = RocksSettings().blockCacheBytes
+    /// Nil without a limit of memory.
+    package var memory: MemoryBudget?
     package var log: Log
     /// Whether a generated root key is printed to standard output.
     package var printsNewRootKey = false
-    /// Address of a page that shows whether the node is ready; nil for none.
-    package var statusPage: SocketName?
     /// Lines for the log about how the node was started.
     package var startupLog: [LogEntry] = []
 
-    /// Reads and validates all settings.
+    /// Reads and validates all settings; `memoryLimit` is the default of `node.memory`, in bytes.
     ///
     /// - Throws: all errors together.
     package static func load(
         flags: [String] = [],
         environment: [String: String],
-        file: String? = nil
+        file: String? = nil,
+        memoryLimit: UInt64? = nil
     ) throws(ConfigurationError) -> NodeConfiguration {
         let sources = SettingSources(flags: flags, environment: environment, file: file)
         var reader = SettingReader(sources)
-        let configuration = NodeConfiguration(&reader)
+        var configuration = NodeConfiguration(&reader)
+        if let limit = reader.size("node.memory") ?? memoryLimit {
+            configuration?.fit(MemoryBudget(limitBytes: limit), except: reader.isGiven)
+        }
         guard reader.errors.isEmpty, let configuration else {
             throw ConfigurationError(errors: reader.errors)
         }
@@ -126,6 +138,7 @@ package struct NodeConfiguration: Sendable {
         let s3 = Self.s3(&reader)
         let tls = Self.tls(&reader)
         let admin = Self.admin(&reader)
+        let console = Self.console(&reader)
         let peer = Self.peer(&reader)
         let root = Self.root(&reader, isAlone: peer?.seeds.isEmpty ?? true)
         let users = Self.users(&reader)
@@ -151,6 +164,7 @@ package struct NodeConfiguration: Sendable {
         self.s3 = s3
         self.tls = tls
         self.admin = admin
+        self.console = console
         self.peer = peer
         self.root = root
         self.secretFiles = (
@@ -166,6 +180,25 @@ package struct NodeConfiguration: Sendable {
         self.log = Log(level: level, format: format)
     }
 
+    /// Lowers the defaults to a budget; a setting that is given stays.
+    private mutating func fit(_ budget: MemoryBudget, except isGiven: (String) -> Bool) {
+        func lower(_ key: String, _ path: WritableKeyPath<Self, Int>, to value: Int) {
+            if !isGiven(key) { self[keyPath: path] = min(self[keyPath: path], value) }
+        }
+        lower("s3.requests", \.s3.requestsMax, to: budget.requests)
+        lower("s3.connections", \.s3.connectionsMax, to: budget.connections)
+        lower("tuning.row_cache", \.rowCacheBytes, to: budget.rowCacheBytes)
+        lower("tuning.upload_memory", \.coordinator.chunks.uploadBytes, to: budget.uploadBytes)
+        self.memory = budget
+        guard budget.limitBytes < MemoryBudget.limitMin else { return }
+        self.startupLog.append(
+            .warning(
+                "the memory limit is too low: under load the kernel may kill this node",
+                ["hint": "allow at least \(ByteSize.setting(bytes: MemoryBudget.limitMin))"]
+            )
+        )
+    }
+
     // MARK: Sections
 
     private static func s3(_ reader: inout SettingReader) -> S3? {
@@ -177,7 +210,11 @@ package struct NodeConfiguration: Sendable {
         let copyLimit = reader.limit("s3.copy_limit")
         let encryptedDisks = reader.choice("s3.encrypted_disks")
         let retries = reader.choice("s3.recognize_retries")
-        guard let listen, let connections, let requests, let copyLimit, let encryptedDisks,
+        let signatureV2 = reader.choice("s3.signature_v2")
+        let drainDelay = reader.duration("s3.drain_delay")
+        let stopTimeout = reader.duration("s3.stop_timeout")
+        guard let listen, let drainDelay, let stopTimeout, let connections, let requests,
+            let copyLimit, let encryptedDisks,
             let retries
         else {
             return nil
@@ -192,7 +229,11 @@ package struct NodeConfiguration: Sendable {
             requestsMax: requests,
             copyBytesMax: copyLimit,
             hasEncryptedDisks: encryptedDisks == "true",
-            recognizesRetries: retries == "true"
+            recognizesRetries: retries == "true",
+            acceptsSignatureV2: signatureV2 == "true",
+            corsOrigins: reader.list("s3.cors_origins"),
+            drainDelay: drainDelay,
+            stopTimeout: stopTimeout
         )
     }
 
@@ -348,6 +389,7 @@ package struct NodeConfiguration: Sendable {
         set(reader.duration("tuning.repair_interval"), \.maintenance.repairInterval)
         set(reader.duration("tuning.scrub_period"), \.maintenance.chunkScrubPeriod)
         set(reader.duration("lifecycle.day"), \.maintenance.lifecycleDay)
+        settings.membership.isAutomatic = reader.choice("membership.automatic") == "true"
         return settings
     }
 }

@@ -36,9 +36,11 @@ package enum SecretFile {
         do {
             let file = try PlainFile(path, O_RDONLY)
             guard try file.status().mode & 0o007 == 0 else {
-                throw Refused(
-                    description: "\(path) is readable by all users (run: chmod 600 \(path))"
-                )
+                let cure =
+                    Kubernetes.isPresent
+                    ? "mount it with defaultMode: 0440, and set the pod's fsGroup"
+                    : "run: chmod 600 \(path)"
+                throw Refused(description: "\(path) is readable by all users (\(cure))")
             }
             return try file.text()
         } catch let refused as Refused {

@@ -1,5 +1,6 @@
 import ChunkClient
 import ChunkStore
+import Console
 import Content
 import Coordinator
 import HTTPServer
@@ -12,7 +13,7 @@ import StoreModel
 extension Setting {
     /// All settings of a node, by section.
     static let all: [Setting] =
-        identity + ports + tls + accounts + lifecycle + bounds + logs
+        identity + ports + console + tls + accounts + lifecycle + bounds + logs
 
     static let keys = Set(all.map(\.key))
 
@@ -48,6 +49,13 @@ extension Setting {
             "[the size of the file system]",
             "The node's share of the data is proportional to its capacity."
         ),
+        Setting(
+            "node.memory",
+            .size(MemoryBudget.limitMin...(1 << 50)),
+            "[the limit of the control group]",
+            "Memory that the node may use. It lowers the defaults of s3.requests, s3.connections "
+                + "and the buffers, so that overload gives 503."
+        ),
     ]
 
     private static let ports = [
@@ -62,7 +70,8 @@ extension Setting {
             .text,
             S3Settings().region,
             "Region reported to clients; signatures for any region are valid. With the name of "
-                + "an AWS region, AWS clients presign with signature version 2, which is refused."
+                + "an AWS region, AWS clients presign with signature version 2: "
+                + "see s3.signature_v2."
         ),
         Setting(
             "s3.domains",
@@ -102,6 +111,19 @@ extension Setting {
             "Most requests in progress, with up to 4 MiB of memory each; others get 503 SlowDown."
         ),
         Setting(
+            "s3.drain_delay",
+            .duration(.zero...(.seconds(600))),
+            "0s",
+            "Time after SIGTERM in which the node is not ready but still serves, and closes each "
+                + "connection after its response. Longer than a load balancer needs to notice."
+        ),
+        Setting(
+            "s3.stop_timeout",
+            .duration(.seconds(1)...(.seconds(3_600))),
+            DurationText.setting(HTTPLimits().stopTimeout),
+            "Time after that for requests in progress; then their connections are closed."
+        ),
+        Setting(
             "s3.copy_limit",
             .limit(1...(1 << 50)),
             ByteSize.setting(bytes: S3Settings().copyBytesMax),
@@ -114,6 +136,20 @@ extension Setting {
             "true",
             "Whether a retried write gets the answer of its first try. With false every request "
                 + "is executed, whatever ids it has."
+        ),
+        Setting(
+            "s3.signature_v2",
+            .choice(["false", "true"]),
+            "false",
+            "Whether AWS Signature Version 2 is accepted, with which boto3 presigns for us-east-1. "
+                + "With triolet server the default is true."
+        ),
+        Setting(
+            "s3.cors_origins",
+            .list,
+            "[none]",
+            "Origins, with * and ?, whose pages may send requests to buckets without CORS rules. "
+                + "With triolet server the default is *."
         ),
         Setting(
             "s3.encrypted_disks",
@@ -176,6 +212,40 @@ extension Setting {
             .path,
             "[none]",
             "File whose first line is the cluster secret."
+        ),
+        Setting(
+            "membership.automatic",
+            .choice(["false", "true"]),
+            "false",
+            "Whether a new node joins, and an emptied one replaces the member of its name, without "
+                + "an operator. The same on every node."
+        ),
+    ]
+
+    private static let console = [
+        Setting(
+            "console.listen",
+            .text,
+            "[127.0.0.1:7333, if that port is free]",
+            "Address of the web console as host:port, or none. It uses TLS if the S3 port does."
+        ),
+        Setting(
+            "console.s3_url",
+            .text,
+            "[the host in the browser's address, with the port of s3.listen]",
+            "Public address of S3 in share links and client settings: https://s3.example.com."
+        ),
+        Setting(
+            "console.session_lifetime",
+            .duration(.seconds(1)...ConsoleSettings.lifetimeMax),
+            DurationText.setting(ConsoleSettings().sessionLifetime),
+            "Time from a sign-in until the user has to sign in again."
+        ),
+        Setting(
+            "console.token_file",
+            .path,
+            "[the admin token]",
+            "File whose first line is the token that the console takes for the admin token."
         ),
     ]
 

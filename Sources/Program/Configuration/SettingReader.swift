@@ -84,6 +84,11 @@ package struct SettingReader {
     /// A secret from its own setting, or from the file that another one names.
     package mutating func secret(_ key: String, file fileKey: String) -> Secret? {
         if let text = self.given(key), !text.isEmpty { return Secret(text) }
+        return self.secret(inFile: fileKey)
+    }
+
+    /// The secret in the file that a setting names.
+    mutating func secret(inFile fileKey: String) -> Secret? {
         guard let file = self.values[fileKey] else { return nil }
         do throws(SecretFile.Refused) {
             return try SecretFile.read(file.text)

@@ -38,7 +38,10 @@ struct SettingSources: Sendable {
     init(flags: [String], environment: [String: String], file: String?) {
         self.add(flags: flags)
         self.add(
-            environment.filter { $0.key.hasPrefix("TRIOLET_") && $0.key != "TRIOLET_CONFIG" },
+            environment.filter {
+                $0.key.hasPrefix("TRIOLET_") && $0.key != "TRIOLET_CONFIG"
+                    && !Kubernetes.isServiceLink($0.key)
+            },
             from: .environment
         ) { text, _ in text }
         if let bucket = environment["S3_BUCKET"], self.values["buckets"] == nil {

@@ -87,6 +87,7 @@ package struct ClusterNode: Sendable {
     /// - Parameters:
     ///   - seeds: the peer addresses of the other nodes.
     ///   - connector: opens connections to these addresses.
+    ///   - jobRights: finds the rights of jobs; without it the node runs none.
     ///   - plan: computes the first layout, if this node is the one that forms the cluster.
     ///   - didJoin: runs beside the workers once the node is a member.
     /// - Throws: `notReady` if the task is cancelled before the node is a member, or if the node is
@@ -94,20 +95,22 @@ package struct ClusterNode: Sendable {
     package func run(
         seeds: [String],
         connector: any SeedConnector,
+        jobRights: (any JobAuthority)?,
         plan: @escaping @Sendable ([LayoutNode]) throws -> LayoutRecord,
         didJoin: @escaping @Sendable () async -> Void
     ) async throws {
         try await withThrowingDiscardingTaskGroup { group in
             group.addTask { await self.runner.run(self.storage.heartbeats.worker) }
             try await self.join(seeds: seeds, connector: connector, plan: plan)
-            group.addTask { await self.runner.run(self.workers) }
+            let jobs = jobRights.map { [self.coordinator.jobs.worker(authority: $0)] } ?? []
+            group.addTask { await self.runner.run(self.workers + jobs) }
             await didJoin()
         }
     }
 
     /// Forms the cluster or learns its layout, and returns once the layout includes this node.
     ///
-    /// Parameters and errors are those of ``run(seeds:connector:plan:didJoin:)``.
+    /// Parameters and errors are those of ``run(seeds:connector:jobRights:plan:didJoin:)``.
     package func join(
         seeds: [String],
         connector: any SeedConnector,

@@ -138,3 +138,15 @@ final class CertificateFiles: Sendable {
         }
     }
 }
+
+extension NIOSSLServerHandler: TLSVersionSource {
+    package var versionText: String? {
+        switch self.tlsVersion {
+        case .tlsv1?: "1.0"
+        case .tlsv11?: "1.1"
+        case .tlsv12?: "1.2"
+        case .tlsv13?: "1.3"
+        case nil: nil
+        }
+    }
+}

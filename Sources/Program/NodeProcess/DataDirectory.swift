@@ -62,9 +62,13 @@ struct DataDirectory: Sendable {
         switch error.number {
         case EACCES, EPERM:
             let owner = (try? PlainFile.status(of: path)).map { "\($0.owner)" } ?? "unknown"
+            let cure =
+                Kubernetes.isPresent
+                ? "set fsGroup in the pod's securityContext"
+                : "run:\n  chown -R \(getuid()):\(getgid()) \(path)"
             return Failure(
                 "cannot write to \(path): it belongs to user \(owner), this process runs as user"
-                    + " \(getuid()); run:\n  chown -R \(getuid()):\(getgid()) \(path)"
+                    + " \(getuid()); \(cure)"
             )
         case EROFS: return Failure("\(path) is on a file system that is mounted read-only")
         case ENOSPC: return .noRoom(path)

@@ -1,6 +1,8 @@
 import AdminAPI
+import Administration
 import ChunkStore
 import Configuration
+import Console
 import Coordinator
 import FoundationEssentials
 import HTTPServer
@@ -37,6 +39,9 @@ extension NodeConfiguration {
         let listen = PeerAddress(host: self.peer.listen.host, port: self.peer.listen.port)
         var settings = PeeringSettings(secret: secret, own: node.id, listen: listen)
         settings.detector = node
+        if let bytes = self.memory?.peerBytes {
+            (settings.requestBytes, settings.replyBytes) = (bytes, bytes)
+        }
         return settings
     }
 
@@ -62,6 +67,7 @@ extension NodeConfiguration {
             "peer.listen": "\(self.peer.listen)",
             "peer.seeds": "\(self.peer.seeds.joined(separator: ","))",
             "node.data": "\(self.node.data)",
+            "s3.requests": "\(self.s3.requestsMax)",
         ]
     }
 }
@@ -79,6 +85,7 @@ extension NodeConfiguration {
     /// The S3 port.
     func gateway(
         store: any ObjectStore,
+        jobs: any JobStore,
         keys: KeyDirectory,
         environment: Environment,
         group: any EventLoopGroup,
@@ -91,15 +98,19 @@ extension NodeConfiguration {
         settings.copyBytesMax = self.s3.copyBytesMax
         settings.hasEncryptedDisks = self.s3.hasEncryptedDisks
         settings.recognizesRetries = self.s3.recognizesRetries
+        settings.acceptsSignatureV2 = self.s3.acceptsSignatureV2
+        settings.corsOrigins = self.s3.corsOrigins
         settings.limits.connectionsMax = self.s3.connectionsMax
         settings.limits.connectionsPerClient = self.s3.connectionsPerClient
         settings.proxies = self.s3.proxies
         settings.requestsMax = self.s3.requestsMax
+        settings.limits.stopTimeout = self.s3.stopTimeout
         let logger = Logger(label: "triolet.s3")
         return S3Server(
             settings: .init(host: self.s3.listen.host, port: self.s3.listen.port, tls: tls),
             service: S3Service(
                 store: store,
+                jobs: jobs,
                 credentials: keys,
                 settings: settings,
                 environment: environment,
@@ -107,13 +118,46 @@ extension NodeConfiguration {
                 requestLog: self.log.requestLog(node: self.node.name)
             ),
             health: HealthChecks(
-                MinIOOptions.healthChecks,
+                Self.healthChecks,
                 environment: environment,
                 logger: logger,
                 isReady: isReady
             ),
             group: group,
             logger: logger
+        )
+    }
+
+    /// The port of the web console; nil if it is turned off.
+    func consoleService(
+        gateway: S3Server,
+        keys: KeyDirectory,
+        administrator: Administrator,
+        tls: TLSHandlerFactory?,
+        time: any TimeSource
+    ) -> PortService? {
+        guard let console else { return nil }
+        var settings = ConsoleSettings()
+        (settings.host, settings.port) = (console.listen.host, console.listen.port)
+        (settings.tls, settings.proxies) = (tls, self.s3.proxies)
+        settings.adminToken = (console.token ?? self.admin.token).map { SecretKey($0.text) }
+        settings.sessionLifetime = console.sessionLifetime
+        (settings.s3URL, settings.s3Port) = (console.s3URL, self.s3.listen.port)
+        (settings.region, settings.version) = (self.s3.region, ProductVersion.text)
+        let server = ConsoleServer(
+            settings: settings,
+            s3: gateway.service,
+            credentials: keys,
+            adminRoutes: administrator.routes,
+            cluster: administrator,
+            time: time,
+            logger: Logger(label: "triolet.console")
+        )
+        return PortService(
+            service: server,
+            setting: "console.listen",
+            address: console.listen,
+            isOptional: console.isOptional
         )
     }
 
@@ -139,9 +183,10 @@ extension NodeConfiguration {
     }
 }
 
-extension MinIOOptions {
-    /// Paths of MinIO's health checks on the S3 port.
-    static let healthChecks: [String: HealthChecks.Kind] = [
+extension NodeConfiguration {
+    /// Paths of health checks on the S3 port: our own, and those of MinIO.
+    private static let healthChecks: [String: HealthChecks.Kind] = [
+        "/triolet/health/live": .live, "/triolet/health/ready": .ready,
         "/minio/health/live": .live, "/minio/health/ready": .ready,
         "/minio/health/cluster": .ready, "/minio/health/cluster/read": .ready,
     ]

@@ -31,8 +31,8 @@ import UnixSignals
 ///
 /// Opens all parts in this order and closes them in reverse.
 package enum NodeProcess {
-    /// Longest time for requests in progress after SIGTERM or SIGINT.
-    private static let drainTimeout = Duration.seconds(45)
+    /// Longest time for the other ports to close, once the S3 port has.
+    private static let closingTimeout = Duration.seconds(15)
     /// Longest time after that for background tasks of completed requests.
     private static let backgroundTimeout = Duration.seconds(5)
 
@@ -107,6 +107,7 @@ package enum NodeProcess {
         let keys = configuration.keys(root: root, store: coordinator, environment: environment)
         let gateway = configuration.gateway(
             store: coordinator,
+            jobs: coordinator.jobs,
             keys: keys,
             environment: environment,
             group: group,
@@ -123,9 +124,17 @@ package enum NodeProcess {
             rootKey: root.accessKey,
             secrets: [clusterSecret, try configuration.rootSecret(root, of: keys, in: directory)]
                 .compactMap(\.self),
+            registry: registry,
             certificateExpiry: { certificate?.expires }
         )
-        let admin = administrator.server(configuration.adminServer, registry: registry)
+        let admin = administrator.server(configuration.adminServer)
+        let console = configuration.consoleService(
+            gateway: gateway,
+            keys: keys,
+            administrator: administrator,
+            tls: certificate?.handlers,
+            time: environment.time
+        )
 
         // The jobs that only a real process has; those of every node are in `ClusterNode.workers`.
         let workers: [(any Worker)?] = [
@@ -136,7 +145,7 @@ package enum NodeProcess {
                 log: DiskSpaceLog(reserveBytes: configuration.diskReserveBytes),
                 logger: logger
             ),
-            administrator.gauges(in: registry),
+
             certificate?.worker,
         ]
         let retirement = WorkService {
@@ -153,18 +162,25 @@ package enum NodeProcess {
                 setting: "admin.listen",
                 address: configuration.admin.listen
             ),
-            WorkService { await startup.run() },
-            WorkService { await clusterNode.runner.run(workers.compactMap(\.self)) },
+            WorkService {
+                await startup.run(
+                    jobRights: JobAccessControl(credentials: keys, time: environment.time)
+                )
+            },
+            WorkService {
+                await clusterNode.runner.run(workers.compactMap(\.self) + administrator.workers)
+            },
             PortService(service: gateway, setting: "s3.listen", address: configuration.s3.listen),
             retirement,
         ]
-        if let address = configuration.statusPage {
-            parts.append(
-                StatusPage(address: address, s3: configuration.s3.listen) {
-                    await startup.readiness()
-                }
+        if let console { parts.append(console) }
+        parts.append(
+            DrainService(
+                delay: configuration.s3.drainDelay,
+                startup: startup,
+                connections: gateway.connections
             )
-        }
+        )
         var services = ServiceGroupConfiguration(
             services: parts,
             gracefulShutdownSignals: [.sigterm, .sigint],
@@ -179,7 +195,8 @@ package enum NodeProcess {
                 )
             )
         }
-        services.maximumGracefulShutdownDuration = self.drainTimeout
+        services.maximumGracefulShutdownDuration =
+            configuration.s3.drainDelay + configuration.s3.stopTimeout + self.closingTimeout
         logger.info("node started", metadata: configuration.summary(of: node.id))
         let outcome = await Result { try await ServiceGroup(configuration: services).run() }
 
@@ -219,6 +236,9 @@ package enum NodeProcess {
         let syncs = SyncInstruments(.rows)
         var settings = RocksSettings(blockCacheBytes: configuration.rowCacheBytes)
         settings.fit(reserveBytes: configuration.diskReserveBytes)
+        if let bytes = configuration.memory?.memtableBytes {
+            settings.writeBufferBytes = min(settings.writeBufferBytes, bytes)
+        }
         let ballast = directory.ballast
         // Opening replays the write-ahead log, which must not block an event loop.
         let opened = await WorkerThreads.shared.run { [settings] in

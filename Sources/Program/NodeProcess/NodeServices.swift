@@ -1,5 +1,8 @@
+import Administration
 import Configuration
+import Logging
 import Peering
+import Runtime
 import ServiceLifecycle
 
 /// Closes the peer port at graceful shutdown.
@@ -27,6 +30,8 @@ struct PortService: Service, CustomStringConvertible {
     /// As in the settings: "s3.listen".
     let setting: String
     let address: SocketName
+    /// Whether the node goes on if the port cannot be served.
+    var isOptional = false
 
     /// Without the properties of ``service``, which libraries would log.
     var description: String { "PortService(\(self.setting), \(self.address))" }
@@ -35,9 +40,36 @@ struct PortService: Service, CustomStringConvertible {
         do {
             try await self.service.run()
         } catch let error where !(error is CancellationError) {
-            throw Failure(
-                "cannot serve on \(self.setting), \(self.address): \(PlainError.text(error))"
+            let reason = PlainError.text(error)
+            guard self.isOptional else {
+                throw Failure("cannot serve on \(self.setting), \(self.address): \(reason)")
+            }
+            Logger(label: "triolet.node").info(
+                "a default port is not served",
+                metadata: [
+                    "address": "\(self.address)", "reason": "\(reason)",
+                    "hint": "set \(self.setting)",
+                ]
             )
+            try await gracefulShutdown()
         }
+    }
+}
+
+/// Connection draining: the first service to stop, which lets clients move to other nodes.
+///
+/// For `delay` the node is not ready, but serves every request and then closes its connection.
+struct DrainService: Service, CustomStringConvertible {
+    let delay: Duration
+    let startup: NodeStartup
+    let connections: ConnectionLimiter
+
+    var description: String { "DrainService(\(self.delay))" }
+
+    func run() async throws {
+        try await gracefulShutdown()
+        self.startup.beginStopping()
+        self.connections.isDraining = true
+        try await Task.sleep(for: self.delay)
     }
 }

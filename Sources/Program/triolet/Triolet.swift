@@ -33,11 +33,11 @@ struct Triolet: AsyncParsableCommand {
             DemoCommand.self,
             EnvCommand.self,
             BenchCommand.self,
-            StatusCommand.self, HealthCommand.self,
+            StatusCommand.self, HealthCommand.self, MayStopCommand.self, RolloutCommand.self,
             KeyCommand.self,
             BucketCommand.self, QuotaCommand.self, SecretCommand.self, SettingsCommand.self,
             RecoverCommand.self, SalvageCommand.self,
-            CopyCommand.self,
+            CopyCommand.self, MoveCommand.self, RemoveCommand.self, JobCommand.self,
             RepairCommand.self,
             ScrubCommand.self,
             LayoutCommand.self,
@@ -53,7 +53,9 @@ struct Triolet: AsyncParsableCommand {
     /// - Returns: the exit code, one of ``Failure``.
     static func execute() async -> Int32 {
         do {
-            var command = try await self.asyncParseAsRoot()
+            var command = try await self.asyncParseAsRoot(
+                MinIOOptions.commandFirst(Array(CommandLine.arguments.dropFirst()))
+            )
             if var command = command as? any AsyncParsableCommand {
                 try await command.run()
             } else {

@@ -20,6 +20,7 @@ final class Cluster: Sendable {
     /// Delays for machines that are added later.
     private let delays = Mutex<InjectedDelays?>(nil)
     private let injectedBug: InjectedBug?
+    private let runsJobs: Bool
 
     init(
         _ simulator: Simulator,
@@ -47,6 +48,7 @@ final class Cluster: Sendable {
         }
         self.settings = settings
         self.injectedBug = scenario.injectedBug
+        self.runsJobs = scenario.hasJobs
         self.log = log
         for member in self.all {
             scenario.injectedBug?.nodeBugs.inject(into: member.machine)
@@ -88,8 +90,10 @@ final class Cluster: Sendable {
         member.start(
             in: self.network,
             seeds: self.all.map(\.address),
+            waiting: { self.members.map(\.address) },
             settings: self.settings,
             injectedBug: self.injectedBug,
+            runsJobs: self.runsJobs,
             log: self.log
         )
     }
@@ -132,6 +136,23 @@ struct InjectedDelays: Sendable {
     func install(on member: Member) {
         member.machine.setFailpointHandler { [faults, plan] failpoint in
             await faults.delay(failpoint, at: member, plan)
+        }
+    }
+}
+
+extension Cluster {
+    /// Runs an operation on any ready node; nil if there is none, or if it crashes.
+    func execute<Value: Sendable>(
+        _ what: String,
+        _ body: @escaping @Sendable (Coordinator) async throws(ClusterError) -> Value
+    ) async -> Result<Value, ClusterError>? {
+        let ready = self.members.filter { $0.coordinator != nil && !$0.isRetired }
+        guard !ready.isEmpty else { return nil }
+        let member = self.simulator.draw { $0.pick(ready) }
+        guard let coordinator = member.coordinator else { return nil }
+        self.log.record("\(what) at \(member.name)")
+        return await member.machine.perform {
+            await outcome { () throws(ClusterError) in try await body(coordinator) }
         }
     }
 }

@@ -5,6 +5,7 @@ import Membership
 import MetadataClient
 import MetadataStore
 import Node
+import ObjectStore
 import Register
 import Runtime
 import SimulatedRuntime
@@ -103,8 +104,10 @@ final class Member: Sendable {
     func start(
         in network: SimulatedNetwork,
         seeds: [String],
+        waiting: @escaping @Sendable () -> [String],
         settings: CoordinatorSettings,
         injectedBug: InjectedBug?,
+        runsJobs: Bool,
         log: EventLog
     ) {
         let environment = self.machine.environment
@@ -143,6 +146,7 @@ final class Member: Sendable {
                 try await running.run(
                     seeds: seeds.filter { $0 != self.address },
                     connector: peers,
+                    jobRights: runsJobs ? AllRights() : nil,
                     plan: Cluster.firstLayout
                 ) {
                     self.state.withLock { $0.isReady = true }
@@ -150,6 +154,11 @@ final class Member: Sendable {
                     // This starts the count of sizes beside the clients' writes; the run checks it
                     // at its end.
                     _ = try? await running.coordinator.metadata.usage(of: [])
+                    let admission = running.coordinator.membership.automaticWorker(connector: peers)
+                    {
+                        waiting().filter { $0 != self.address }
+                    }
+                    if let admission { await running.runner.run([admission]) }
                 }
             } catch {
                 self.state.withLock { $0.failure = "\(error)" }

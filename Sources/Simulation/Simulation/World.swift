@@ -29,6 +29,7 @@ package struct World: Sendable {
     private let changer: LayoutChanger?
     private let versions = VersionModel()
     private let expiry: ExpiryClient?
+    private let jobs: JobClient?
 
     private init(_ scenario: Scenario, _ simulator: Simulator, _ log: EventLog) {
         let cluster = Cluster(
@@ -54,13 +55,14 @@ package struct World: Sendable {
             InjectedDelays(faults: self.faults, plan: scenario.injectedDelays)
         )
         if scenario.faults.has(.resettingClocks) { simulator.clockTick = 100_000 }
-        let isSkewed = scenario.faults.has(.skew) || scenario.faults.has(.resettingClocks)
+        self.jobs =
+            scenario.hasJobs ? JobClient(cluster, history: history, scenario: scenario) : nil
         self.expiry =
             scenario.expiresObjects
             ? ExpiryClient(
                 cluster,
                 history: history,
-                areClocksExact: !isSkewed && !scenario.skewsFromStart
+                areClocksExact: scenario.hasExactClocks
             ) : nil
         self.changer = scenario.layoutChanges.map { LayoutChanger($0, cluster, history) }
         let uses: @Sendable (Member) -> Bool = { [faults] in !faults.isIdle($0) }
@@ -103,9 +105,15 @@ package struct World: Sendable {
         // Operations may take longer than half of that; they do not trust missing rows.
         settings.metadata.tombstoneAge = scenario.erasesEarly ? scenario.tombstoneAge : .seconds(2)
         // A tombstone remembers requests for longer than clients retry.
-        if scenario.hasRetries { settings.metadata.tombstoneAge = .seconds(60) }
+        if scenario.hasRetries || scenario.hasJobs && !scenario.erasesEarly {
+            settings.metadata.tombstoneAge = .seconds(60)
+        }
         settings.maintenance.antiEntropyInterval = .seconds(4)
         if scenario.expiresObjects { settings.maintenance.lifecycleDay = ExpiryClient.day }
+        settings.jobs.pageEntries = 5
+        settings.jobs.interval = .milliseconds(200)
+        // In half of the runs nodes take jobs from runners that are merely slow.
+        settings.jobs.takeoverDelay = .milliseconds(scenario.seed.isMultiple(of: 2) ? 100 : 1_000)
         settings.partBytesMin = 0
         settings.maintenance.compaction.versions = 4
         settings.maintenance.compaction.pages = 2
@@ -124,6 +132,7 @@ package struct World: Sendable {
         settings.maintenance.chunkScrubPause = .seconds(2)
         settings.maintenance.repairPause = .milliseconds(500)
         settings.membership.contentTimeout = .seconds(5)
+        settings.membership.isAutomatic = scenario.layoutChanges?.isAutomatic == true
         settings.membership.layoutRecoveryInterval = .seconds(2)
         settings.membership.layoutRecoveryTurn = .seconds(4)
         settings.metadata.forwardAfter = scenario.forwardAfter
@@ -216,6 +225,7 @@ package struct World: Sendable {
         self.checkReplays()
         await self.readEverything()
         await self.writeEverywhere()
+        await self.jobs?.check()
         guard self.scenario.checksCleanup else { return await self.finishLayoutChanges() }
         await self.abortUploads()
         // Replicas collect garbage in turn; this is the delay of the last one.
@@ -273,6 +283,7 @@ package struct World: Sendable {
                     continue
                 }
                 if await self.expiry?.createBucket() == false { continue }
+                if await self.jobs?.createBuckets() == false { continue }
                 if await self.finalClient.createBucket(at: member) { return true }
             }
             await self.simulator.sleep(nanoseconds: 1_000_000_000)
@@ -286,7 +297,15 @@ package struct World: Sendable {
         let phase = UInt64(self.scenario.phase.milliseconds) * 1_000_000
         let start = self.simulator.nanoseconds
         let environment = self.simulator.environment()
-        let finished = CompletionCount(self.workload.clients + self.workload.versions.clients)
+        let finished = CompletionCount(
+            self.workload.clients + self.workload.versions.clients + (self.jobs == nil ? 0 : 1)
+        )
+        if let jobs = self.jobs {
+            environment.background.run {
+                await jobs.run(until: start + 3 * phase)
+                finished.add()
+            }
+        }
         for _ in 0..<self.workload.versions.clients {
             environment.background.run {
                 await self.versionClient.run(until: start + 3 * phase)

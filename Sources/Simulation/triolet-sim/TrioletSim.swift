@@ -52,6 +52,9 @@ struct TrioletSim: AsyncParsableCommand {
     @Flag(help: "Enable and suspend versioning in every run.")
     var versions = false
 
+    @Flag(help: "Jobs on folders in every run.")
+    var folderJobs = false
+
     @Flag(help: "Mostly renames in every run.")
     var renames = false
 
@@ -128,6 +131,7 @@ struct TrioletSim: AsyncParsableCommand {
         if self.versions { scenario.keepVersions() }
         if self.renames { scenario.rename() }
         if self.retries { scenario.retryWrites() }
+        if self.folderJobs { scenario.hasJobs = true }
         if let bug = self.inject { scenario.inject(bug) }
         return self.kept ? scenario.withoutInjectedBug : scenario
     }

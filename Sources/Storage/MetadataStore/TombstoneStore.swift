@@ -107,7 +107,7 @@ extension RegisterKey {
     var canSettle: Bool {
         switch self {
         case .object, .upload: true
-        case .part, .manifest, .bucket, .layout, .accessKeys, .quotas: false
+        case .part, .manifest, .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts: false
         }
     }
 }

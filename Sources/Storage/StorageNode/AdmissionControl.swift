@@ -61,7 +61,8 @@ final class AdmissionControl: Sendable {
         case .scrubChunks: return (self.chunks, Limit.chunkBytes)
         case .register, .fence, .dropManifest, .pushLayout, .describe, .digests, .ballots,
             .announce, .inFlight, .haveChunks, .listChunks, .dropCopies, .fences, .raiseFences,
-            .floors, .raiseFloors, .change, .format, .clock, .compareRows, .usage, .batch, .admin,
+            .floors, .raiseFloors, .change, .format, .clock, .idleTime, .compareRows, .usage,
+            .batch, .admin,
             .heartbeat:
             return nil
         }

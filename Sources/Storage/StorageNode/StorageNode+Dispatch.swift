@@ -81,6 +81,10 @@ extension StorageNode {
                     | UInt64(self.settings.rows.newestFormat.number)
             )
         case .clock: return .done(self.environment.time.wallMicroseconds)
+        case .idleTime:
+            return .done(
+                self.inFlightOperations.idleTime(at: self.environment.time.now).wholeMicroseconds
+            )
         case .describe:
             let layout = self.layouts.layout?.record
             return .description(NodeDescription(node: self.description, layout: layout))

@@ -295,7 +295,7 @@ extension StorageNode {
     /// under different layouts.
     private func refusal(of request: PeerRequest, epoch: UInt64) -> PeerReply? {
         switch request {
-        case .describe, .format, .clock, .pushLayout, .announce, .heartbeat: return nil
+        case .describe, .format, .clock, .idleTime, .pushLayout, .announce, .heartbeat: return nil
         default: break
         }
         guard self.announcement.withLock({ $0.isComplete }) else {

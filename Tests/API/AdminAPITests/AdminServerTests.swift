@@ -17,11 +17,11 @@ final class FixedSource: Sendable {
     var routes: [AdminRoute] {
         let routes: [(HTTPMethod, String, HTTPResponseStatus)] = [
             (.GET, "/v1/layout", .ok), (.POST, "/v1/layout/change", .ok),
-            (.POST, "/v1/repairs/*", .accepted),
+            (.POST, "/v1/repairs/{name}", .accepted),
             (.GET, "/v1/keys", .ok), (.POST, "/v1/keys", .created),
-            (.PUT, "/v1/keys/*/grants/*", .ok),
-            (.DELETE, "/v1/keys/*/grants/*", .ok), (.GET, "/v1/buckets/*", .ok),
-            (.DELETE, "/v1/buckets/*", .noContent),
+            (.PUT, "/v1/keys/{name}/grants/{name}", .ok),
+            (.DELETE, "/v1/keys/{name}/grants/{name}", .ok), (.GET, "/v1/buckets/{name}", .ok),
+            (.DELETE, "/v1/buckets/{name}", .noContent),
         ]
         return routes.map { method, path, status in
             let isGuarded = path.hasPrefix("/v1/keys") || path.hasPrefix("/v1/buckets")
@@ -29,7 +29,7 @@ final class FixedSource: Sendable {
                 if path == "/v1/layout/change" {
                     _ = try await request.decode(LayoutChangeRequest.self)
                 }
-                if path == "/v1/buckets/*", request.parameters != ["photos"] {
+                if path == "/v1/buckets/{name}", request.parameters != ["photos"] {
                     throw AdminError(.unknown, "no such bucket")
                 }
                 if method != .GET { self.changes.withLock { $0.append("\(method) \(path)") } }

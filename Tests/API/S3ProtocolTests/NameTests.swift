@@ -87,7 +87,8 @@ struct NameTests {
         }
         #expect(
             written(metadata) == [
-                "Content-Type: text/plain", "Content-Encoding: gzip", "x-amz-meta-a: é,x",
+                "Content-Type: text/plain", "Content-Encoding: gzip",
+                "x-amz-meta-a: =?UTF-8?Q?=C3=A9,x?=",
                 "x-amz-meta-b: 2",
             ]
         )

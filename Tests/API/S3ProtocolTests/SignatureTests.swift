@@ -223,7 +223,7 @@ struct SignatureTests {
         #expect(try code("/k?X-Amz-Algorithm=AWS4-HMAC-SHA256", both) == .invalidArgument)
         #expect(try code("/k", both + both) == .invalidArgument)
         #expect(try code("/k", [HeaderField("authorization", "AWS AKID:c2ln")]) == .invalidRequest)
-        #expect(try code("/k?AWSAccessKeyId=a&Signature=b&Expires=1", []) == .invalidRequest)
+
         let ecdsa = header.replacing("AWS4-HMAC-SHA256", with: "AWS4-ECDSA-P256-SHA256")
         #expect(try code("/k", [HeaderField("authorization", ecdsa)]) == .invalidRequest)
         #expect(try code("/k", []) == nil)

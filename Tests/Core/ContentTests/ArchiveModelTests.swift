@@ -119,9 +119,17 @@ struct ArchiveModelTests {
                     now: version.modified
                 )
                 try key.apply(ChangeWithPages(deletion, key.pages))
-                let rest = key.pages.versions(of: try key.record, after: version.name, limit: 1_000)
+                let rest = key.pages.versions(
+                    of: try key.record,
+                    after: VersionMarker(
+                        after: version.name,
+                        modified: version.modified,
+                        older: expected[index...].first?.modified
+                    ),
+                    limit: 1_000
+                )
                 try #require(
-                    rest.map(\.id).suffix(expected.count - index) == expected[index...].map(\.id)
+                    rest.map(\.id) == expected[index...].map(\.id)
                 )
             }
             let record = try key.record

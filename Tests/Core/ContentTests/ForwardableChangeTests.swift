@@ -91,7 +91,7 @@ struct ForwardableChangeTests {
 
     @Test("Unknown tags are refused")
     func unknownTags() {
-        #expect(throws: RecordError.unknownTag(4)) { try WriteCondition(decoding: [4]) }
+        #expect(throws: RecordError.unknownTag(5)) { try WriteCondition(decoding: [5]) }
         #expect(throws: RecordError.unknownTag(5)) { try WriteRefusal(decoding: [5]) }
         #expect(throws: RecordError.unknownTag(3)) { try Deletion(decoding: [3]) }
         #expect(throws: RecordError.unknownTag(8)) { try DeleteChange.Outcome(decoding: [8]) }

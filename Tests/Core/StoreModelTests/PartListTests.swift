@@ -104,7 +104,7 @@ struct PartListTests {
         #expect(split.head.joined(split.detachedList) == value)
     }
 
-    @Test("10,000 parts with the longest checksums and 30,000 runs fit into a manifest")
+    @Test("10,000 parts with the longest checksums and the most runs fit into a manifest")
     func longest() throws {
         let checksum = Checksum(algorithm: .sha256, value: [UInt8](repeating: 1, count: 64))
         let parts = try (1...Limit.parts).map {

@@ -48,16 +48,30 @@ struct RecordSizeTests {
         #expect(record.encoded.count < Limit.registerValueBytes)
     }
 
-    @Test("A manifest of 30,000 runs and 10,000 sources fits")
+    @Test("A manifest with the most runs, sources and parts fits")
     func mostFragmented() throws {
         let record = ManifestRecord(
             state: .sealed,
             storageClass: .standard,
             segments: Self.runs(Limit.segmentRuns, length: 1),
+            parts: PartList(
+                (1...Limit.parts).compactMap { PartNumber($0) }.map {
+                    PartList.Part(
+                        number: $0,
+                        size: 1,
+                        etag: String(repeating: "0", count: 32),
+                        checksum: Checksum(
+                            algorithm: .sha512,
+                            value: .init(repeating: 1, count: 64)
+                        ),
+                        crc64: Checksum(algorithm: .crc64nvme, value: .init(repeating: 2, count: 8))
+                    )
+                }
+            ),
             borrows: [ManifestID](repeating: Self.manifest, count: Limit.borrows),
             references: try Self.references()
         )
-        #expect(record.encoded.count < Limit.registerValueBytes / 2)
+        #expect(record.encoded.count < Limit.registerValueBytes - (64 << 10))
         #expect(try ManifestRecord(decoding: record.encoded) == record)
     }
 
@@ -117,6 +131,6 @@ struct RecordSizeTests {
             source: Self.manifest,
             borrowed: [ManifestID](repeating: Self.manifest, count: Limit.partBorrows)
         )
-        #expect(record.encoded.count < 42_000)
+        #expect(record.encoded.count < 125_000)
     }
 }

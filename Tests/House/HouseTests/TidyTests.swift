@@ -112,7 +112,8 @@ struct TidyTests {
             file.path.hasPrefix("Sources/Program/triolet/") || line.contains("func ")
         }
         let names = ["minio", "seaweed", "ceph", "aws s3", "rclone", "s3cmd", "boto3", "awscli"]
-        for file in files where file.layer != "Program" {
+        // Commands and error responses name other programs for their users.
+        for file in files where !["Program", "API"].contains(file.layer) {
             for (index, line) in file.lines.enumerated() {
                 let code = line.range(of: "//").map { String(line[..<$0.lowerBound]) } ?? line
                 for name in names where code.lowercased().contains(name) {

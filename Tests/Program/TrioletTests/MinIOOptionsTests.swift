@@ -24,16 +24,16 @@ struct MinIOOptionsTests {
             [self.directory.path, "--console-address", ":9001", "--address", ":9000"],
             [
                 "MINIO_ROOT_USER": "admin", "MINIO_ROOT_PASSWORD": "password123",
-                "MINIO_REGION": "eu-west-1", "MINIO_BROWSER": "on", "PATH": "/bin",
+                "MINIO_REGION": "eu-west-1", "MINIO_UPDATE": "off", "PATH": "/bin",
             ]
         )
         let configuration = try options.configuration()
         #expect(configuration.s3.listen.description == "0.0.0.0:9000")
         #expect(configuration.s3.region == "eu-west-1")
-        #expect(configuration.statusPage?.description == "0.0.0.0:9001")
+        #expect(configuration.console?.listen.description == "0.0.0.0:9001")
         #expect(configuration.node.data == self.directory.path)
         #expect(configuration.root == .init(accessKey: "admin", secretKey: Secret("password123")))
-        #expect(options.ignored == ["MINIO_BROWSER"])
+        #expect(options.ignored == ["MINIO_UPDATE"])
         #expect(configuration.startupLog.count { $0.message == "option of MinIO translated" } == 6)
         #expect(!configuration.startupLog.contains { "\($0.metadata)".contains("password123") })
     }

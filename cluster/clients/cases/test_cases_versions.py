@@ -9,7 +9,7 @@ from world import CONTENT, MD5
 MARKER = "The source of a copy request may not specifically refer to a delete marker by version id."
 TOO_LARGE = (
     "The specified copy source is larger than the maximum allowable size for a copy source: "
-    "5368709120"
+    "5368709120. Copy it in parts (UploadPartCopy), or raise the setting s3.copy_limit."
 )
 UNKNOWN_VERSION = "0" * 31 + "1"
 MIB = 1 << 20
@@ -128,7 +128,7 @@ def test_078_null_version_copied_onto_itself_once_versions_are_kept(world):
 
 
 def test_079_source_made_of_parts(world):
-    """A copy of a multipart object keeps its ETag and has one part"""
+    """A copy of a multipart object keeps its ETag and its parts"""
     parts = {1: content(79, 5 * MIB), 2: b"the rest"}
     upload = world.writer.create_upload(world.S, "m")
     etags = {
@@ -140,12 +140,11 @@ def test_079_source_made_of_parts(world):
     assert etag == f'"{hashlib.md5(digests).hexdigest()}-2"'
     assert world.copy(source=f"{world.S}/m").copied().text("ETag") == etag
     assert world.bytes_of(world.D, "c") == parts[1] + parts[2]
-    head = world.reader.head(world.D, "c", "partNumber=2")
-    assert head.status == 416
-    world.reader.get(world.D, "c", "partNumber=2").fails(416, "InvalidPartNumber")
-    whole = world.reader.head(world.D, "c", "partNumber=1").succeeds(206).headers
-    assert whole["content-range"] == f"bytes 0-{5 * MIB + 7}/{5 * MIB + 8}"
-    assert "x-amz-mp-parts-count" not in whole
+    assert world.reader.get(world.D, "c", "partNumber=2").succeeds(206).body == parts[2]
+    world.reader.get(world.D, "c", "partNumber=3").fails(416, "InvalidPartNumber")
+    first = world.reader.head(world.D, "c", "partNumber=1").succeeds(206).headers
+    assert first["content-range"] == f"bytes 0-{5 * MIB - 1}/{5 * MIB + 8}"
+    assert first["x-amz-mp-parts-count"] == "2"
 
 
 def grown(world, key, source, times, tail=b""):

@@ -65,7 +65,7 @@ final class AccessControl: StoreClient {
     }
 
     private func access(of sender: Principal, to bucket: BucketSummary) async -> BucketAccess {
-        await BucketAccess(sender, bucket) { await self.credentials.users() }
+        await BucketAccess(sender.user, bucket) { await self.credentials.users() }
     }
 
     /// Authorizes reading the source of a part copy, by the same rules as GetObject.

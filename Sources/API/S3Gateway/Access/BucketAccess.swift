@@ -9,22 +9,24 @@ import Synchronization
 /// Source: docs/reference/s3.md, "Authorization".
 final class BucketAccess: Sendable {
     let bucket: BucketSummary
-    private let sender: Principal
+    /// Nil for a request without a signature.
+    private let user: S3User?
     private let policy: BucketPolicy?
     private let block: PublicAccessBlock
-    private let isOfOwnersAccount: Bool
+    /// The account of the bucket's owner; nil without a policy.
+    private let account: String?
     private let dependsOnTags: Bool
     /// Whether the policy is public, and so applies only to users of the owner's account.
     private let isRestricted: Bool
     private let stepsLeft = Atomic(PolicyBudget.requestSteps)
 
-    /// `users` is called only if the settings make the owner's account count.
+    /// `users` is called only if the bucket has a policy.
     init(
-        _ sender: Principal,
+        _ user: S3User?,
         _ bucket: BucketSummary,
         users: () async -> UserDirectory
     ) async {
-        self.sender = sender
+        self.user = user
         self.bucket = bucket
         self.block = PublicAccessBlock(of: bucket.settings)
         self.policy = bucket.settings[.policy].map {
@@ -32,12 +34,18 @@ final class BucketAccess: Sendable {
         }
         self.dependsOnTags = self.policy?.dependsOnTags ?? false
         self.isRestricted = self.block.restrictsPublicBuckets && self.policy?.isPublic == true
-        var isOfOwnersAccount = false
-        if self.block.restrictsPublicBuckets, let account = sender.user?.account {
-            isOfOwnersAccount = await users().account(of: bucket.settings.access.owner) == account
-        }
-        self.isOfOwnersAccount = isOfOwnersAccount
+        self.account =
+            self.policy == nil ? nil : await users().account(of: bucket.settings.access.owner)
     }
+
+    private init(_ other: BucketAccess) {
+        (self.user, self.bucket, self.policy) = (other.user, other.bucket, other.policy)
+        (self.block, self.account) = (other.block, other.account)
+        (self.dependsOnTags, self.isRestricted) = (other.dependsOnTags, other.isRestricted)
+    }
+
+    /// The same access control, for another request: no step of the policy's budget is spent.
+    var withNewBudget: BucketAccess { self.hasPolicy ? BucketAccess(self) : self }
 
     var hasPolicy: Bool { self.policy != nil }
 
@@ -56,9 +64,11 @@ final class BucketAccess: Sendable {
 
     var ownership: ObjectOwnership { ObjectOwnership(of: self.bucket.settings) }
 
+    private var recordID: String { self.user?.recordID ?? Principal.anonymousID }
+    private var isOfOwnersAccount: Bool { self.user != nil && self.user?.account == self.account }
     private var owner: String { self.bucket.settings.access.owner }
 
-    private var isOwner: Bool { self.sender.user != nil && self.sender.recordID == self.owner }
+    private var isOwner: Bool { self.user != nil && self.recordID == self.owner }
 
     /// Authorizes an action, except for what depends on the object.
     ///
@@ -73,15 +83,15 @@ final class BucketAccess: Sendable {
         var request = self.request(action, key: key, context: context)
         request.furtherActions = furtherActions
         var authorization = Authorization(
-            sender: self.sender.recordID,
-            hasSignature: self.sender.user != nil,
+            sender: self.recordID,
+            hasSignature: self.user != nil,
             verdict: .open,
             mayList: false,
             ignoresPublicGrants: self.block.ignoresPublicAcls,
             enforcedOwner: self.ownership == .enforced ? self.owner : nil
         )
         let decision = self.decision(on: request)
-        if case .object = authority { authorization.mayList = self.mayList(context) }
+        if case .object = authority { authorization.mayList = self.mayList(key, context: context) }
         if case .object = authority, let policy = self.policy, self.dependsOnTags {
             // Decisions that depend on tags are made when the object is known. Without an object
             // there are no tags.
@@ -122,15 +132,18 @@ final class BucketAccess: Sendable {
         "s3:GetBucketPolicy", "s3:PutBucketPolicy", "s3:DeleteBucketPolicy",
     ]
 
-    private func mayList(_ context: PolicyContext) -> Bool {
-        switch self.decision(on: self.request("s3:ListBucket", key: nil, context: context)) {
+    /// Whether the sender may learn that a key is absent: S3 judges a list with it as the prefix.
+    private func mayList(_ key: ObjectKey?, context: PolicyContext) -> Bool {
+        var context = context
+        if self.hasPolicy { context["s3:prefix"] = key.map { [$0.description] } }
+        return switch self.decision(on: self.request("s3:ListBucket", key: nil, context: context)) {
         case .allowed: true
         case .denied: false
         case .silent:
             self.bucket.settings.access.grants(
                 .read,
-                to: self.sender.recordID,
-                hasSignature: self.sender.user != nil,
+                to: self.recordID,
+                hasSignature: self.user != nil,
                 ignoringPublic: self.block.ignoresPublicAcls
             )
         }
@@ -166,8 +179,12 @@ final class BucketAccess: Sendable {
         context: PolicyContext
     ) -> BucketPolicy.DecisionRequest {
         let resource = "arn:aws:s3:::\(self.bucket.name)"
+        var context = context
+        if let account = self.account {
+            for name in ["aws:ResourceAccount", "s3:ResourceAccount"] { context[name] = [account] }
+        }
         return BucketPolicy.DecisionRequest(
-            principal: self.sender.user?.principal,
+            principal: self.user?.principal,
             action: action,
             resource: key.map { "\(resource)/\($0)" } ?? resource,
             context: context

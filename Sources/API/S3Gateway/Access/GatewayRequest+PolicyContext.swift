@@ -15,6 +15,8 @@ extension GatewayRequest {
         context["aws:EpochTime"] = [String(self.received.seconds)]
         context["aws:SourceIp"] = self.exchange.client.socket?.ipAddress.map { [$0] }
         context["aws:SecureTransport"] = [String(self.exchange.isSecure)]
+        context["s3:TlsVersion"] = self.exchange.tlsVersion.map { [$0] }
+        context["aws:RequestedRegion"] = [self.region]
         context["aws:UserAgent"] = self.headers.first("user-agent").map { [$0] }
         context["aws:Referer"] = self.headers.first("referer").map { [$0] }
         context["aws:ViaAWSService"] = ["false"]
@@ -90,7 +92,7 @@ extension GatewayRequest {
         context["aws:PrincipalAccount"] = [user.account]
         context["aws:PrincipalArn"] = ["arn:aws:iam::\(user.account):user/\(user.displayName)"]
         context["aws:PrincipalIsAWSService"] = ["false"]
-        context["s3:signatureversion"] = ["AWS4-HMAC-SHA256"]
+        context["s3:signatureversion"] = [verified.isVersion2 ? "AWS" : "AWS4-HMAC-SHA256"]
         let type = verified.isPresigned ? "REST-QUERY-STRING" : "REST-HEADER"
         context["s3:authType"] = [self.isForm ? "POST" : type]
         // An unsigned hash does not count.

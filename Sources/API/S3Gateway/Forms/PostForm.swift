@@ -93,7 +93,7 @@ struct PostForm: Sendable {
     /// Headers of the POST request that stay in effect.
     private static let kept: Set<String> = [
         "host", "if-match", "if-none-match", "origin", "referer", "user-agent",
-        "x-amz-expected-bucket-owner",
+        "x-amz-expected-bucket-owner", "x-forwarded-proto",
     ]
 
     /// The headers of an equivalent PutObject.
@@ -103,6 +103,10 @@ struct PostForm: Sendable {
             Self.headers.contains(field.name)
                 || field.name.hasPrefix("x-amz-") && !Self.signature.contains(field.name)
                     && !Self.kept.contains(field.name)
+        }.map { field in
+            // S3 decodes no words in fields.
+            field.name.hasPrefix(MetadataHeaders.prefix)
+                ? HeaderField(field.name, EncodedWord.base64(field.value)) : field
         }
         if let acl = self.fields.first("acl") { headers.append(HeaderField("x-amz-acl", acl)) }
         if let tagging = self.fields.first("tagging") {

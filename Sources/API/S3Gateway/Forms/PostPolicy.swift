@@ -62,7 +62,9 @@ struct PostPolicy: Sendable {
     // MARK: - Evaluation
 
     /// Fields that need no condition.
-    private static let free: Set<String> = ["file", "policy", "x-amz-signature"]
+    private static let free: Set<String> = [
+        "awsaccesskeyid", "file", "policy", "signature", "x-amz-signature",
+    ]
 
     /// Checks the fields against the conditions.
     ///

@@ -20,14 +20,14 @@ extension [PartSummary] {
         var pieces: [ComposedChecksum.Part] = []
         var rest = self[...]
         while let part = rest.first {
-            if let own = part.checksums.first(where: { $0.algorithm == algorithm }) {
-                pieces.append((own.value, part.size))
-                rest = rest.dropFirst()
-            } else if let source = part.source, let whole = source.checksum,
+            if let source = part.source, let whole = source.checksum,
                 whole.algorithm == algorithm, let count = rest.countOfWholeSource
             {
                 pieces.append((whole.value, source.objectBytes))
                 rest = rest.dropFirst(count)
+            } else if let own = part.checksums[ofContent: algorithm] {
+                pieces.append((own.value, part.size))
+                rest = rest.dropFirst()
             } else {
                 return nil
             }

@@ -81,10 +81,7 @@ extension MultipartOperations {
         return KeepAliveResponse.Content(
             headers: headers,
             write: { writer in
-                let path = request.target.canonicalPath
-                let host = request.headers.first("host")
-                let scheme = request.exchange.scheme
-                writer.element("Location", host.map { "\(scheme)://\($0)\(path)" } ?? path)
+                writer.element("Location", request.url(of: request.target.canonicalPath))
                 writer.element("Bucket", request.bucket.text)
                 writer.element("Key", request.object.key.description)
                 writer.element("ETag", "\"\(summary.etag)\"")
@@ -125,12 +122,19 @@ private struct CompletionChecks: Sendable {
         _ parts: [PartSummary],
         _ claims: [PartClaim]
     ) throws(S3Error) -> [Checksum] {
-        guard let kind else { return try self.combine(parts) }
+        guard let kind else { return try self.combine(parts, claims: claims) }
         try self.check(kind)
         var found: [ComposedChecksum.Part] = []
         for (part, claim) in zip(parts, claims) {
             guard let own = part.checksums.first(where: { $0.algorithm == kind.algorithm }) else {
                 continue
+            }
+            if let other = claim.uncheckedAlgorithm(for: part) {
+                throw S3Error(
+                    .badDigest,
+                    "The \(other.headerSuffix) you specified for part \(part.number) did not match "
+                        + "what we received."
+                )
             }
             if kind.isComposite, !claim.checksums.contains(where: { $0.algorithm == own.algorithm })
             {
@@ -149,7 +153,10 @@ private struct CompletionChecks: Sendable {
                 throw Self.mismatch(kind.algorithm)
             }
         }
-        return composed.map { [$0] } ?? []
+        guard let composed else { return [] }
+        // Clients do not see the CRC64NVME; a copy in ranges gets it.
+        let crc64 = kind.algorithm == .crc64nvme ? nil : parts.checksum(by: .crc64nvme)
+        return [composed, crc64].compactMap(\.self)
     }
 
     /// Algorithms that S3 rejects here unless the upload was created with them.
@@ -159,9 +166,17 @@ private struct CompletionChecks: Sendable {
 
     /// The checksum of an object whose upload was created without an algorithm.
     ///
-    /// An expected checksum is compared if it follows from stored ones. Otherwise it is ignored, as
-    /// S3 ignores one with a number of parts.
-    private func combine(_ parts: [PartSummary]) throws(S3Error) -> [Checksum] {
+    /// It is a CRC64NVME, and as in S3 only that is compared: some clients add the CRC32 of the
+    /// body to every request.
+    private func combine(_ parts: [PartSummary], claims: [PartClaim]) throws(S3Error) -> [Checksum]
+    {
+        for (part, claim) in zip(parts, claims) where claim.uncheckedAlgorithm(for: part) != nil {
+            throw S3Error(
+                .invalidPart,
+                nil,
+                [.init("PartNumber", claim.number.description), .init("ETag", claim.etag)]
+            )
+        }
         guard self.type == nil else { throw Self.otherMode("null") }
         if let expected = self.checksum {
             let algorithm = expected.checksum.algorithm
@@ -172,7 +187,8 @@ private struct CompletionChecks: Sendable {
                         + "checksum Type: \(algorithm.headerSuffix)"
                 )
             }
-            if expected.parts == nil, let combined = parts.checksum(by: algorithm),
+            if algorithm == .crc64nvme, expected.parts == nil,
+                let combined = parts.checksum(by: algorithm),
                 combined != expected.checksum
             {
                 throw Self.mismatch(algorithm)
@@ -248,5 +264,12 @@ extension S3Error {
                     + "what was computed: \(bytes)"
             )
         }
+    }
+}
+
+extension PartClaim {
+    /// An algorithm by which the client names a checksum that the part does not have.
+    fileprivate func uncheckedAlgorithm(for part: PartSummary) -> Checksum.Algorithm? {
+        self.checksums.map(\.algorithm).first { part.checksums[ofContent: $0] == nil }
     }
 }

@@ -73,9 +73,9 @@ extension MultipartOperations {
             }
         )
         copy.sourceVersion = directives.source.versionName
-        if let algorithm = upload.checksum?.algorithm, directives.computesChecksum {
-            copy.observe = { ChecksummedBody($0, algorithm) }
-        }
+        copy.checksums = CopyChecksums(
+            requiring: directives.computesChecksum ? upload.checksum?.algorithm : nil
+        )
         return copy
     }
 
@@ -108,7 +108,7 @@ struct PartCopyDirectives {
     let sourceConditions: ReadConditions
     let mode: CopyRequest.Mode
 
-    /// Whether the upload's checksum is computed, which requires reading the bytes.
+    /// Whether the bytes are read if the upload's checksum does not follow from stored ones.
     var computesChecksum: Bool { self.mode != .reference }
 
     init(_ headers: [HeaderField]) throws(S3Error) {
@@ -124,7 +124,7 @@ struct PartCopyDirectives {
         try self.sourceConditions.checkCopy(of: source, now: now)
         let bytes = try self.range?.resolved(size: source.size) ?? 0..<source.size
         guard bytes.upperBound - bytes.lowerBound <= Limit.partBytesMax else {
-            throw CopyDirectives.tooLarge(Limit.partBytesMax)
+            throw CopyDirectives.tooLarge(Limit.partBytesMax, cure: "Copy it in several ranges.")
         }
     }
 }

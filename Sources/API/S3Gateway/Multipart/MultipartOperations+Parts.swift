@@ -11,7 +11,8 @@ extension MultipartOperations {
         let upload = try await self.upload(name, request)
         var checks = try BodyChecks(request.headers)
         try upload.checksum?.check(part: checks.promised)
-        checks.computed = upload.checksum?.algorithm ?? .crc64nvme
+        checks.computed = upload.checksum?.algorithm
+        checks.addsCRC64 = true
         let body = try request.body(bytesMax: Limit.partBytesMax, checks: checks)
         var put = PutPartRequest(
             upload: name,

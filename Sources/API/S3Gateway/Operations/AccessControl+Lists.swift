@@ -22,13 +22,8 @@ extension AccessControl {
     func setAccessList(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
         let headers = try AccessHeaders.read(request.headers)
         let body = try await request.wholeBody(bytesMax: Self.bytesMax)
-        if headers != nil, !body.isEmpty, request.access?.hasPolicy == true {
-            // The policy has judged the headers, but the list of the body would take effect.
-            throw S3Error(
-                .invalidRequest,
-                "Specify the ACL in headers or in the body, not in both."
-            )
-        }
+        // A policy has judged the headers, so the list of a body must not take effect instead.
+        guard headers == nil || body.isEmpty else { throw S3Error(.unexpectedContent) }
         let settings = try await self.bucket(request).settings
         let ownership = ObjectOwnership(of: settings)
         if ownership == .enforced {
@@ -84,10 +79,15 @@ extension AccessControl {
         guard policy.name == "AccessControlPolicy",
             let list = policy.children.first(where: { $0.name == "AccessControlList" })
         else { throw S3Error(.malformedACLError) }
-        if let named = policy.children.first(where: { $0.name == "Owner" })?["ID"] {
-            guard named == (await self.credentials.users()).owner(owner).id else {
-                throw S3Error(.accessDenied)
+        guard let claimed = policy.children.first(where: { $0.name == "Owner" }) else {
+            throw S3Error(.malformedACLError)
+        }
+        let users = await self.credentials.users()
+        if let id = claimed["ID"], id != users.owner(owner).id {
+            guard users.user(id: id) != nil else {
+                throw .invalidArgument("Invalid id", "CanonicalUser/ID", id)
             }
+            throw S3Error(.accessDenied)
         }
         var named: [AccessHeaders.Named] = []
         for grant in list.children {

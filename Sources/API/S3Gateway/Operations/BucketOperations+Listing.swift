@@ -1,3 +1,4 @@
+import HTTPServer
 import ObjectStore
 import S3Protocol
 import StoreModel
@@ -21,11 +22,11 @@ extension BucketOperations {
             query.writeCommon(page, into: &writer)
             query.writeEntries(page, owner: users.owner, into: &writer)
         }
-        return .xml(document)
+        return .xml(document, headers: ["x-amz-bucket-region": self.settings.region])
     }
 
     func listObjectsV2(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
-        // An empty token counts as absent, as in S3.
+        // An empty token counts as absent, as Ceph's tests expect; S3 refuses it.
         let token = request.target["continuation-token"].flatMap { $0.isEmpty ? nil : $0 }
         let start = request.target["start-after"]
         var after = start.flatMap { $0.isEmpty ? nil : Array($0.utf8) }
@@ -47,7 +48,7 @@ extension BucketOperations {
             query.writeCommon(page, into: &writer)
             query.writeEntries(page, owner: users?.owner, into: &writer)
         }
-        return .xml(document)
+        return .xml(document, headers: ["x-amz-bucket-region": self.settings.region])
     }
 
     private func page(_ query: ListQuery, request: GatewayRequest) async throws(S3Error)

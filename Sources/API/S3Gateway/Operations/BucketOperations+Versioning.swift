@@ -59,6 +59,9 @@ extension Versioning {
         guard !body.isEmpty else { throw S3Error(.missingRequestBody) }
         let root = try XMLNode(parsing: body)
         guard root.name == "VersioningConfiguration" else { throw S3Error(.malformedXML) }
+        if root["ExcludedPrefixes"] != nil || root["ExcludeFolders"] == "true" {
+            throw .notImplemented("MinIO's ExcludedPrefixes and ExcludeFolders of versioning")
+        }
         switch root["MfaDelete"] {
         case nil, "Disabled": break
         case "Enabled": throw .notImplemented("MfaDelete")
@@ -74,8 +77,9 @@ extension Versioning {
 }
 
 extension VersionName {
-    /// Parses a version id; `name` is that of the parameter.
-    init(parameter text: String, _ name: String = "versionId") throws(S3Error) {
+    /// Parses the parameter `versionId`.
+    init(parameter text: String) throws(S3Error) {
+        let name = "versionId"
         guard !text.isEmpty else {
             throw .invalidArgument("Version id cannot be the empty string", name, text)
         }
@@ -129,9 +133,13 @@ private struct VersionsQuery {
             self.after = nil
             return
         }
-        var version: VersionName?
-        if !self.versionMarker.isEmpty {
-            version = try VersionName(parameter: self.versionMarker, "version-id-marker")
+        let version = VersionMarker(self.versionMarker)
+        guard version != nil || self.versionMarker.isEmpty else {
+            throw .invalidArgument(
+                "Invalid version id specified",
+                "version-id-marker",
+                self.versionMarker
+            )
         }
         let marker = Array(self.keyMarker.utf8)
         let start = self.parameters.start(marker)
@@ -163,11 +171,11 @@ private struct VersionsQuery {
     private static func version(
         _ next: ListVersionsRequest.Marker,
         page: VersionPage
-    ) -> VersionName? {
+    ) -> VersionMarker? {
         guard next.version == nil, case .version(let last)? = page.entries.last,
             last.key.bytes == next.name
         else { return next.version }
-        return last.name
+        return VersionMarker(after: last.name, modified: last.modified, older: nil)
     }
 
     /// Versions and delete markers in the order of the page, then the common prefixes.

@@ -10,6 +10,7 @@ final class BucketOperations: StoreClient {
     let settings: S3Settings
     let credentials: any Credentials
     let accessControl: AccessControl
+    let defaultOrigins: DefaultOrigins
 
     init(
         store: any ObjectStore,
@@ -21,6 +22,7 @@ final class BucketOperations: StoreClient {
         self.settings = settings
         self.credentials = credentials
         self.accessControl = accessControl
+        self.defaultOrigins = DefaultOrigins(settings.corsOrigins)
     }
 
     func listBuckets(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {

@@ -77,7 +77,13 @@ final class CopyOperations: StoreClient {
                     try authorization.check(summary)
                     try directives.sourceConditions.checkCopy(of: summary, now: now)
                     if isSelfCopy, !directives.changesSomething { throw CopyDirectives.selfCopy }
-                    guard summary.size <= sizeMax else { throw CopyDirectives.tooLarge(sizeMax) }
+                    guard summary.size <= sizeMax else {
+                        throw CopyDirectives.tooLarge(
+                            sizeMax,
+                            cure: "Copy it in parts (UploadPartCopy), or raise the setting "
+                                + "s3.copy_limit."
+                        )
+                    }
                 } catch {
                     throw ClusterError(.sourcePreconditionFailed, cause: error)
                 }
@@ -88,14 +94,7 @@ final class CopyOperations: StoreClient {
         copy.token = request.invocationID
         copy.sourceVersion = directives.source.versionName
         if let algorithm = directives.algorithm {
-            copy.observe = { summary, body in
-                let hasChecksum =
-                    !summary.checksums.isEmpty
-                    && summary.checksums.allSatisfy {
-                        $0.algorithm == algorithm && $0.parts == 0
-                    }
-                return hasChecksum ? nil : ChecksummedBody(body, algorithm)
-            }
+            copy.checksums = CopyChecksums(requiring: algorithm)
         }
         return copy
     }
@@ -162,11 +161,11 @@ extension CopyDirectives {
             + "encryption attributes."
     )
 
-    static func tooLarge(_ bytesMax: UInt64) -> S3Error {
+    static func tooLarge(_ bytesMax: UInt64, cure: String) -> S3Error {
         S3Error(
             .invalidRequest,
             "The specified copy source is larger than the maximum allowable size for a copy "
-                + "source: \(bytesMax)"
+                + "source: \(bytesMax). \(cure)"
         )
     }
 }

@@ -101,7 +101,7 @@ extension XMLWriter {
             }
             let start = parts.index(after: page.marker)
             let shown = (start..<min(start + page.limit, parts.count)).map { parts[$0] }
-            let last = shown.last.map { Int($0.number.value) } ?? page.marker
+            let last = shown.last.map { Int($0.number.value) } ?? 0
             writer.element("PartNumberMarker", String(page.marker))
             writer.element("NextPartNumberMarker", String(last))
             writer.element("MaxParts", String(page.limit))

@@ -39,6 +39,12 @@ struct ObjectResponse {
         // The expiry applies to the current version, which a version selected by id need not be.
         if target["versionId"] == nil { headers.addExpiry(summary.expiry) }
         guard try request.needsContent(etag: summary.etag, modified: modified, at: now) else {
+            // A cache updates its copy with these. Source: RFC 9110, section 15.4.5.
+            if let value = summary.metadata.cacheControl {
+                headers.add(name: "Cache-Control", value: value)
+            }
+            if let value = summary.metadata.expires { headers.add(name: "Expires", value: value) }
+            try headers.override(by: target, only: ["response-cache-control", "response-expires"])
             self.status = .notModified
             self.headers = headers
             self.range = 0..<0
@@ -59,7 +65,9 @@ struct ObjectResponse {
         }
         if request.wantsChecksums {
             if let part { headers.addChecksums(of: part) }
-            if range == nil { headers.addChecksums(summary.checksums) }
+            if part == nil, range ?? 0..<summary.size == 0..<summary.size {
+                headers.addChecksums(summary.checksums)
+            }
         }
         headers.addDescription(of: summary)
         try headers.override(by: target)
@@ -146,8 +154,11 @@ extension ResponseHeaders {
     }
 
     /// Replaces headers by the values of `response-…` parameters.
-    fileprivate mutating func override(by target: RequestTarget) throws(S3Error) {
-        for item in target.query where S3Operation.overrides.contains(item.name) {
+    fileprivate mutating func override(
+        by target: RequestTarget,
+        only names: Set<String> = S3Operation.overrides
+    ) throws(S3Error) {
+        for item in target.query where names.contains(item.name) {
             let value = try MetadataHeaders.checked(
                 item.name,
                 item.value,

@@ -24,12 +24,10 @@ extension S3Service {
             $0.key = form.key.description
             $0.isShort = true
         }
-        let claim = try FormClaim.find(in: fields, region: self.authenticator.region)
-        var sender = Principal.anonymous(.unsigned)
-        if let claim {
-            sender = try await self.authenticator.authenticate(claim)
-            request.record.update { $0.accessKey = claim.accessKey }
-            let policy = try PostPolicy(parsing: claim.policy)
+        let sender = try await self.authenticator.authenticate(form: fields, at: request.now)
+        if case .user(let verified, _) = sender {
+            request.record.update { $0.accessKey = verified.accessKey }
+            let policy = try PostPolicy(parsing: fields.first("policy") ?? "")
             await reader.require(
                 try policy.check(form.fields, bucket: request.bucket, at: request.now)
             )
@@ -43,6 +41,7 @@ extension S3Service {
             exchange: request.exchange,
             record: request.record,
             received: request.received,
+            region: request.region,
             isForm: true
         )
         let summary = try await self.putFile(
@@ -109,8 +108,7 @@ extension S3Service {
         var path = PercentEncoding.encode(request.target.path, escapingSlash: false)
         if !path.hasSuffix("/") { path += "/" }
         path += key
-        let host = request.headers.first("host")
-        let location = host.map { "\(request.exchange.scheme)://\($0)\(path)" } ?? path
+        let location = request.url(of: path)
         headers.add(name: "Location", value: location)
         switch success {
         case .status(201):

@@ -52,13 +52,14 @@ private struct PolicyDocument {
                     + "\(error.expected) is expected"
             )
         }
-        self.elements = try PolicyElements(value, "a policy")
+        self.elements = try PolicyElements(value, "a policy").withoutEmptyFields
         switch self.elements["Statement"] {
         case .list(let list)?:
             self.statements = try list.map { value throws(S3Error) in
-                try PolicyElements(value, "a Statement")
+                try PolicyElements(value, "a Statement").withoutEmptyFields
             }
-        case let value?: self.statements = [try PolicyElements(value, "Statement")]
+        case let value?:
+            self.statements = [try PolicyElements(value, "Statement").withoutEmptyFields]
         case nil: self.statements = []
         }
     }
@@ -67,10 +68,11 @@ private struct PolicyDocument {
     var hasVariables: Bool { self.elements["Version"] == .text("2012-10-17") }
 
     func check() throws(S3Error) {
-        try self.elements.check(valid: ["Version", "Id", "Statement"])
-        _ = try self.elements.text("Id")
+        try self.elements.check(valid: ["Version", "Id", "ID", "Statement"])
+        // MinIO writes `ID`.
+        for name in ["Id", "ID"] { _ = try self.elements.text(name) }
         let version = try self.elements.text("Version")
-        guard version == nil || self.hasVariables || version == "2008-10-17" else {
+        guard (version ?? "").isEmpty || self.hasVariables || version == "2008-10-17" else {
             throw .malformedPolicy(
                 "The policy must contain a valid version string (valid: 2012-10-17, 2008-10-17)"
             )
@@ -78,7 +80,7 @@ private struct PolicyDocument {
         guard !self.statements.isEmpty else {
             throw .malformedPolicy("Missing required field Statement")
         }
-        let ids = self.statements.compactMap { $0["Sid"] }
+        let ids = self.statements.compactMap { $0["Sid"] }.filter { $0 != .text("") }
         guard Set(ids).count == ids.count else {
             throw .malformedPolicy("Statement IDs (SID) in a single policy must be unique")
         }

@@ -72,7 +72,8 @@ struct PolicyConditionKey: Hashable, Sendable {
                 "aws:PrincipalIsAWSService", "aws:PrincipalType", "aws:Referer",
                 "aws:SecureTransport", "aws:SourceIp", "aws:UserAgent", "aws:userid",
                 "aws:username", "aws:ViaAWSService", "s3:authType", "s3:signatureAge",
-                "s3:signatureversion", "s3:x-amz-content-sha256",
+                "s3:signatureversion", "s3:x-amz-content-sha256", "s3:TlsVersion",
+                "aws:RequestedRegion", "aws:ResourceAccount", "s3:ResourceAccount",
             ], []
         ),
         (
@@ -81,11 +82,18 @@ struct PolicyConditionKey: Hashable, Sendable {
                 "aws:FederatedProvider", "aws:MultiFactorAuthAge", "aws:MultiFactorAuthPresent",
                 "aws:PrincipalOrgID", "aws:PrincipalTag/", "aws:SourceAccount", "aws:SourceArn",
                 "aws:SourceOrgID", "aws:SourceVpc", "aws:SourceVpce", "aws:TokenIssueTime",
-                "aws:VpcSourceIp",
+                "aws:VpcSourceIp", "aws:AssumedRoot", "aws:CalledVia", "aws:CalledViaFirst",
+                "aws:CalledViaLast", "aws:Ec2InstanceSourcePrivateIPv4", "aws:Ec2InstanceSourceVpc",
+                "aws:PrincipalOrgPaths", "aws:PrincipalServiceName",
+                "aws:PrincipalServiceNamesList", "aws:ResourceOrgID", "aws:ResourceOrgPaths",
+                "aws:ResourceTag/", "aws:SourceIdentity", "aws:SourceOrgPaths", "aws:SourceOwner",
+                "aws:SourceVpcArn", "aws:VpceAccount", "aws:VpceOrgID", "aws:VpceOrgPaths",
+                "s3:AccessGrantsInstanceArn", "s3:AccessPointNetworkOrigin", "s3:BucketTag/",
+                "s3:DataAccessPointAccount", "s3:DataAccessPointArn",
             ], []
         ),
         (["s3:delimiter", "s3:max-keys", "s3:prefix"], ["ListBucket", "ListBucketVersions"]),
-        (["s3:LocationConstraint"], ["CreateBucket"]),
+        (["s3:LocationConstraint", "s3:x-amz-object-ownership"], ["CreateBucket"]),
         (
             ["s3:VersionId"],
             [
@@ -128,7 +136,10 @@ struct PolicyConditionKey: Hashable, Sendable {
         (["s3:if-match"], ["DeleteObject", "PutObject"]),
         (["s3:if-none-match", "s3:ObjectCreationOperation"], ["PutObject"]),
         (
-            ["s3:object-lock-mode", "s3:object-lock-retain-until-date"],
+            [
+                "s3:object-lock-mode", "s3:object-lock-remaining-retention-days",
+                "s3:object-lock-retain-until-date",
+            ],
             ["PutObject", "PutObjectRetention"]
         ),
         (["s3:object-lock-legal-hold"], ["PutObject", "PutObjectLegalHold"]),

@@ -2,7 +2,7 @@ import S3Protocol
 
 /// The elements of a policy, or of one of its statements, by their names.
 struct PolicyElements {
-    private let values: [String: JSONValue]
+    private var values: [String: JSONValue]
 
     /// `name` describes the value in errors.
     init(_ value: JSONValue, _ name: String) throws(S3Error) {
@@ -13,6 +13,20 @@ struct PolicyElements {
     }
 
     subscript(name: String) -> JSONValue? { self.values[name] }
+
+    /// The elements without those that Go writes for the unused fields of a struct.
+    ///
+    /// These are a null id or condition, and `null` or an empty list beside its negation.
+    var withoutEmptyFields: PolicyElements {
+        var elements = self
+        elements.values = self.values.filter { name, value in
+            guard value == .null || value == .list([]) else { return true }
+            let opposite = name.hasPrefix("Not") ? String(name.dropFirst(3)) : "Not" + name
+            return self.values[opposite] == nil
+                && !(value == .null && ["Id", "ID", "Sid", "Condition"].contains(name))
+        }
+        return elements
+    }
 
     /// Rejects unknown and repeated elements.
     func check(valid: [String]) throws(S3Error) {

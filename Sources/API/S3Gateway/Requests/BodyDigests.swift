@@ -14,6 +14,8 @@ struct BodyDigests {
     private var promised: RunningChecksum?
     /// By ``BodyChecks/computed``, if that differs.
     private var computed: RunningChecksum?
+    /// See ``BodyChecks/addsCRC64``; nil if one of the others is the CRC64NVME.
+    private var crc64: RunningChecksum?
 
     init(_ checks: BodyChecks, payload: PayloadHash) {
         self.checks = checks
@@ -28,6 +30,9 @@ struct BodyDigests {
         if checks.computed != checks.promised {
             self.computed = checks.computed.map(RunningChecksum.init)
         }
+        if checks.addsCRC64, checks.promised != .crc64nvme, checks.computed != .crc64nvme {
+            self.crc64 = RunningChecksum(.crc64nvme)
+        }
     }
 
     mutating func update(_ buffer: ByteBuffer) {
@@ -36,13 +41,14 @@ struct BodyDigests {
             unsafe self.md5?.update(bytes)
             unsafe self.promised?.update(bytes)
             unsafe self.computed?.update(bytes)
+            unsafe self.crc64?.update(bytes)
         }
     }
 
     /// Compares all digests with their expected values.
     ///
     /// - Returns: the checksums that are not in the headers: the one in the trailer, and the
-    ///   computed one.
+    ///   computed ones.
     func check(trailers: [HeaderField]) throws(S3Error) -> [Checksum] {
         if let digest = self.sha256.map({ $0.finalize() }), let expected = self.expected,
             digest != expected
@@ -68,7 +74,8 @@ struct BodyDigests {
                 ]
             )
         }
-        return [try self.checkPromised(trailers), self.computed?.checksum].compactMap(\.self)
+        return [try self.checkPromised(trailers), self.computed?.checksum, self.crc64?.checksum]
+            .compactMap(\.self)
     }
 
     /// - Returns: the checksum if it is in the trailer.

@@ -27,6 +27,8 @@ final class GatewayRequest: Sendable {
     let isForm: Bool
     /// See ``S3Settings/recognizesRetries``.
     let recognizesRetries: Bool
+    /// See ``S3Settings/region``.
+    let region: String
 
     init(
         method: HTTPMethod,
@@ -37,6 +39,7 @@ final class GatewayRequest: Sendable {
         exchange: HTTPExchange,
         record: RequestRecord,
         received: CalendarTime,
+        region: String,
         receivedBody: ReceivedBody? = nil,
         access: BucketAccess? = nil,
         authorization: Authorization? = nil,
@@ -51,6 +54,7 @@ final class GatewayRequest: Sendable {
         self.exchange = exchange
         self.record = record
         self.received = received
+        self.region = region
         self.receivedBody = receivedBody
         self.access = access
         self.authorization = authorization ?? (sender.isRoot ? .root : .none)
@@ -69,6 +73,7 @@ final class GatewayRequest: Sendable {
             exchange: self.exchange,
             record: self.record,
             received: self.received,
+            region: self.region,
             receivedBody: self.receivedBody,
             access: access,
             authorization: authorization,
@@ -155,6 +160,16 @@ final class GatewayRequest: Sendable {
         } catch {
             throw S3Error(bodyFailure: error)
         }
+    }
+
+    /// The URL under which the client reaches a path of this server.
+    ///
+    /// Any sender can set `X-Forwarded-Proto`, so it counts here only, and never for policies.
+    func url(of path: String) -> String {
+        guard let host = self.headers.first("host") else { return path }
+        let forwarded = self.headers.first("x-forwarded-proto")?.prefix { $0 != "," && $0 != " " }
+            .lowercased()
+        return "\(forwarded == "https" ? "https" : self.exchange.scheme)://\(host)\(path)"
     }
 
     /// The version id in the request; nil for the current version.

@@ -86,10 +86,17 @@ extension S3Error {
                 "This upload is already being completed with another list of parts. Repeat that "
                     + "request, or abort the upload."
             )
+        case .keyChanged:
+            (
+                .conditionalRequestConflict,
+                "The conditional request cannot succeed due to a conflicting operation against "
+                    + "this resource."
+            )
         case .tooFragmented:
             (
                 .invalidRequest,
-                "The parts reference too many ranges of other objects. Upload some of them instead."
+                "The object would consist of too many pieces: each part of a source is one. "
+                    + "Join fewer sources, or upload some parts."
             )
         case .bodyInvalid: (.incompleteBody, nil)
         case .versionGone:
@@ -133,7 +140,7 @@ extension S3Error {
             Self.elements(("Method", subject.method), ("ResourceType", "DeleteMarker"))
         case .uploadNotFound: subject.upload.map { [Element("UploadId", $0)] } ?? []
         case .preconditionFailed: subject.condition.map { [Element("Condition", $0)] } ?? []
-        case .uploadConflict:
+        case .uploadConflict, .keyChanged:
             Self.elements(("Condition", subject.condition), ("Key", subject.key))
         default: []
         }

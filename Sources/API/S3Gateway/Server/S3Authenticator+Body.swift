@@ -17,6 +17,7 @@ extension S3Authenticator {
             return (try await self.authenticate(request, at: now), nil)
         } catch {
             guard error.code == .signatureDoesNotMatch, Self.hasBody(request),
+                !Version2Claim.isUsed(by: request),
                 let claim = try SignatureClaim.find(in: request, region: self.region),
                 claim.mayCoverBody
             else { throw error }

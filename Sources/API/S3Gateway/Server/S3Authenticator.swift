@@ -1,7 +1,7 @@
 import ObjectStore
 import S3Protocol
 
-/// Authenticates requests: AWS Signature Version 4.
+/// Authenticates requests: AWS Signature Version 4, and version 2 if that is accepted.
 final class S3Authenticator: Sendable {
     let credentials: any Credentials
     /// The only region accepted; nil accepts any.
@@ -10,7 +10,21 @@ final class S3Authenticator: Sendable {
     /// Slots of bodies that are read before their request is authenticated.
     let bodies = RequestSlots(count: ReceivedBody.countMax)
 
-    init(credentials: any Credentials, region: String?) {
+    private let acceptsVersion2: Bool
+    /// See ``S3Settings/domains``.
+    private let domains: [String]
+
+    /// The parameters that a signature of version 2 has to cover: all that select what is done.
+    private static let signedParameters = S3Operation.subresources.union(S3Operation.overrides)
+        .union(["partNumber", "versionId", "select-type"])
+
+    init(
+        credentials: any Credentials,
+        region: String?,
+        acceptsVersion2: Bool = false,
+        domains: [String] = []
+    ) {
+        (self.acceptsVersion2, self.domains) = (acceptsVersion2, domains)
         self.credentials = credentials
         self.region = region
     }
@@ -22,7 +36,17 @@ final class S3Authenticator: Sendable {
         _ request: SignableRequest,
         at now: CalendarTime
     ) async throws(S3Error) -> Principal {
-        guard let claim = try SignatureClaim.find(in: request, region: self.region) else {
+        let found: SignatureClaim?
+        do throws(S3Error) {
+            found = try SignatureClaim.find(in: request, region: self.region)
+        } catch {
+            guard Version2Claim.isUsed(by: request) else { throw error }
+            found = nil
+        }
+        guard let claim = found else {
+            if Version2Claim.isUsed(by: request) {
+                return try await self.authenticate(version2: request, at: now)
+            }
             return .anonymous(try Self.payload(request.headers))
         }
         return try await self.sender(claim.accessKey, scope: claim.scope) { key throws(S3Error) in
@@ -30,9 +54,36 @@ final class S3Authenticator: Sendable {
         }
     }
 
-    /// The user who signed the policy of a form.
-    func authenticate(_ claim: FormClaim) async throws(S3Error) -> Principal {
-        try await self.sender(claim.accessKey, scope: claim.scope) { key throws(S3Error) in
+    private func authenticate(version2 request: SignableRequest, at now: CalendarTime)
+        async throws(S3Error) -> Principal
+    {
+        guard self.acceptsVersion2 else { throw Version2Claim.refusal }
+        let bucket = try RequestResource(
+            path: [0x2F],
+            host: request.headers.first("host"),
+            domains: self.domains
+        ).bucket
+        let claim = try Version2Claim(request, hostBucket: bucket, signing: Self.signedParameters)
+        return try await self.sender(claim.accessKey) { secret throws(S3Error) in
+            try claim.verify(with: secret, at: now)
+        }
+    }
+
+    /// The user who has signed the policy of a form; anonymous without a signature.
+    func authenticate(form fields: [HeaderField], at now: CalendarTime) async throws(S3Error)
+        -> Principal
+    {
+        if Version2Claim.isUsed(by: fields) {
+            guard self.acceptsVersion2 else { throw Version2Claim.refusal }
+            let claim = try Version2Claim(form: fields)
+            return try await self.sender(claim.accessKey) { secret throws(S3Error) in
+                try claim.verify(with: secret, at: now)
+            }
+        }
+        guard let claim = try FormClaim.find(in: fields, region: self.region) else {
+            return .anonymous(.unsigned)
+        }
+        return try await self.sender(claim.accessKey, scope: claim.scope) { key throws(S3Error) in
             try claim.verify(with: key)
         }
     }
@@ -42,19 +93,27 @@ final class S3Authenticator: Sendable {
         scope: CredentialScope,
         _ verify: (SigningKey) throws(S3Error) -> VerifiedSignature
     ) async throws(S3Error) -> Principal {
+        try await self.sender(accessKey) { secret throws(S3Error) in
+            try verify(self.cache.key(for: secret, scope))
+        }
+    }
+
+    private func sender(
+        _ accessKey: String,
+        verify: (SecretKey) throws(S3Error) -> VerifiedSignature
+    ) async throws(S3Error) -> Principal {
         let credential: Credential?
         do throws(ClusterError) {
             credential = try await self.credentials.credential(for: accessKey)
         } catch { throw S3Error(error, about: ErrorSubject()) }
         let secret = credential?.secret ?? Self.unknownUserSecret
-        let key = self.cache.key(for: secret, scope)
         do throws(S3Error) {
-            let verified = try verify(key)
+            let verified = try verify(secret)
             if let credential { return .user(verified, credential.owner) }
         } catch {
             // The error is that of the present secret.
             if let credential, let previous = credential.previousSecret,
-                let verified = try? verify(self.cache.key(for: previous, scope))
+                let verified = try? verify(previous)
             {
                 self.credentials.recordUseOfPreviousSecret()
                 return .user(verified, credential.owner)

@@ -23,7 +23,7 @@ package struct S3Server: Service {
     /// The open connections of the port.
     package let connections: ConnectionLimiter
     private let settings: Settings
-    private let service: S3Service
+    package let service: S3Service
     private let health: HealthChecks?
     private let group: any EventLoopGroup
     private let logger: Logger

@@ -10,7 +10,7 @@ import StoreModel
 /// S3 API on top of an object store: authenticates, authorizes, executes and logs requests.
 ///
 /// The operations are methods of ``BucketOperations``, ``ObjectOperations``, ``CopyOperations``,
-/// ``MultipartOperations`` and ``AccessControl``.
+/// ``MultipartOperations``, ``JobOperations`` and ``AccessControl``.
 package final class S3Service: HTTPResponder {
     let settings: S3Settings
     let environment: Environment
@@ -20,6 +20,7 @@ package final class S3Service: HTTPResponder {
     let buckets: BucketOperations
     let copies: CopyOperations
     let multipart: MultipartOperations
+    let jobs: JobOperations
     private let instruments: S3Instruments
     private let slots: RequestSlots
     /// Request slots of anonymous clients, counted per address; they use part of ``slots``.
@@ -34,6 +35,7 @@ package final class S3Service: HTTPResponder {
     /// Creates the service; if `requestLog` is nil, requests are logged to `logger`.
     package init(
         store: any ObjectStore,
+        jobs: (any JobStore)? = nil,
         credentials: any Credentials,
         settings: S3Settings,
         environment: Environment,
@@ -44,7 +46,9 @@ package final class S3Service: HTTPResponder {
         self.environment = environment
         self.authenticator = S3Authenticator(
             credentials: credentials,
-            region: settings.acceptsAnyRegion ? nil : settings.region
+            region: settings.acceptsAnyRegion ? nil : settings.region,
+            acceptsVersion2: settings.acceptsSignatureV2,
+            domains: settings.domains
         )
         let accessControl = AccessControl(store: store, credentials: credentials)
         self.accessControl = accessControl
@@ -67,6 +71,7 @@ package final class S3Service: HTTPResponder {
             accessControl: accessControl,
             threads: environment.threads
         )
+        self.jobs = JobOperations(store: store, jobs: jobs, credentials: credentials)
         self.instruments = S3Instruments()
         self.slots = RequestSlots(count: settings.requestsMax)
         self.anonymousSlots = RequestSlots(count: max(1, settings.requestsMax * 3 / 4))
@@ -97,7 +102,17 @@ package final class S3Service: HTTPResponder {
                 let request = try await self.read(head, exchange: exchange, record: record)
                 try await self.answer(request, identity: identity, from: started)
             } catch {
-                await self.refuse(exchange, error: error, identity: identity, record: record)
+                // The bucket is not known yet; a page may read that its link has expired.
+                let headers = self.buckets.defaultOrigins.responseHeaders(
+                    origin: head.headers.first(name: "origin")
+                )
+                await self.refuse(
+                    exchange,
+                    error: error,
+                    identity: identity,
+                    record: record,
+                    headers: headers ?? [:]
+                )
             }
         }
         let duration = self.environment.time.now.elapsed(since: started)
@@ -195,6 +210,9 @@ package final class S3Service: HTTPResponder {
             )
         }
         let target = try RequestTarget(parsing: head.uri)
+        if !head.method.isHead {
+            try MinIOExtensions.check(head.method, target: target, headers: headers)
+        }
         let received = self.now
         // Browsers send OPTIONS without credentials.
         let (sender, receivedBody): (Principal, ReceivedBody?) =
@@ -233,6 +251,7 @@ package final class S3Service: HTTPResponder {
             exchange: exchange,
             record: record,
             received: received,
+            region: self.settings.region,
             receivedBody: receivedBody,
             recognizesRetries: self.settings.recognizesRetries
         )
@@ -260,7 +279,14 @@ package final class S3Service: HTTPResponder {
         if self.settings.hasEncryptedDisks {
             try DiskEncryption.check(request.headers, of: operation)
         }
-        switch try await operation.handler(self, request, identity) {
+        let result: GatewayResponse
+        do throws(S3Error) { result = try await operation.handler(self, request, identity) } catch {
+            guard error.code == .noSuchKey, operation.traits.contains(.refusesMarker) else {
+                throw error
+            }
+            throw await self.objects.refusalOfMarker(request) ?? error
+        }
+        switch result {
         case .sent(let bytes, let error):
             request.record.update {
                 $0.status = 200

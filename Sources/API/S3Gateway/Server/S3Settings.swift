@@ -6,7 +6,7 @@ package struct S3Settings: Sendable {
     /// The region that `GetBucketLocation` returns.
     ///
     /// AWS clients presign with signature version 2 for some of AWS's own regions, which is
-    /// rejected, and with version 4 for regions that AWS does not have.
+    /// rejected by default, and with version 4 for regions that AWS does not have.
     package var region = "local"
     /// Whether signatures and new buckets may name other regions.
     package var acceptsAnyRegion = true
@@ -18,6 +18,10 @@ package struct S3Settings: Sendable {
     package var hasEncryptedDisks = false
     /// Whether a retry gets the answer of its first try; otherwise every request is executed.
     package var recognizesRetries = true
+    /// Whether AWS Signature Version 2 is accepted beside version 4.
+    package var acceptsSignatureV2 = false
+    /// Origins, with `*` and `?`, that may use the buckets without CORS rules.
+    package var corsOrigins: [String] = []
     /// The `Server` header.
     package var serverName = "Triolet"
     /// Delay after which the response to a copy or completion begins (``KeepAliveResponse``).

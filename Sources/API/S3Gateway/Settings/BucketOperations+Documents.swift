@@ -18,16 +18,8 @@ extension BucketOperations {
 
     /// Responds whether the bucket is public, by its ACL or its policy.
     func policyStatus(_ bucket: BucketSummary) -> GatewayResponse {
-        let settings = bucket.settings
-        let policy = settings[.policy].map {
-            BucketPolicy(stored: $0, bucket: bucket.name.text)
-        }
-        let block = PublicAccessBlock(of: settings)
-        let isPublic =
-            settings.access.isPublic && !block.ignoresPublicAcls
-            || policy?.isPublic == true && !block.restrictsPublicBuckets
         let document = XMLWriter.document("PolicyStatus") { writer in
-            writer.element("IsPublic", isPublic ? "true" : "false")
+            writer.element("IsPublic", bucket.isPublic ? "true" : "false")
         }
         return .xml(document)
     }

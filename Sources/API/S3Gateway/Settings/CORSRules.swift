@@ -102,7 +102,8 @@ struct CORSRules: Hashable, Sendable {
                 "AllowedOrigin or AllowedHeader \"\(text)\" can not have more than one wildcard."
             )
         }
-        return Pattern(try Self.headerValue(text), ignoringCase: ignoringCase)
+        // S3 stores an empty origin, which Terraform writes, and which matches no page.
+        return Pattern(text.isEmpty ? text : try Self.headerValue(text), ignoringCase: ignoringCase)
     }
 
     /// A value that will be part of a header: no control characters.
@@ -190,19 +191,37 @@ extension BucketOperations {
                 "Insufficient information. Origin request header needed."
             )
         }
-        guard let method = request.headers.first("access-control-request-method") else {
-            throw S3Error(.badRequest, "Invalid Access-Control-Request-Method: null")
+        let (method, headers) = (
+            request.headers.first("access-control-request-method"), Self.requestedHeaders(request)
+        )
+        var (rules, problem): (CORSRules?, String) = (nil, "CORS is not enabled for this bucket.")
+        do throws(S3Error) { rules = try await self.corsRules(request) } catch
+            where error.code == .noSuchBucket
+        {
+            problem = "Bucket not found"
         }
-        let headers = (request.headers.first("access-control-request-headers") ?? "")
-            .split(separator: ",")
-            .map { String($0.filter { !$0.isWhitespace }) }
-            .filter { !$0.isEmpty }
-        guard let rules = try await self.corsRules(request) else {
-            throw S3Error(
-                .accessForbidden,
-                "CORSResponse: CORS is not enabled for this bucket.",
-                Self.elements(request, method: method)
+        guard let rules else {
+            guard var response = self.defaultOrigins.responseHeaders(origin: origin) else {
+                throw S3Error(
+                    .accessForbidden,
+                    "CORSResponse: \(problem)",
+                    [.init("Method", method ?? "OPTIONS"), .init("ResourceType", "BUCKET")]
+                )
+            }
+            response.add(
+                name: "Access-Control-Allow-Methods",
+                value: "GET, HEAD, PUT, POST, DELETE"
             )
+            if !headers.isEmpty {
+                response.add(
+                    name: "Access-Control-Allow-Headers",
+                    value: headers.joined(separator: ", ")
+                )
+            }
+            return .empty(.noContent, headers: response)
+        }
+        guard let method else {
+            throw S3Error(.badRequest, "Invalid Access-Control-Request-Method: null")
         }
         guard let response = rules.responseHeaders(origin: origin, method: method, headers: headers)
         else {
@@ -218,6 +237,13 @@ extension BucketOperations {
         return .empty(.ok, headers: response)
     }
 
+    private static func requestedHeaders(_ request: GatewayRequest) -> [String] {
+        (request.headers.first("access-control-request-headers") ?? "")
+            .split(separator: ",")
+            .map { String($0.filter { !$0.isWhitespace }) }
+            .filter { !$0.isEmpty }
+    }
+
     private static func elements(_ request: GatewayRequest, method: String) -> [S3Error.Element] {
         [
             S3Error.Element("Method", method),
@@ -229,14 +255,21 @@ extension BucketOperations {
     ///
     /// If the rules cannot be read there are none either: the browser then withholds the response.
     func corsHeaders(_ request: GatewayRequest) async -> ResponseHeaders {
-        guard !request.method.isOptions, let origin = request.headers.first("origin"),
-            request.resource.bucket != nil,
-            let rules = try? await self.corsRules(request)
-        else { return ResponseHeaders() }
-        // Some clients name the method in the request itself.
+        guard !request.method.isOptions, let origin = request.headers.first("origin") else {
+            return ResponseHeaders()
+        }
+        var rules: CORSRules?
+        do throws(S3Error) { rules = try await self.corsRules(request) } catch {
+            guard error.code == .noSuchBucket else { return ResponseHeaders() }
+        }
+        guard let rules else { return self.defaultOrigins.responseHeaders(origin: origin) ?? [:] }
+        // Some clients name the method and the headers in the request itself.
         let method = request.headers.first("access-control-request-method")
-        return rules.responseHeaders(origin: origin, method: method ?? request.method.rawValue)
-            ?? [:]
+        return rules.responseHeaders(
+            origin: origin,
+            method: method ?? request.method.rawValue,
+            headers: Self.requestedHeaders(request)
+        ) ?? [:]
     }
 
     private func corsRules(_ request: GatewayRequest) async throws(S3Error) -> CORSRules? {

@@ -25,10 +25,12 @@ enum LifecycleDocument {
         _ headers: [HeaderField]
     ) throws(S3Error) -> LifecycleRules {
         let root = try XMLNode(parsing: document)
-        guard root.name == Self.root, (1...Limit.lifecycleRules).contains(root.children.count)
+        // MinIO's export has the time of the last change.
+        let nodes = root.children.filter { $0.name != "ExpiryUpdatedAt" }
+        guard root.name == Self.root, (1...Limit.lifecycleRules).contains(nodes.count)
         else { throw S3Error(.malformedXML) }
         var parsed: [ParsedLifecycleRule] = []
-        for node in root.children { parsed.append(try ParsedLifecycleRule(node)) }
+        for node in nodes { parsed.append(try ParsedLifecycleRule(node)) }
         let given = parsed.compactMap(\.id)
         guard Set(given).count == given.count else {
             throw .invalidArgument(
@@ -49,10 +51,9 @@ enum LifecycleDocument {
         case nil, Self.sizes.same: return false
         case Self.sizes.varying: return true
         case .some(let text):
-            throw .invalidArgument(
-                "The value of the \(Self.sizeHeader) header is invalid.",
-                Self.sizeHeader,
-                text
+            throw S3Error(
+                .invalidRequest,
+                "Invalid TransitionDefaultMinimumObjectSize found: \(text)"
             )
         }
     }
@@ -182,18 +183,26 @@ private struct ParsedLifecycleRule {
             Set(node.children.map(\.name)).count == node.children.count
                 || node.children.contains(where: { Self.transitions.contains($0.name) })
         else { throw S3Error(.malformedXML) }
-        for child in node.children { try self.read(child) }
-        guard let filter = self.filter, self.isEnabled != nil else { throw S3Error(.malformedXML) }
+        // Go writes the unused fields of a struct as empty elements.
+        let optional = Self.actions.union(node["Filter"] == nil ? [] : ["Prefix"])
+        for child in node.children where !child.isBlank || !optional.contains(child.name) {
+            try self.read(child)
+        }
+        guard self.isEnabled != nil else { throw S3Error(.malformedXML) }
         guard self.expiration != nil || self.noncurrent != nil || self.abortDays != nil else {
             throw S3Error(
                 .invalidRequest,
                 "At least one action needs to be specified in a rule"
             )
         }
-        try self.check(filter)
+        try self.check(self.filter ?? LifecycleFilter())
     }
 
     private static let transitions: Set<String> = ["Transition", "NoncurrentVersionTransition"]
+    private static let actions = Self.transitions.union([
+        "AbortIncompleteMultipartUpload", "AllVersionsExpiration", "DelMarkerExpiration",
+        "Expiration", "NoncurrentVersionExpiration",
+    ])
 
     private mutating func read(_ node: XMLNode) throws(S3Error) {
         switch node.name {
@@ -224,6 +233,8 @@ private struct ParsedLifecycleRule {
             self.abortDays = try LifecycleDocument.days(days, of: node.name)
         case let name where Self.transitions.contains(name):
             throw .notImplemented("\(name) of lifecycle rules")
+        case "DelMarkerExpiration", "AllVersionsExpiration":
+            throw .ofMinIO(node.name, instead: "NoncurrentDays and ExpiredObjectDeleteMarker")
         default: throw S3Error(.malformedXML)
         }
     }
@@ -282,12 +293,18 @@ extension LifecycleFilter {
             try self.read(node)
             return
         }
-        guard let term = node.children.first else {
+        // A blank term is dropped only beside another: alone it may be meant to limit the rule.
+        var terms = node.children.filter { !$0.isBlank }
+        if terms.isEmpty {
+            terms =
+                node["Prefix"] == nil ? node.children : node.children.filter { $0.name == "Prefix" }
+        }
+        guard let term = terms.first else {
             guard node.text.allSatisfy(\.isWhitespace) else { throw S3Error(.malformedXML) }
             self.init()
             return
         }
-        guard node.children.count == 1 else { throw S3Error(.malformedXML) }
+        guard terms.count == 1 else { throw S3Error(.malformedXML) }
         if term.name == "And" {
             self.init(form: .all)
             guard !term.children.isEmpty else { throw S3Error(.malformedXML) }
@@ -343,9 +360,13 @@ extension LifecycleFilter {
 
 extension LifecycleRule.Expiration {
     fileprivate init(_ node: XMLNode) throws(S3Error) {
-        guard node.children.count == 1, let term = node.children.first else {
-            throw S3Error(.malformedXML)
+        guard node["ExpiredObjectAllVersions"] != "true" else {
+            throw .ofMinIO("ExpiredObjectAllVersions", instead: "Days and NoncurrentDays")
         }
+        let terms = node.children.filter {
+            !$0.isBlank && ($0.name, $0.text) != ("ExpiredObjectAllVersions", "false")
+        }
+        guard terms.count == 1, let term = terms.first else { throw S3Error(.malformedXML) }
         switch (term.name, term.text) {
         case ("Days", _): self = .days(try LifecycleDocument.days(term, of: "Expiration"))
         case ("Date", _): self = .date(try LifecycleDocument.date(term))
@@ -360,16 +381,25 @@ extension LifecycleRule.Noncurrent {
     fileprivate init(_ node: XMLNode) throws(S3Error) {
         var days: UInt32?
         var kept: UInt32?
-        for term in node.children {
+        for term in node.children where !term.isBlank {
             switch term.name {
             case "NoncurrentDays" where days == nil:
                 days = try LifecycleDocument.days(term, of: "NoncurrentVersionExpiration")
             case "NewerNoncurrentVersions" where kept == nil:
                 kept = try LifecycleDocument.kept(term)
+            case "MaxNoncurrentVersions":
+                throw .ofMinIO(term.name, instead: "NewerNoncurrentVersions")
             default: throw S3Error(.malformedXML)
             }
         }
-        guard let days else { throw S3Error(.malformedXML) }
+        guard let days else {
+            throw kept == nil
+                ? S3Error(.malformedXML)
+                : .ofMinIO(
+                    "NewerNoncurrentVersions alone",
+                    instead: "it with NoncurrentDays of 1 or more"
+                )
+        }
         self.init(days: days, kept: kept)
     }
 }
@@ -395,4 +425,9 @@ extension CalendarTime {
         guard time.seconds <= UInt64(Self.last) else { return nil }
         self.init(seconds: Int64(time.seconds))
     }
+}
+
+extension XMLNode {
+    /// Whether neither the element nor one below it has text.
+    fileprivate var isBlank: Bool { self.text.isEmpty && self.children.allSatisfy(\.isBlank) }
 }

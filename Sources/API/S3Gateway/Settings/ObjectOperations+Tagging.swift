@@ -30,6 +30,17 @@ extension ObjectOperations {
         )
     }
 
+    /// `MethodNotAllowed` if the newest version of the request's key is a delete marker.
+    func refusalOfMarker(_ request: GatewayRequest) async -> S3Error? {
+        let opened = await outcome { () throws(ClusterError) in
+            try await self.store.open(request.object)
+        }
+        guard case .failure(let error) = opened, let marker = error.marker else { return nil }
+        var refusal = ClusterError(.versionIsMarker)
+        refusal.marker = marker
+        return S3Error(refusal, about: request.subject)
+    }
+
     /// The version that was read or changed.
     private static func headers(_ summary: ObjectSummary) -> ResponseHeaders {
         var headers = ResponseHeaders()

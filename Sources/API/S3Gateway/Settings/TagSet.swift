@@ -53,6 +53,9 @@ enum TagSet {
     /// Parses a `Tagging` document.
     static func read(document: [UInt8], of subject: Subject) throws(S3Error) -> [Tag] {
         let root = try XMLNode(parsing: document)
+        if root.name == "Tagging", root.children.isEmpty, root.text.allSatisfy(\.isWhitespace) {
+            return []
+        }
         guard root.name == "Tagging", root.children.count == 1,
             let set = root.children.first, set.name == "TagSet"
         else { throw S3Error(.malformedXML) }

@@ -92,28 +92,32 @@ extension S3Operation {
 
     static let putObjectAcl = S3Operation(
         "PutObjectAcl", route: .object(.PUT, "acl"), action: "s3:PutObjectAcl",
-        versionAction: "s3:PutObjectVersionAcl", authority: .object(.writeAccess), effect: .none
+        versionAction: "s3:PutObjectVersionAcl", authority: .object(.writeAccess), effect: .none,
+        traits: [.refusesMarker]
     ) { gateway, request, _ throws(S3Error) in
         try await gateway.accessControl.setAccessList(request)
     }
 
     static let getObjectTagging = S3Operation(
         "GetObjectTagging", route: .object(.GET, "tagging"), action: "s3:GetObjectTagging",
-        versionAction: "s3:GetObjectVersionTagging", authority: .object(.read), effect: .none
+        versionAction: "s3:GetObjectVersionTagging", authority: .object(.read), effect: .none,
+        traits: [.refusesMarker]
     ) { gateway, request, _ throws(S3Error) in
         try await gateway.objects.objectTagging(request)
     }
 
     static let putObjectTagging = S3Operation(
         "PutObjectTagging", route: .object(.PUT, "tagging"), action: "s3:PutObjectTagging",
-        versionAction: "s3:PutObjectVersionTagging", authority: .object(.write), effect: .none
+        versionAction: "s3:PutObjectVersionTagging", authority: .object(.write), effect: .none,
+        traits: [.refusesMarker]
     ) { gateway, request, _ throws(S3Error) in
         try await gateway.objects.setObjectTagging(request)
     }
 
     static let deleteObjectTagging = S3Operation(
         "DeleteObjectTagging", route: .object(.DELETE, "tagging"), action: "s3:DeleteObjectTagging",
-        versionAction: "s3:DeleteObjectVersionTagging", authority: .object(.write), effect: .none
+        versionAction: "s3:DeleteObjectVersionTagging", authority: .object(.write), effect: .none,
+        traits: [.refusesMarker]
     ) { gateway, request, _ throws(S3Error) in
         try await gateway.objects.deleteObjectTagging(request)
     }

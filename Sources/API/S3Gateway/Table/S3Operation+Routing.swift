@@ -5,7 +5,7 @@ import S3Protocol
 extension S3Operation {
     /// All operations but ``preflight``, which answers on every path.
     static let all: [S3Operation] =
-        S3Operation.ofObjects + S3Operation.ofUploads + S3Operation.ofBuckets
+        S3Operation.ofObjects + S3Operation.ofUploads + S3Operation.ofBuckets + S3Operation.ofJobs
         + BucketDocumentType.all.flatMap(\.operations)
 
     /// The operations without a subresource, by ``Route/slot``: most requests need no search.

@@ -89,6 +89,8 @@ final class S3Operation: Hashable, Sendable {
         static let setsAccessAndTags = Traits(rawValue: 1 << 3)
         /// The handler authorizes the request, because that needs its body or its upload.
         static let authorizedByHandler = Traits(rawValue: 1 << 4)
+        /// If the key's newest version is a delete marker, the answer is 405 instead of 404.
+        static let refusesMarker = Traits(rawValue: 1 << 5)
     }
 
     /// The name in logs and metrics.

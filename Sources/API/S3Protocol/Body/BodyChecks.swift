@@ -10,6 +10,8 @@ package struct BodyChecks: Hashable, Sendable {
     package var trailer: Checksum.Algorithm?
     /// The algorithm of a checksum that is computed and returned, regardless of the request.
     package var computed: Checksum.Algorithm?
+    /// Whether a CRC64NVME is computed beside the other checksums, for later copies in ranges.
+    package var addsCRC64 = false
 
     /// The algorithm of the checksum that the request declares.
     package var promised: Checksum.Algorithm? { self.checksum?.algorithm ?? self.trailer }
@@ -41,7 +43,7 @@ package struct BodyChecks: Hashable, Sendable {
     /// Source: S3 User Guide, "Checking object integrity".
     package static func ofObject(_ headers: [HeaderField]) throws(S3Error) -> BodyChecks {
         var checks = try BodyChecks(headers)
-        if checks.promised == nil { checks.computed = .crc64nvme }
+        checks.addsCRC64 = true
         return checks
     }
 

@@ -64,9 +64,9 @@ package struct ChunkedDecoder: Sendable {
     package init(_ verified: VerifiedSignature, decodedBytes: UInt64, trailers: [String]) {
         self.decodedBytes = decodedBytes
         self.announced = trailers.map { $0.lowercased() }
-        self.chain = verified.chain
         switch verified.payload {
         case .signedChunks(let trailer):
+            self.chain = verified.chain
             self.isSigned = true
             self.hasSignedTrailer = trailer
         case .unsignedChunks:

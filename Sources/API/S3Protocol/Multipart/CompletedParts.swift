@@ -26,13 +26,13 @@ package struct CompletedParts: Hashable, Sendable {
     package let parts: [Part]
 
     package init(parsing body: [UInt8]) throws(S3Error) {
+        let empty = S3Error(.invalidRequest, "You must specify at least one part")
+        guard !body.isEmpty else { throw empty }
         let root = try XMLNode(parsing: body)
         guard root.name == "CompleteMultipartUpload" else { throw S3Error(.malformedXML) }
         let nodes = root.children.filter { $0.name == "Part" }
         guard nodes.count <= Limit.parts else { throw S3Error(.malformedXML) }
-        guard !nodes.isEmpty else {
-            throw S3Error(.invalidRequest, "You must specify at least one part")
-        }
+        guard !nodes.isEmpty else { throw empty }
         var parts: [Part] = []
         parts.reserveCapacity(nodes.count)
         for node in nodes { parts.append(try Self.part(node)) }

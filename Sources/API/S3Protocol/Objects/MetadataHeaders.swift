@@ -2,7 +2,7 @@ package import StoreModel
 
 /// Converts object metadata from and to headers.
 package enum MetadataHeaders {
-    static let prefix = "x-amz-meta-"
+    package static let prefix = "x-amz-meta-"
 
     /// Parses the metadata of a new object.
     ///
@@ -50,7 +50,7 @@ package enum MetadataHeaders {
         add("Expires", metadata.expires)
         add("x-amz-website-redirect-location", metadata.websiteRedirect)
         for item in metadata.user where Self.isToken(item.name) {
-            header(Self.prefix + item.name, item.value)
+            header(Self.prefix + item.name, EncodedWord.encode(item.value))
         }
     }
 
@@ -59,14 +59,16 @@ package enum MetadataHeaders {
     ) throws(S3Error) -> [ObjectMetadata.NamedValue] {
         var values: [String: String] = [:]
         for header in headers where header.name.hasPrefix(Self.prefix) {
-            let value = try Self.checked(header.name, header.value, max: Int.max)
+            let value = EncodedWord.decode(
+                try Self.checked(header.name, header.value, max: Int.max)
+            )
             let name = String(header.name.dropFirst(Self.prefix.utf8.count))
             guard Self.isToken(name) else {
                 throw .invalidArgument(
                     "Invalid name of user metadata (valid: names of headers, for example letters, "
                         + "digits and hyphens).",
                     header.name,
-                    value
+                    header.value
                 )
             }
             values[name] = values[name].map { "\($0),\(value)" } ?? value

@@ -22,6 +22,22 @@ package final class SignableRequest: Sendable {
         self.sentTarget = sentTarget
     }
 
+    /// Throws if the request has several signatures, in headers or in the query.
+    func checkSingleSignature() throws(S3Error) {
+        let target = self.target
+        let isNew = target.contains("X-Amz-Algorithm") || target.contains("X-Amz-Signature")
+        let isOld = target.contains("Signature") && target.contains("AWSAccessKeyId")
+        guard self.headers.count(named: "authorization") + (isNew ? 1 : 0) + (isOld ? 1 : 0) > 1
+        else { return }
+        throw .invalidArgument(
+            "Only one auth mechanism allowed; only the X-Amz-Algorithm query parameter, "
+                + "Signature query string parameter or the Authorization header should be "
+                + "specified",
+            "Authorization",
+            self.headers.first("authorization") ?? ""
+        )
+    }
+
     /// The request with a `Host` without port; nil if it has none.
     var withoutPort: SignableRequest? {
         guard let host = self.headers.first("host"), let colon = host.lastIndex(of: ":"),
@@ -44,12 +60,13 @@ package final class SignableRequest: Sendable {
 struct CanonicalRequest {
     private(set) var bytes: [UInt8] = []
 
-    /// `sentTarget` replaces the canonical form of path and query.
+    /// `sentTarget` replaces the canonical path and query, and `sentPayload` the canonical hash.
     init(
         _ request: SignableRequest,
         signedHeaders: SignedHeaders,
         payload: PayloadHash,
-        sentTarget: String? = nil
+        sentTarget: String? = nil,
+        sentPayload: String? = nil
     ) {
         self.bytes.reserveCapacity(Self.usualBytes)
         self.bytes.append(text: request.method)
@@ -71,7 +88,11 @@ struct CanonicalRequest {
         self.add("\n")
         self.bytes.append(text: signedHeaders.text)
         self.add("\n")
-        payload.write(into: &self.bytes)
+        if let sentPayload {
+            self.bytes.append(text: sentPayload)
+        } else {
+            payload.write(into: &self.bytes)
+        }
     }
 
     /// Initial capacity, sufficient for most requests.

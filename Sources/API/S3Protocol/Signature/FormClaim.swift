@@ -19,11 +19,10 @@ package struct FormClaim: Sendable {
         in fields: [HeaderField],
         region: String? = nil
     ) throws(S3Error) -> FormClaim? {
-        if fields.first("awsaccesskeyid") != nil || fields.first("signature") != nil {
-            throw SignatureClaim.unsupported
-        }
-        let names = ["policy", "x-amz-algorithm", "x-amz-credential", "x-amz-date"]
-        guard (names + ["x-amz-signature"]).contains(where: { fields.first($0) != nil }) else {
+        let names = ["x-amz-algorithm", "x-amz-credential", "x-amz-date", "x-amz-signature"]
+        guard names.contains(where: { fields.first($0) != nil }) else {
+            // A policy without a signature limits nothing, although its sender may think so.
+            if fields.first("policy") != nil { throw S3Error(.accessDenied) }
             return nil
         }
         return try FormClaim(fields, region: region)

@@ -31,11 +31,7 @@ package enum PayloadHash: Hashable, Sendable {
             "STREAMING-AWS4-ECDSA-P256-SHA256-PAYLOAD-TRAILER":
             throw .notImplemented("The payload hash \(text)")
         default:
-            // Only in lower case, the form that is signed.
-            guard
-                let digest = Hexadecimal.bytes(text), digest.count == 32,
-                !text.withBytes({ $0.contains { (0x41...0x5A).contains($0) } })
-            else {
+            guard let digest = Hexadecimal.bytes(text), digest.count == 32 else {
                 throw .invalidArgument(
                     "x-amz-content-sha256 must be UNSIGNED-PAYLOAD, "
                         + "STREAMING-UNSIGNED-PAYLOAD-TRAILER, STREAMING-AWS4-HMAC-SHA256-PAYLOAD, "

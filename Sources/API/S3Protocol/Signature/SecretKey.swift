@@ -1,3 +1,5 @@
+package import Cryptography
+
 /// Secret access key.
 ///
 /// All printed forms are redacted.
@@ -16,4 +18,11 @@ package struct SecretKey: Hashable, Sendable, CustomStringConvertible, CustomDeb
     package var description: String { "<secret>" }
     package var debugDescription: String { "<secret>" }
     package var customMirror: Mirror { Mirror(self, children: []) }
+}
+
+extension SecretKey {
+    /// A key for another purpose than signatures of S3; it reveals nothing about the secret.
+    package func derivedKey(for purpose: String) -> AuthenticationKey {
+        AuthenticationKey(AuthenticationKey(self.bytes).code(for: Array(purpose.utf8)))
+    }
 }

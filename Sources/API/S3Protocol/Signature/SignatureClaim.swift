@@ -2,7 +2,7 @@ import StoreModel
 
 /// The signature of a request, not yet verified.
 ///
-/// Only AWS4-HMAC-SHA256 is supported, in the `Authorization` header or in the query.
+/// This is AWS4-HMAC-SHA256, in the `Authorization` header or in the query.
 /// Source: AWS, "Signature Version 4"; docs/reference/s3.md, "Signatures".
 package final class SignatureClaim: Sendable {
     /// Largest clock skew of a client, in seconds (15 minutes).
@@ -61,20 +61,9 @@ package final class SignatureClaim: Sendable {
         region: String? = nil
     ) throws(S3Error) -> SignatureClaim? {
         let authorization = request.headers.first("authorization")
-        let authorizations = request.headers.count(named: "authorization")
-        let target = request.target
-        let inQuery = target.contains("X-Amz-Algorithm") || target.contains("X-Amz-Signature")
-        let isOld = target.contains("Signature") && target.contains("AWSAccessKeyId")
-        guard authorizations + (inQuery ? 1 : 0) + (isOld ? 1 : 0) <= 1 else {
-            throw .invalidArgument(
-                "Only one auth mechanism allowed; only the X-Amz-Algorithm query parameter, "
-                    + "Signature query string parameter or the Authorization header should be "
-                    + "specified",
-                "Authorization",
-                authorization ?? ""
-            )
-        }
-        if isOld { throw Self.unsupported }
+        let inQuery =
+            request.target.contains("X-Amz-Algorithm") || request.target.contains("X-Amz-Signature")
+        try request.checkSingleSignature()
         let claim: SignatureClaim
         if let authorization {
             claim = try authorization.withBytes { text in
@@ -170,6 +159,19 @@ package final class SignatureClaim: Sendable {
         _ key: SigningKey,
         _ body: PayloadHash?
     ) -> VerifiedSignature? {
+        // S3 takes a hash in capital digits, which is signed as it is sent.
+        if let sent = request.target["X-Amz-Content-Sha256"]
+            ?? request.headers.first(PayloadHash.header), sent != payload.text,
+            sent.lowercased() == payload.text
+        {
+            let canonical = CanonicalRequest(
+                request,
+                signedHeaders: self.signedHeaders,
+                payload: payload,
+                sentPayload: sent
+            )
+            if let verified = self.verified(canonical, key, body) { return verified }
+        }
         if let portless = request.withoutPort {
             let canonical = CanonicalRequest(
                 portless,
@@ -208,17 +210,24 @@ package final class SignatureClaim: Sendable {
                     ]
                 )
             }
-        } else if abs(age) > Self.skewSeconds {
-            throw S3Error(
-                .requestTimeTooSkewed,
-                nil,
-                [
-                    .init("RequestTime", self.time),
-                    .init("ServerTime", now.iso8601),
-                    .init("MaxAllowedSkewMilliseconds", String(Self.skewSeconds * 1_000)),
-                ]
-            )
+        } else {
+            try Self.checkSkew(of: self.signedAt, text: self.time, at: now)
         }
+    }
+
+    /// Throws unless a request that is signed in its header is recent; `text` is its time as sent.
+    static func checkSkew(of time: CalendarTime, text: String, at now: CalendarTime) throws(S3Error)
+    {
+        guard abs(now.seconds - time.seconds) > Self.skewSeconds else { return }
+        throw S3Error(
+            .requestTimeTooSkewed,
+            nil,
+            [
+                .init("RequestTime", text),
+                .init("ServerTime", now.iso8601),
+                .init("MaxAllowedSkewMilliseconds", String(Self.skewSeconds * 1_000)),
+            ]
+        )
     }
 
     private func checkRegion(_ region: String?) throws(S3Error) {

@@ -27,7 +27,7 @@ extension VersionArchive {
 }
 
 extension ClusterError {
-    fileprivate var ofSource: ClusterError {
+    var ofSource: ClusterError {
         switch self.code {
         case .bucketNotFound: ClusterError(.sourceBucketNotFound)
         case .objectNotFound: ClusterError(.sourceNotFound)
@@ -42,15 +42,26 @@ extension ManifestStore {
     ///
     /// - Returns: nil if it is gone.
     func content(of version: Version) async throws(ClusterError) -> SharedContent? {
-        guard case .manifest(let manifest, _, let digest, _) = version.content else {
-            preconditionFailure("Version \(version.id) has inline content.")
-        }
         do throws(ClusterError) {
-            return SharedContent(
-                manifest: manifest,
-                storageClass: version.storageClass,
-                segments: try await self.segments(of: version),
-                digest: digest
+            return SharedContent(of: version, segments: try await self.segments(of: version))
+        } catch {
+            if error.code == .dataUnavailable { return nil }
+            throw error
+        }
+    }
+
+    /// The digests of a range of a version that follow from what is stored.
+    ///
+    /// - Returns: nil if the content is gone.
+    func digests(of range: Range<UInt64>, in version: Version, by checksums: CopyChecksums)
+        async throws(ClusterError) -> RangeDigests?
+    {
+        do throws(ClusterError) {
+            return RangeDigests(
+                of: range,
+                in: version,
+                parts: try await self.parts(of: version),
+                by: checksums
             )
         } catch {
             if error.code == .dataUnavailable { return nil }

@@ -77,7 +77,13 @@ extension ObjectCopier {
             progress: plan.progress
         )
         let segments = pulls.pull(source.segments)
-        let (moved, reference) = try await self.pull(pulls, segments: segments, into: writer)
+        let parts = try await self.manifests.parts(of: plan.version)
+        let (moved, reference) = try await self.pull(
+            pulls,
+            segments: segments,
+            parts: parts,
+            into: writer
+        )
         let stored = try await self.commit(
             plan,
             reference.content(segments),
@@ -97,6 +103,7 @@ extension ObjectCopier {
     private func pull(
         _ pulls: ChunkPulls,
         segments: [SegmentRun],
+        parts: PartList?,
         into writer: ManifestWriter
     ) async throws(ClusterError) -> (bytesMoved: UInt64, ManifestReference) {
         let bytes = pulls.contentBytes
@@ -110,7 +117,8 @@ extension ObjectCopier {
             let reference = try await self.manifests.finish(
                 writer,
                 segments,
-                isOpen ? .open : .absent
+                isOpen ? .open : .absent,
+                parts: parts
             )
             try await self.manifests.ensureReplicated(
                 segments,

@@ -31,7 +31,10 @@ final class ObjectCopier: Sendable {
         /// The target's version.
         let versionID: VersionID
         let progress: CopyProgress
+        /// The target's time is not before this one.
         let began: HybridTime
+        /// Identifies the tries of the request; nil if it has no token.
+        let attempt: RequestTry?
 
         /// The S3 version id of the source; nil in a bucket that never kept versions.
         var sourceName: VersionName? { self.version.name(in: self.source.bucket) }
@@ -154,7 +157,8 @@ final class ObjectCopier: Sendable {
                 hasCachedBucket: cached != nil,
                 versionID: versionID,
                 progress: progress,
-                began: self.metadata.ballots.now()
+                began: self.metadata.ballots.now(),
+                attempt: self.attempt(of: request)
             )
             if let checksums = try await self.checksums(plan) {
                 plan.checksums = checksums
@@ -179,7 +183,7 @@ final class ObjectCopier: Sendable {
     }
 
     /// - Returns: nil if the source's content is gone: the source has to be found again.
-    private func copy(_ plan: Plan) async throws(ClusterError) -> CopyResult? {
+    func copy(_ plan: Plan) async throws(ClusterError) -> CopyResult? {
         switch plan.version.content {
         case .inline(let bytes):
             plan.progress.plan(.independent, chunks: 0, bytes: plan.version.size)
@@ -189,15 +193,11 @@ final class ObjectCopier: Sendable {
             }
             let stored = try await self.commit(plan, .inline(bytes), nil, from: nil)
             return self.result(plan, stored: stored, mode: .independent)
-        case .manifest(let manifest, let segments, let digest, _):
+        case .manifest:
             let isSameClass = plan.version.storageClass == plan.request.storageClass
-            if plan.request.mode != .independent, isSameClass {
-                let content = SharedContent(
-                    manifest: manifest,
-                    storageClass: plan.version.storageClass,
-                    segments: segments,
-                    digest: digest
-                )
+            if plan.request.mode != .independent, isSameClass,
+                let content = SharedContent(of: plan.version)
+            {
                 return try await self.copyByReference(content, plan: plan)
             }
             try await self.revalidateBucket(plan)
@@ -208,27 +208,27 @@ final class ObjectCopier: Sendable {
         }
     }
 
-    /// The target's checksums: the source's, or computed if the request demands others.
+    /// The target's checksums: the source's, or the one that the request requires.
     ///
     /// - Returns: nil if the source's content is gone: the source has to be found again.
     private func checksums(_ plan: Plan) async throws(ClusterError) -> [Checksum]? {
-        guard let observe = plan.request.observe else { return plan.checksums }
-        let object = ObjectReader(
-            manifests: self.manifests,
-            target: plan.source,
-            version: plan.version
-        )
-        let bytes = ObjectBody(reader: object.read(0..<plan.version.size), progress: plan.progress)
-        guard let body = observe(object.summary, bytes) else { return plan.checksums }
-        do {
-            while try await body.next() != nil {}
-            return await body.checksumsAtEnd()
-        } catch let error as ClusterError {
-            if error.code == .versionGone { return nil }
-            throw error
-        } catch {
-            throw ClusterError(.internalError, cause: error)
+        let (wanted, whole) = (plan.request.checksums, 0..<plan.version.size)
+        guard let algorithm = wanted.required else { return plan.checksums }
+        var known = try await self.manifests.digests(of: whole, in: plan.version, by: wanted)
+        if known?.lacks(wanted) == true {
+            let object = ObjectReader(
+                manifests: self.manifests,
+                target: plan.source,
+                version: plan.version
+            )
+            let bytes = ObjectBody(reader: object.read(whole), progress: plan.progress)
+            known = try await RangeDigests(reading: bytes, by: wanted, needsETag: false)
         }
+        guard let known else { return nil }
+        let algorithms = algorithm == .crc64nvme ? [algorithm] : [algorithm, .crc64nvme]
+        return algorithms.compactMap { known.checksums[ofContent: $0] }.stored(
+            under: self.metadata.clusterFormat
+        )
     }
 
     /// Commits the target's version with this content and the reference that keeps it.
@@ -245,14 +245,15 @@ final class ObjectCopier: Sendable {
             etag: plan.version.etag,
             size: plan.version.size,
             storageClass: plan.request.storageClass,
-            modified: self.metadata.ballots.now(),
+            modified: max(plan.began, self.metadata.ballots.now()),
             metadata: metadata,
             checksums: plan.checksums,
             content: content,
+            parts: plan.version.parts,
             tags: plan.request.tags ?? plan.version.tags,
             access: plan.request.access
         )
-        let request = self.attempt(of: plan.request).map {
+        let request = plan.attempt.map {
             PutChange.Request(.copy(source: plan.sourceName), $0, began: plan.began)
         }
         return try await self.manifests.commit(

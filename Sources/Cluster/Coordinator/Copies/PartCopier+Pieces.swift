@@ -14,36 +14,28 @@ import StoreModel
 extension PartCopier {
     // MARK: - By reference
 
-    /// The chunks that a part can share with its source; nil if it needs chunks of its own.
-    func sharedChunks(of content: SharedContent, _ plan: Plan) -> CoveringRuns? {
-        guard plan.request.mode != .independent, plan.request.observe == nil, plan.size > 0,
-            content.storageClass == plan.upload.storageClass
-        else { return nil }
-        let covering = CoveringRuns(content.segments, plan.range)
-        // Leave two runs free: completing the upload may add one at each end of the part.
-        return covering.runs.count <= Limit.partRuns - 2 ? covering : nil
-    }
-
     /// A part that shares chunks which the manifest `lender` keeps.
     static func part(
         sharing chunks: CoveringRuns,
         of lender: ManifestID,
-        _ plan: Plan
+        digests: RangeDigests,
+        plan: Plan
     ) -> CopiedPart {
         guard case .manifest(let manifest, _, _, _) = plan.version.content else {
             preconditionFailure("Version \(plan.version.id) has inline content.")
         }
         plan.progress.plan(.reference, chunks: 0, bytes: plan.size)
         return CopiedPart(
-            etag: Self.etag(plan),
+            etag: digests.etag ?? Self.etag(plan),
             segments: chunks.runs,
+            checksums: digests.checksums,
             source: lender,
             range: SourceRange(
                 of: manifest,
                 objectBytes: plan.version.size,
                 offset: plan.range.lowerBound,
                 skippedBytes: chunks.skippedBytes,
-                checksum: plan.sourceChecksums.first
+                checksum: plan.sourceChecksum
             )
         )
     }
@@ -51,7 +43,9 @@ extension PartCopier {
     // MARK: - From node to node
 
     /// Makes the replicas compose the part's only chunk from pieces and return its MD5.
-    func compose(_ pieces: [ChunkPiece], _ plan: Plan) async throws(ClusterError) -> CopiedPart {
+    private func compose(_ pieces: [ChunkPiece], plan: Plan) async throws(ClusterError)
+        -> CopiedPart
+    {
         var pulls = self.pulls(for: plan)
         var part = CopiedPart(etag: "", segments: [pulls.compose(pieces)])
         plan.progress.plan(.independent, chunks: 1, bytes: plan.size)
@@ -65,14 +59,21 @@ extension PartCopier {
     }
 
     /// Makes the replicas pull the part's whole chunks and compose the partial ones at its ends.
-    func pull(
-        _ pieces: PartPieces,
-        of content: SharedContent,
-        _ plan: Plan
-    ) async throws(ClusterError) -> CopiedPart {
+    func pull(_ content: SharedContent, digests: RangeDigests, plan: Plan)
+        async throws(ClusterError) -> CopiedPart
+    {
+        if let short = ChunkPiece.ofShortPart(
+            content.segments,
+            range: plan.range,
+            bytesMax: self.shortPartBytes
+        ) {
+            var part = try await self.compose(short, plan: plan)
+            part.checksums = digests.checksums
+            return part
+        }
         var pulls = self.pulls(for: plan)
-        var part = CopiedPart(etag: Self.etag(plan))
-        part.segments = pulls.copy(pieces, of: content.segments)
+        var part = CopiedPart(etag: digests.etag ?? Self.etag(plan), checksums: digests.checksums)
+        part.segments = pulls.copy(PartPieces(content.segments, plan.range), of: content.segments)
         plan.progress.plan(.independent, chunks: pulls.chunkCount, bytes: plan.size)
         self.record(try await self.run(pulls), of: pulls, in: &part)
         return part
@@ -113,8 +114,6 @@ extension PartCopier {
     ///
     /// Source: docs/reference/s3.md, "Multipart uploads".
     private static func etag(_ plan: Plan) -> String {
-        // A plain object's ETag is its MD5.
-        if plan.isWhole, plan.version.etag.utf8.count == 32 { return plan.version.etag }
         guard case .manifest(let manifest, _, let digest, _) = plan.version.content else {
             preconditionFailure("Version \(plan.version.id) has inline content.")
         }

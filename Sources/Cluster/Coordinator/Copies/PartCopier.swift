@@ -10,9 +10,9 @@ import StoreModel
 /// Creates parts of uploads from ranges of objects.
 ///
 /// A part references the source's chunks where possible; otherwise the target's replicas pull the
-/// bytes. The bytes pass through the coordinator if checksums must be computed, the content is
-/// inline, or the part is empty or has too many runs. Source: docs/protocol/content.md, "Part
-/// copies".
+/// bytes. The bytes pass through the coordinator if the content is inline, the part is empty or has
+/// too many runs, or a checksum has to be computed.
+/// Source: docs/protocol/content.md, "Part copies".
 final class PartCopier: Sendable {
     /// What a copy of a part has decided before it reads content.
     struct Plan: Sendable {
@@ -28,9 +28,12 @@ final class PartCopier: Sendable {
         let epoch: UInt64
 
         var size: UInt64 { UInt64(self.range.count) }
-        var isWhole: Bool { self.size == self.version.size }
-        /// The source's checksums over its whole content.
-        var sourceChecksums: [Checksum] { self.version.checksums.filter { $0.parts == 0 } }
+
+        /// The source's checksum over its whole content: the CRC64NVME if it has one.
+        var sourceChecksum: Checksum? {
+            let checksums = self.version.checksums
+            return checksums[ofContent: .crc64nvme] ?? checksums.first { $0.parts == 0 }
+        }
     }
 
     /// The content of a part, before its record is stored.
@@ -145,13 +148,13 @@ final class PartCopier: Sendable {
             as: storageClass,
             since: plan.epoch
         )
-        let isComputed = !part.checksums.isEmpty || !plan.isWhole
+
         let record = PartRecord(
             of: plan.upload.manifest,
             etag: part.etag,
             size: plan.size,
             modified: self.metadata.ballots.now(),
-            checksums: isComputed ? part.checksums : plan.sourceChecksums,
+            checksums: part.checksums,
             segments: part.segments,
             source: part.source,
             range: part.range
@@ -177,54 +180,97 @@ final class PartCopier: Sendable {
 
     /// - Returns: nil if the source's content is gone: the source has to be found again.
     private func copy(_ plan: Plan) async throws(ClusterError) -> CopiedPart? {
-        guard case .manifest = plan.version.content else { return try await self.stream(plan) }
+        let wanted = plan.request.checksums
+        guard
+            var digests = try await self.manifests.digests(
+                of: plan.range,
+                in: plan.version,
+                by: wanted
+            )
+        else { return nil }
+        guard case .manifest = plan.version.content else {
+            return try await self.stream(plan, known: digests)
+        }
         guard let content = try await self.manifests.content(of: plan.version) else { return nil }
-        if let chunks = self.sharedChunks(of: content, plan) {
+        let covering = CoveringRuns(content.segments, plan.range)
+        // Completing the upload may add one run at each end of the part.
+        let keepsRuns =
+            plan.size > 0 && covering.runs.count <= self.metadata.clusterFormat.partRuns - 2
+        if keepsRuns { try await self.checkRoom(forRuns: covering.runs.count, plan: plan) }
+
+        if keepsRuns, plan.request.mode != .independent,
+            content.storageClass == plan.upload.storageClass
+        {
             // The reference exists before the part is visible (rule R1).
             guard let lender = try await self.references.add(content, for: plan.upload) else {
                 return nil
             }
-            return Self.part(sharing: chunks, of: lender, plan)
+            if digests.lacks(wanted) {
+                guard
+                    let read = try await RangeDigests(
+                        reading: self.body(plan),
+                        by: wanted,
+                        needsETag: true
+                    )
+                else { return nil }
+                digests = read
+            }
+            return Self.part(sharing: covering, of: lender, digests: digests, plan: plan)
         }
+
         try plan.progress.check()
         // A temporary reference keeps the content while it is copied.
         guard let temporary = try await self.manifests.protect(content, for: plan.target) else {
             return nil
         }
         defer { self.manifests.release(temporary) }
-        if plan.request.observe != nil { return try await self.stream(plan) }
-        if let short = ChunkPiece.ofShortPart(
-            content.segments,
-            range: plan.range,
-            bytesMax: self.shortPartBytes
-        ) {
-            return try await self.compose(short, plan)
+        guard keepsRuns, !digests.lacks(wanted) else {
+            return try await self.stream(plan, known: digests)
         }
-        let pieces = PartPieces(content.segments, plan.range)
-        if plan.size == 0 || pieces.whole.count > Limit.partRuns - 2 {
-            return try await self.stream(plan)
-        }
-        return try await self.pull(pieces, of: content, plan)
+        return try await self.pull(content, digests: digests, plan: plan)
     }
 
-    /// Reads the bytes through the coordinator and stores them again.
-    private func stream(_ plan: Plan) async throws(ClusterError) -> CopiedPart? {
-        let chunks = (plan.size + UInt64(Limit.chunkBytes) - 1) / UInt64(Limit.chunkBytes)
-        plan.progress.plan(.independent, chunks: Int(chunks), bytes: plan.size)
+    /// Refuses a part with which the upload would have more runs than an object can.
+    ///
+    /// Parts with few runs cannot exceed the limit alone, so the other parts are not read for them.
+    private func checkRoom(forRuns runs: Int, plan: Plan) async throws(ClusterError) {
+        let runsMax = self.metadata.clusterFormat.segmentRuns
+        guard runs > runsMax / Limit.parts else { return }
+        var total = runs
+        try await self.metadata.forEachPart(
+            of: plan.upload.id,
+            key: plan.target.key,
+            bucket: plan.target.bucket
+        ) { number, part throws(ClusterError) in
+            if number != plan.request.number { total += part.segments.count }
+            guard total <= runsMax else { throw ClusterError(.tooFragmented) }
+        }
+    }
+
+    private func body(_ plan: Plan) -> ObjectBody {
         let object = ObjectReader(
             manifests: self.manifests,
             target: plan.source,
             version: plan.version
         )
-        let bytes = ObjectBody(reader: object.read(plan.range), progress: plan.progress)
-        let body = plan.request.observe.map { $0(bytes) } ?? bytes
+        return ObjectBody(reader: object.read(plan.range), progress: plan.progress)
+    }
+
+    /// Reads the bytes through the coordinator and stores them again.
+    private func stream(_ plan: Plan, known: RangeDigests) async throws(ClusterError) -> CopiedPart?
+    {
+        let chunks = (plan.size + UInt64(Limit.chunkBytes) - 1) / UInt64(Limit.chunkBytes)
+        plan.progress.plan(.independent, chunks: Int(chunks), bytes: plan.size)
+        let body = plan.request.checksums.observe(self.body(plan))
         do throws(ClusterError) {
             let stored = try await self.writer.store(body, at: self.place(of: plan))
             plan.progress.completed(chunks: Int(chunks), bytes: stored.size)
+            let computed = await body.checksumsAtEnd()
             return CopiedPart(
                 etag: stored.etag,
                 segments: stored.segments,
-                checksums: await body.checksumsAtEnd(),
+                checksums: computed
+                    + known.checksums.filter { computed[ofContent: $0.algorithm] == nil },
                 bytesMoved: stored.size
             )
         } catch {

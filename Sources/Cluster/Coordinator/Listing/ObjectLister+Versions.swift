@@ -45,15 +45,16 @@ extension ObjectLister {
     }
 
     private static func page(_ entries: [VersionPage.Entry], cutTo limit: Int) -> VersionPage {
-        VersionPage(entries: Array(entries[..<limit]), next: Self.marker(after: entries[limit - 1]))
+        VersionPage(
+            entries: Array(entries[..<limit]),
+            next: Self.marker(between: entries[limit - 1], and: entries[limit])
+        )
     }
 
     /// The remaining versions of the key within which the page starts, and the name after which the
     /// page continues.
     ///
-    /// If the last version of the previous page is deleted, newer versions may be listed
-    ///
-    /// again: a duplicate is better than an omission.
+    /// The marker is a position, also if its version is deleted.
     private func rest(
         of request: ListVersionsRequest,
         _ bucket: BucketRecord
@@ -89,7 +90,7 @@ extension ObjectLister {
         return listing
     }
 
-    private func versions(of target: ObjectLocation, after marker: VersionName?, limit: Int)
+    private func versions(of target: ObjectLocation, after marker: VersionMarker?, limit: Int)
         async throws(ClusterError) -> [VersionPage.Entry]
     {
         try await self.archive.read(target) { record, pages in
@@ -107,10 +108,22 @@ extension ObjectLister {
         versions.map { .version(ListedVersion(key, $0, isLatest: $0.id == newest?.id)) }
     }
 
-    private static func marker(after entry: VersionPage.Entry) -> ListVersionsRequest.Marker {
-        switch entry {
-        case .commonPrefix(let prefix): .init(prefix)
-        case .version(let version): .init(version.key.bytes, version: version.name)
+    private static func marker(between last: VersionPage.Entry, and next: VersionPage.Entry)
+        -> ListVersionsRequest.Marker
+    {
+        switch last {
+        case .commonPrefix(let prefix): return .init(prefix)
+        case .version(let version):
+            var older: HybridTime?
+            if case .version(let next) = next, next.key == version.key { older = next.modified }
+            return .init(
+                version.key.bytes,
+                version: VersionMarker(
+                    after: version.name,
+                    modified: version.modified,
+                    older: older
+                )
+            )
         }
     }
 }

@@ -156,13 +156,7 @@ final class ObjectRenamer: Sendable {
         // The upload belongs to the source key, so the renamed version must not name it.
         version.upload = nil
         var reference: ManifestReference?
-        if case .manifest(let manifest, let segments, let digest, _) = plan.version.content {
-            let content = SharedContent(
-                manifest: manifest,
-                storageClass: plan.version.storageClass,
-                segments: segments,
-                digest: digest
-            )
+        if let content = SharedContent(of: plan.version) {
             let wanted = ReferenceRequest(
                 key: plan.target.key,
                 versionID: versionID,
@@ -172,7 +166,7 @@ final class ObjectRenamer: Sendable {
             guard let added = try await self.manifests.addReference(to: content, for: wanted) else {
                 return nil
             }
-            version.content = added.content(segments)
+            version.content = added.content(content.segments)
             reference = added
         }
         let incoming = IncomingVersion(

@@ -71,7 +71,9 @@ final class ObjectWriter: Sendable {
             storageClass: request.storageClass,
             modified: self.metadata.ballots.now(),
             metadata: request.metadata,
-            checksums: request.checksums + (await body.checksumsAtEnd()),
+            checksums: (request.checksums + (await body.checksumsAtEnd())).stored(
+                under: self.metadata.clusterFormat
+            ),
             content: content,
             tags: request.tags,
             access: request.access

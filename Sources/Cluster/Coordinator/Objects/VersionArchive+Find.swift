@@ -93,7 +93,7 @@ extension Version {
             storageClass: self.storageClass,
             modified: self.modified,
             metadata: self.metadata,
-            checksums: self.checksums,
+            checksums: self.shownChecksums,
             parts: self.parts,
             tags: self.tags,
             access: self.access,

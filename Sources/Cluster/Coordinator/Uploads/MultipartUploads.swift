@@ -41,7 +41,10 @@ final class MultipartUploads: Sendable {
         if id != drawn { self.idempotency.countRepetition(.createUpload) }
 
         // Each try creates the register, unless another one has.
-        let upload = self.upload(id, for: request, key: attempt?.key, at: target)
+        var upload = self.upload(id, for: request, key: attempt?.key, at: target)
+        if self.metadata.clusterFormat >= .second {
+            upload.base = .version(try await self.metadata.record(target).current?.id)
+        }
         let outcome = try await self.create(
             upload,
             of: target

@@ -87,14 +87,15 @@ struct UploadAssembly: Hashable, Sendable {
 
 extension UploadAssembly {
     /// The parts for the object's manifest, with their checksums by the object's algorithm.
-    func list(with algorithm: Checksum.Algorithm?) -> PartList? {
+    func list(with algorithm: Checksum.Algorithm?, format: ClusterFormat) -> PartList? {
         PartList(
             self.parts.map { part in
                 PartList.Part(
                     number: part.number,
                     size: part.size,
                     etag: part.etag,
-                    checksum: part.checksums.first { $0.algorithm == algorithm }
+                    checksum: part.checksums.first { $0.algorithm == algorithm },
+                    crc64: format < .second ? nil : part.checksums[ofContent: .crc64nvme]
                 )
             }
         )

@@ -125,13 +125,16 @@ final class UploadCompleter: Sendable {
             }
             return .refused(error)
         }
-        guard assembly.segments.count <= Limit.segmentRuns else {
+        guard assembly.segments.count <= self.metadata.clusterFormat.segmentRuns else {
             throw ClusterError(.tooFragmented, facts: ["runs": "\(assembly.segments.count)"])
         }
         // A sealed list is final, so a false condition is found before. It is evaluated again
         // inside the change.
         if let refusal = request.condition.refusal(on: plan.record.current) {
             throw ClusterError(refusal)
+        }
+        if request.condition != .none, upload.base.isOutdated(by: plan.record) {
+            throw ClusterError(.keyChanged)
         }
         let checksums = try request.checksums(UploadSummary(upload), assembly.parts)
         // The parts have taken the room of the bytes.
@@ -148,7 +151,7 @@ final class UploadCompleter: Sendable {
             storageClass: upload.storageClass,
             modified: self.metadata.ballots.now(),
             metadata: upload.metadata,
-            checksums: checksums,
+            checksums: checksums.stored(under: self.metadata.clusterFormat),
             content: .inline([]),
             upload: upload.id,
             parts: [PartRun](sizes: assembly.parts.map(\.size)),
@@ -166,7 +169,7 @@ final class UploadCompleter: Sendable {
         else {
             throw ClusterError(.internalError)
         }
-        change.attempt = attempt
+        (change.attempt, change.base) = (attempt, upload.base)
         do throws(ClusterError) {
             let stored = try await self.commit(
                 change,
@@ -308,6 +311,7 @@ final class UploadCompleter: Sendable {
             self.idempotency.countRepetition(.completeUpload)
             return Version(answering: first, like: version)
         case .notOpen: throw ClusterError(.uploadNotFound)
+        case .keyChanged: throw ClusterError(.keyChanged)
         case .refused(let refusal): throw ClusterError(refusal)
         }
     }
@@ -357,7 +361,10 @@ final class UploadCompleter: Sendable {
         let outcome = try await self.manifests.seal(
             upload.manifest,
             assembly.segments,
-            parts: assembly.list(with: version.checksums.first?.algorithm),
+            parts: assembly.list(
+                with: version.checksums.first?.algorithm,
+                format: self.metadata.clusterFormat
+            ),
             borrows: assembly.borrows,
             ifOpenAt: plan.manifestChange,
             for: Reference(owner: reference.owner, ceiling: reference.ceiling)

@@ -20,7 +20,7 @@ extension Membership {
     ///
     /// Until `contentTimeout` every chunk has to be on all of its primary replicas. After that as
     /// many copies as a write needs are enough, and chunks that no responding node has are
-    /// reported.
+    /// reported; with automatic membership the change waits for them.
     ///
     /// - Returns: whether the stable layout may follow.
     func migrateContent(to joint: Layout, _ progress: ContentProgress) async -> Bool {
@@ -48,7 +48,8 @@ extension Membership {
         // The chunks of a replaced part are freed, and only the rows of the parts show that.
         let needsRows = pass.isTruncated || pass.underReplicated.contains { $0.chunk.part > 0 }
         progress.underReplicated = needsRows ? nil : pass.underReplicated
-        guard pass.isOverdue ? pass.scarce == 0 : pass.underReplicated.isEmpty else {
+        let mayGiveUp = pass.lost.isEmpty || !self.settings.isAutomatic
+        guard pass.isOverdue ? pass.scarce == 0 && mayGiveUp : pass.underReplicated.isEmpty else {
             self.log.recordObstacle(joint, up: pass.up, missing: pass.underReplicated.count)
             return false
         }
@@ -139,7 +140,7 @@ extension Membership {
             for part in bodies.compactMap({ try? PartRecord(decoding: $0) }) {
                 guard await self.migrateChunks(of: part, &pass) else { return false }
             }
-        case .object, .upload, .bucket, .layout, .accessKeys, .quotas: break
+        case .object, .upload, .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts: break
         }
         return true
     }

@@ -139,7 +139,8 @@ package struct Listing: Sendable {
         case .upload(_, let key, let upload): UploadRowName.name(key.bytes, upload)
         case .bucket(let name): Array(name.text.utf8)
         case .part(_, let key, _, let number): number.encoded + key.bytes
-        case .manifest, .layout, .accessKeys, .quotas: preconditionFailure("A listing of \(key)")
+        case .manifest, .layout, .accessKeys, .quotas, .jobs, .signOuts:
+            preconditionFailure("A listing of \(key)")
         }
     }
 

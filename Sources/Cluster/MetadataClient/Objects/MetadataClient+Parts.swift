@@ -6,7 +6,7 @@ package import StoreModel
 extension MetadataClient {
     /// Visits all parts of an upload in order, as a majority of their replicas has them.
     ///
-    /// One page is in memory at a time: all parts together can take 400 MB.
+    /// One page is in memory at a time: all parts together can take many megabytes.
     ///
     /// - Parameters:
     ///   - upload: The upload, open or not.

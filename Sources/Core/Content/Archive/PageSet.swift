@@ -66,13 +66,22 @@ package struct PageSet: Sendable {
 
     /// The versions that a listing shows after `marker`, or from the newest on; at most `limit`.
     ///
-    /// If the marker is deleted, newer versions may be repeated; none is omitted.
-    package mutating func versions(of record: ObjectRecord, after marker: VersionName?, limit: Int)
+    /// If the marker's version is deleted, its time is the position.
+    package mutating func versions(
+        of record: ObjectRecord,
+        after marker: VersionMarker?,
+        limit: Int
+    )
         -> [Version]
     {
         assert(limit > 0, "A listing makes progress.")
         guard let root = record.archive else {
-            let start = record.versions.firstIndex { $0.name == marker }.map { $0 + 1 } ?? 0
+            let start =
+                marker.map { marker in
+                    record.versions.firstIndex(where: marker.names).map { $0 + 1 }
+                        ?? record.versions.firstIndex { $0.modified < marker.time }
+                        ?? record.versions.count
+                } ?? 0
             return Array(record.versions[start...].prefix(limit))
         }
         let end = marker.map { self.position(of: $0, in: record, root) } ?? .max
@@ -82,23 +91,24 @@ package struct PageSet: Sendable {
 
     /// A number above those of all versions that are older than this one.
     private mutating func position(
-        of name: VersionName,
+        of marker: VersionMarker,
         in record: ObjectRecord,
         _ root: ArchiveRoot
     ) -> UInt64 {
         var unmasked = record
         unmasked.archive?.masks = SequenceSet()
-        if let version = self.version(name, of: unmasked) { return version.sequence }
-        guard case .id(let id) = name else { return .max }
-        let latest = root.latestCommit(of: id)
-        func mayBeOlder(_ version: Version) -> Bool { version.modified.milliseconds <= latest }
+        if let version = self.version(marker.name, of: unmasked), marker.names(version) {
+            return version.sequence
+        }
+        let latest = marker.time.milliseconds
+        func isOlder(_ version: Version) -> Bool { version.modified < marker.time }
         let archived = self.search(
             root,
             limit: 1,
             entering: { $0.times.lowerBound <= latest },
-            selecting: mayBeOlder
+            selecting: isOlder
         )
-        return (record.versions.filter(mayBeOlder) + archived).map { $0.sequence + 1 }.max() ?? 0
+        return (record.versions.filter(isOlder) + archived).map { $0.sequence + 1 }.max() ?? 0
     }
 
     /// Depth-first search for archived versions without a mask.

@@ -10,6 +10,8 @@ package struct ArchiveRoot: Hashable, Sendable, BinaryRecord {
     /// The time of the key when it got its first page, in milliseconds since 1970.
     private let created: UInt64
     /// Longest time since then from the id of a version to its commit, in milliseconds.
+    ///
+    /// Only release 0.2.0 reads this and `created`: it continues listings by them.
     private var delay: UInt64 = 0
     /// Newest first; 1 to ``Limit/recordPages`` in a stored record.
     package var pages: [PageReference] = []
@@ -60,12 +62,5 @@ package struct ArchiveRoot: Hashable, Sendable, BinaryRecord {
         self.last += 1
         assert(self.last > self.highestArchived, "A new version is in no page.")
         return self.last
-    }
-
-    /// The latest time at which a version can have been committed, in milliseconds.
-    ///
-    /// Versions whose ids have a later time are newer, whatever the clocks show.
-    package func latestCommit(of id: VersionID) -> UInt64 {
-        max(id.milliseconds + self.delay, self.created)
     }
 }

@@ -7,7 +7,7 @@
 package struct ClusterFormat: Hashable, Comparable, Sendable, BinaryRecord {
     /// The format of release 0.2.0; lower numbers were those of development builds.
     package static let first = ClusterFormat(6)
-    /// The format of release 0.3.0, which adds blocks in zstd.
+    /// The format of release 0.3.0, which adds blocks in zstd, jobs, and longer lists of runs.
     package static let second = ClusterFormat(7)
     /// The newest format that this release reads.
     package static let newest = second
@@ -21,6 +21,12 @@ package struct ClusterFormat: Hashable, Comparable, Sendable, BinaryRecord {
     }
 
     package func encode(into writer: inout ByteWriter) { writer.write(self.number) }
+
+    /// The runs of one manifest that all members read: ``Limit/segmentRuns`` at most.
+    package var segmentRuns: Int { self < .second ? 30_000 : Limit.segmentRuns }
+
+    /// The runs of one part that all members read: ``Limit/partRuns`` at most.
+    package var partRuns: Int { self < .second ? 1_024 : Limit.partRuns }
 
     package static func < (left: Self, right: Self) -> Bool { left.number < right.number }
 }

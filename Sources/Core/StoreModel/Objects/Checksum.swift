@@ -50,3 +50,15 @@ package struct Checksum: Hashable, Sendable, BinaryRecord {
         writer.write(self.parts)
     }
 }
+
+extension [Checksum] {
+    /// The checksum of the whole content by an algorithm; nil if there is none.
+    package subscript(ofContent algorithm: Checksum.Algorithm) -> Checksum? {
+        self.first { $0.algorithm == algorithm && $0.parts == 0 }
+    }
+
+    /// The checksums that a version stores: release 0.2.0 would show all, so it gets one.
+    package func stored(under format: ClusterFormat) -> [Checksum] {
+        self.count > 1 && format < .second ? [self[0]] : self
+    }
+}

@@ -65,13 +65,14 @@ package struct Version: Hashable, Sendable, BinaryRecord {
     package var storageClass: StorageClass
     package var modified: HybridTime
     package var metadata: ObjectMetadata
+    /// The checksum that clients see, and after it the CRC64NVME of the content if that is another.
     package var checksums: [Checksum]
     package var content: VersionContent
     /// The multipart upload that created the version.
     ///
     /// So the completion of an upload can be repeated while its object exists.
     package var upload: UploadID?
-    /// The sizes of its parts; empty if it was written at once or copied, or has too many sizes.
+    /// The sizes of its parts; empty if it was written at once, or has too many sizes.
     package var parts: [PartRun]
     /// At most ``Limit/objectTags``.
     package var tags: [Tag]
@@ -192,6 +193,24 @@ package struct Version: Hashable, Sendable, BinaryRecord {
         writer.writeList(self.parts) { $1.encode(into: &$0) }
         writer.writeList(self.tags) { $1.encode(into: &$0) }
         self.access.encode(into: &writer)
+    }
+
+    /// The checksum that clients see; empty if there is none.
+    package var shownChecksums: [Checksum] {
+        self.checksums.count > 1 ? [self.checksums[0]] : self.checksums
+    }
+
+    /// Whether the ETag is that of an object of parts, which ends with their number.
+    package var isMultipart: Bool { self.etag.utf8.contains(0x2D) }
+
+    /// The version without its content and sequence number, for comparisons.
+    ///
+    /// The content of a version id never changes, but its tags and grants do.
+    package var comparable: Version {
+        var version = self
+        version.content = .inline([])
+        version.sequence = 0
+        return version
     }
 
     /// The version in a listing: without content, tags and grants.

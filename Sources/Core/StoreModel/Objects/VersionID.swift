@@ -1,8 +1,10 @@
 /// The id of an object version, drawn by the operation that creates it and never reused.
 ///
-///     milliseconds since 1970 (48 bits) | 16 bits of zero | 64 random bits
+///     milliseconds since 1970 (48 bits) | microseconds (16 bits) | 64 random bits
 ///
-/// The time selects the archive pages that may have the version (rule V13).
+/// The time selects the archive pages that may have the version (rule V13), and is the position in
+/// a listing of a version that is deleted. A job's copy has a mark instead of the random bits
+/// (docs/protocol/jobs.md).
 package struct VersionID: Hashable, Sendable, BinaryRecord, CustomStringConvertible {
     package let high: UInt64
     package let low: UInt64
@@ -13,11 +15,16 @@ package struct VersionID: Hashable, Sendable, BinaryRecord, CustomStringConverti
     }
 
     package init(at time: HybridTime, random: UInt64) {
-        self.init(high: time.milliseconds << 16, low: random)
+        self.init(high: time.milliseconds << 16 | time.microseconds % 1_000, low: random)
     }
 
     /// When the id was drawn, in milliseconds since 1970.
     package var milliseconds: UInt64 { self.high >> 16 }
+
+    /// When the id was drawn; release 0.2.0 has left the microseconds out.
+    package var time: HybridTime {
+        HybridTime(microseconds: self.milliseconds * 1_000 + min(999, self.high & 0xFFFF))
+    }
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         self.high = try reader.read()

@@ -8,6 +8,10 @@ package enum WriteCondition: Hashable, Sendable {
     case matches(etag: String)
     /// The conditions of a deletion.
     case expects(ExpectedVersion)
+    /// The version or delete marker equals this one in every field; nil if there must be none.
+    ///
+    /// Jobs use it, under ``ClusterFormat/second`` only. The version is ``Version/comparable``.
+    indirect case unchanged(Version?)
 }
 
 /// The expected state of the version that a deletion removes or hides.
@@ -42,16 +46,22 @@ package struct ExpectedVersion: Hashable, Sendable {
 }
 
 extension WriteCondition {
-    /// The refusal of a write if `current` is the current version; nil if the condition holds.
+    /// The refusal of a write that follows, removes or hides `version`; nil if the condition holds.
     ///
-    /// Behind a delete marker `current` is nil.
-    package func refusal(on current: Version?) -> WriteRefusal? {
-        self.refusal(onETag: current?.etag, size: current?.size, modified: current?.modified)
+    /// A delete marker counts as no object, except for ``unchanged(_:)``.
+    package func refusal(on version: Version?) -> WriteRefusal? {
+        if case .unchanged(let expected) = self {
+            return version?.comparable == expected ? nil : .preconditionFailed
+        }
+        guard let version, !version.isMarker else {
+            return self.refusal(onETag: nil, size: nil, modified: nil)
+        }
+        return self.refusal(onETag: version.etag, size: version.size, modified: version.modified)
     }
 
     /// The refusal of a write, given the current version's fields; nil if the condition holds.
     ///
-    /// All three fields are nil if there is no current version.
+    /// All three fields are nil if there is none. They never show that a version is unchanged.
     package func refusal(
         onETag current: String?,
         size: UInt64?,
@@ -59,6 +69,7 @@ extension WriteCondition {
     ) -> WriteRefusal? {
         switch self {
         case .none: return nil
+        case .unchanged: return .preconditionFailed
         case .absent: return current == nil ? nil : .preconditionFailed
         case .matches(let etag):
             guard let current else { return .targetMissing }

@@ -11,6 +11,8 @@
 ///     layout   0x50
 ///     access keys 0x60
 ///     quotas   0x61
+///     jobs     0x62
+///     sign-outs 0x63
 package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomStringConvertible {
     case object(BucketID, ObjectKey)
     /// A multipart upload: in the partition of its object, on the same replicas.
@@ -24,6 +26,10 @@ package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
     case accessKeys
     /// The quotas of all buckets and users, in one value.
     case quotas
+    /// All jobs, in one value.
+    case jobs
+    /// The sessions of the console that have ended early, in one value.
+    case signOuts
 
     /// First byte of an object's binary form.
     private static let objectTag: UInt8 = 0x10
@@ -60,6 +66,10 @@ package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
             writer.write(UInt8(0x60))
         case .quotas:
             writer.write(UInt8(0x61))
+        case .jobs:
+            writer.write(UInt8(0x62))
+        case .signOuts:
+            writer.write(UInt8(0x63))
         }
         assert(writer.bytes.count <= Self.longestRow, "The key of a row is bounded.")
         return writer.bytes
@@ -100,6 +110,10 @@ package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
             self = .accessKeys
         case 0x61:
             self = .quotas
+        case 0x62:
+            self = .jobs
+        case 0x63:
+            self = .signOuts
         case let tag:
             throw .unknownTag(tag)
         }
@@ -157,7 +171,7 @@ package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
         case .upload(let bucket, let key, _), .part(let bucket, let key, _, _):
             return RegisterKey.object(bucket, key).partition
         case .manifest(let manifest): return manifest.partition
-        case .bucket, .layout, .accessKeys, .quotas: return .system
+        case .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts: return .system
         }
     }
 
@@ -174,7 +188,7 @@ package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
     package var bucket: BucketID? {
         switch self {
         case .object(let bucket, _), .upload(let bucket, _, _), .part(let bucket, _, _, _): bucket
-        case .manifest, .bucket, .layout, .accessKeys, .quotas: nil
+        case .manifest, .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts: nil
         }
     }
 
@@ -195,6 +209,8 @@ package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
         case .layout: "layout"
         case .accessKeys: "access keys"
         case .quotas: "quotas"
+        case .jobs: "jobs"
+        case .signOuts: "sign-outs"
         }
     }
 }

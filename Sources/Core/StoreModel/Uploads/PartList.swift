@@ -5,6 +5,8 @@
 ///
 ///     count u32 | algorithm u8 (0: no checksums) | bytes of a checksum u8 | each entry:
 ///     number u16 | size u64 | ETag (16 bytes) | checksum
+///
+/// If 128 is added to the algorithm, the last 8 bytes of each checksum are the part's CRC64NVME.
 package struct PartList: Hashable, Sendable, BinaryRecord {
     package struct Part: Hashable, Sendable {
         package let number: PartNumber
@@ -15,11 +17,21 @@ package struct PartList: Hashable, Sendable, BinaryRecord {
         /// Over the bytes of the part.
         package let checksum: Checksum?
 
-        package init(number: PartNumber, size: UInt64, etag: String, checksum: Checksum?) {
+        /// Over the bytes of the part, if ``checksum`` is by another algorithm.
+        package let crc64: Checksum?
+
+        package init(
+            number: PartNumber,
+            size: UInt64,
+            etag: String,
+            checksum: Checksum?,
+            crc64: Checksum? = nil
+        ) {
             self.number = number
             self.size = size
             self.etag = etag
             self.checksum = checksum
+            self.crc64 = crc64
         }
     }
 
@@ -28,8 +40,10 @@ package struct PartList: Hashable, Sendable, BinaryRecord {
     private static let sizeStart = PartNumber.byteCount
     private static let etagStart = sizeStart + 8
     private static let checksumStart = etagStart + 16
-    /// Longest checksum, in bytes.
-    private static let checksumBytesMax = 64
+    /// Longest checksum together with a CRC64NVME, in bytes.
+    private static let checksumBytesMax = 64 + 8
+    /// The bit of the algorithm's number that says that each part has a CRC64NVME, too.
+    private static let crc64Flag: UInt8 = 128
 
     /// The checksum algorithm's number, which this release may not know; 0 without checksums.
     private let algorithm: UInt8
@@ -53,8 +67,11 @@ package struct PartList: Hashable, Sendable, BinaryRecord {
                 && $0.checksum?.value.count == first?.value.count
         }
         let checksum = isChecked && first?.value.isEmpty == false ? first : nil
-        self.algorithm = checksum?.algorithm.rawValue ?? 0
-        self.checksumBytes = checksum?.value.count ?? 0
+        let hasCRC64 =
+            checksum != nil && checksum?.algorithm != .crc64nvme
+            && parts.allSatisfy { $0.crc64?.value.count == 8 }
+        self.algorithm = (checksum?.algorithm.rawValue ?? 0) | (hasCRC64 ? Self.crc64Flag : 0)
+        self.checksumBytes = (checksum?.value.count ?? 0) + (hasCRC64 ? 8 : 0)
         var writer = ByteWriter(reserving: parts.count * (Self.checksumStart + self.checksumBytes))
         for part in parts {
             guard let etag = Hexadecimal.bytes(part.etag), etag.count == 16 else { return nil }
@@ -62,6 +79,7 @@ package struct PartList: Hashable, Sendable, BinaryRecord {
             writer.write(part.size)
             writer.writeRaw(etag)
             if checksum != nil { writer.writeRaw(part.checksum?.value ?? []) }
+            if hasCRC64 { writer.writeRaw(part.crc64?.value ?? []) }
         }
         self.bytes = writer.bytes
     }
@@ -72,7 +90,8 @@ package struct PartList: Hashable, Sendable, BinaryRecord {
         guard count <= Limit.parts else { throw .tooMany(count: count, limit: Limit.parts) }
         self.algorithm = try reader.read()
         self.checksumBytes = Int(try reader.read(UInt8.self))
-        guard self.checksumBytes <= Self.checksumBytesMax,
+        let crc64Bytes = self.algorithm & Self.crc64Flag == 0 ? 0 : 8
+        guard (crc64Bytes...Self.checksumBytesMax - 8 + crc64Bytes).contains(self.checksumBytes),
             (self.algorithm == 0) == (self.checksumBytes == 0)
         else { throw .invalid("checksums of parts") }
         self.bytes = try reader.readRaw(count * (Self.checksumStart + self.checksumBytes))
@@ -115,15 +134,21 @@ package struct PartList: Hashable, Sendable, BinaryRecord {
         guard let number = PartNumber(Int(self.number(at: index))) else {
             preconditionFailure("Part numbers were valid when they were decoded.")
         }
-        let checksum = Checksum.Algorithm(rawValue: self.algorithm).map {
-            let value = self.field(at: index, Self.checksumStart, bytes: self.checksumBytes)
-            return Checksum(algorithm: $0, value: Array(value))
+        var value = self.field(at: index, Self.checksumStart, bytes: self.checksumBytes)
+        var crc64: Checksum?
+        if self.algorithm & Self.crc64Flag != 0 {
+            crc64 = Checksum(algorithm: .crc64nvme, value: Array(value.suffix(8)))
+            value = value.dropLast(8)
+        }
+        let checksum = Checksum.Algorithm(rawValue: self.algorithm & ~Self.crc64Flag).map {
+            Checksum(algorithm: $0, value: Array(value))
         }
         return Part(
             number: number,
             size: self.size(at: index),
             etag: Hexadecimal.text(Array(self.field(at: index, Self.etagStart, bytes: 16))),
-            checksum: checksum
+            checksum: checksum,
+            crc64: crc64
         )
     }
 
@@ -163,6 +188,21 @@ package struct PartList: Hashable, Sendable, BinaryRecord {
         precondition((0..<self.count).contains(index), "The index is valid.")
         let start = (0..<index).reduce(UInt64(0)) { $0 + self.size(at: $1) }
         return start..<start + self.size(at: index)
+    }
+
+    /// The indices of the consecutive parts that are exactly a range of the object; nil if the
+    /// range is empty, or cuts a part.
+    ///
+    /// - Complexity: O(``count``).
+    package func indices(equalTo range: Range<UInt64>) -> ClosedRange<Int>? {
+        var start: UInt64 = 0
+        var first: Int?
+        for index in 0..<self.count where start < range.upperBound {
+            if start == range.lowerBound { first = index }
+            start += self.size(at: index)
+            if start == range.upperBound { return first.map { $0...index } }
+        }
+        return nil
     }
 
     private var entryBytes: Int { Self.checksumStart + self.checksumBytes }

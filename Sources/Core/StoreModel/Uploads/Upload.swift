@@ -25,7 +25,8 @@ package struct ChecksumKind: Hashable, Sendable, BinaryRecord {
 /// A multipart upload, in a register of its own (``UploadRecord``) or in its object's record.
 ///
 ///     upload id | manifest id | ceiling ballot | storage class u8 | initiated u64
-///     | flags u8 | checksum kind, if bit 0 | idempotency key, if bit 1 | metadata
+///     | flags u8 | checksum kind, if bit 0 | idempotency key, if bit 1
+///     | version id?, if bit 2 | metadata
 ///     | tags: u32 count, each | access list
 ///
 /// Its manifest is open, too, and owns the chunks of all parts until the upload is completed or
@@ -47,6 +48,22 @@ package struct Upload: Hashable, Sendable, BinaryRecord {
     package let access: AccessList
     /// Names the request that has opened it.
     package let idempotencyKey: IdempotencyKey?
+    /// The key's current version when the upload was opened, or that it had none.
+    ///
+    /// A conditional completion is refused if that has changed. Unknown before
+    /// ``ClusterFormat/second``.
+    package var base = Base.unknown
+
+    package enum Base: Hashable, Sendable {
+        case unknown
+        /// The id of the current version; nil if the key had no object.
+        case version(VersionID?)
+
+        /// Whether the key has another current version by now.
+        package func isOutdated(by record: ObjectRecord) -> Bool {
+            self != .unknown && self != .version(record.current?.id)
+        }
+    }
 
     package init(
         id: UploadID,
@@ -79,9 +96,10 @@ package struct Upload: Hashable, Sendable, BinaryRecord {
         self.storageClass = try StorageClass(from: &reader)
         self.initiated = try HybridTime(from: &reader)
         let flags: UInt8 = try reader.read()
-        guard flags < 4 else { throw .unknownTag(flags) }
+        guard flags < 8 else { throw .unknownTag(flags) }
         self.checksum = flags & 1 != 0 ? try ChecksumKind(from: &reader) : nil
         self.idempotencyKey = flags & 2 != 0 ? try IdempotencyKey(from: &reader) : nil
+        if flags & 4 != 0 { self.base = .version(try reader.readOptional(VersionID.init(from:))) }
         self.metadata = try ObjectMetadata(from: &reader)
         self.tags = try reader.readList(limit: Limit.objectTags, Tag.init(from:))
         self.access = try AccessList(from: &reader)
@@ -95,9 +113,12 @@ package struct Upload: Hashable, Sendable, BinaryRecord {
         self.storageClass.encode(into: &writer)
         self.initiated.encode(into: &writer)
         let hasChecksum: UInt8 = self.checksum == nil ? 0 : 1
-        writer.write(self.idempotencyKey == nil ? hasChecksum : hasChecksum | 2)
+        writer.write(
+            hasChecksum | (self.idempotencyKey == nil ? 0 : 2) | (self.base == .unknown ? 0 : 4)
+        )
         self.checksum?.encode(into: &writer)
         self.idempotencyKey?.encode(into: &writer)
+        if case .version(let id) = self.base { writer.writeOptional(id) { $1.encode(into: &$0) } }
         self.metadata.encode(into: &writer)
         writer.writeList(self.tags) { $1.encode(into: &$0) }
         self.access.encode(into: &writer)

@@ -79,6 +79,8 @@ extension AdminError {
         switch error.code {
         case .bucketNotFound:
             self.init(.unknown, "no such bucket (list all with: triolet bucket list)")
+        case .objectNotFound, .versionNotFound, .versionIsMarker:
+            self.init(.unknown, "no such object or version")
         case .bucketAlreadyOwned: self.init(.conflict, "the bucket already exists")
         case .bucketNotEmpty:
             self.init(

@@ -9,15 +9,15 @@ package struct EmptyBody: Codable, Sendable {
     package init() {}
 }
 
-/// An operation of the admin API, declared once: the server answers it, commands call it, and a
-/// test compares docs/reference/admin-api.md with it.
+/// An operation of the admin API, declared once: the server answers it, commands call it, the
+/// OpenAPI document describes it, and a test compares docs/reference/admin-api.md with it.
 ///
 /// `Body` and `Response` travel as JSON. Recipe: CONTRIBUTING.md, "An admin endpoint".
 package struct Endpoint<Body: Codable & Sendable, Response: Codable & Sendable>: AnyEndpoint {
     /// One request, as its handler sees it.
     package struct Call: Sendable {
         let body: Body
-        /// The segments of the path that match a `*`, in order.
+        /// The segments of the path that match a `{name}`, in order.
         let names: [String]
         /// Subscripts give the parameters of the query.
         let query: RequestTarget
@@ -28,38 +28,43 @@ package struct Endpoint<Body: Codable & Sendable, Response: Codable & Sendable>:
     package let method: HTTPMethod
     package let path: String
     package let access: AdminRoute.Access
-    private let status: HTTPResponseStatus
+    private let description: OperationDescription
     private let handler: @Sendable (Administrator, inout Call) async throws -> Response
 
-    /// `status` is that of a success; a response without a body has 204.
+    /// The first status of `description` is that of a success, unless the handler sets another;
+    /// a response without a body has 204.
     ///
     /// The handler throws ``AdminError`` or `ClusterError`; any other error gives 500.
     init(
         _ method: HTTPMethod,
         _ path: String,
         access: AdminRoute.Access,
-        status: HTTPResponseStatus = .ok,
+        _ description: OperationDescription,
         handler: @escaping @Sendable (Administrator, inout Call) async throws -> Response
     ) {
         self.method = method
         self.path = path
         self.access = access
-        self.status = status
+        var description = description
+        description.request = Body.self == EmptyBody.self ? nil : Body.self
+        description.response = Response.self == EmptyBody.self ? nil : Response.self
+        self.description = description
         self.handler = handler
     }
 
-    /// The path with a percent-encoded name in the place of each `*`.
+    /// The path with a percent-encoded name in the place of each `{name}`.
     package func target(of names: [String]) -> String {
-        let parts = self.path.split(separator: "*", omittingEmptySubsequences: false)
+        let parts = self.path.split(separator: /\{\w+\}/, omittingEmptySubsequences: false)
         precondition(
             parts.count == names.count + 1,
-            "A call has one name for each `*` of the path."
+            "A call has one name for each `{name}` of the path."
         )
         return zip(parts, names + [""]).map { $0 + PercentEncoding.encode($1.utf8) }.joined()
     }
 
     package func route(to administrator: Administrator) -> AdminRoute {
-        AdminRoute(self.method, self.path, access: self.access) { request in
+        AdminRoute(self.method, self.path, access: self.access, description: self.description) {
+            request in
             let body =
                 if let none = EmptyBody() as? Body { none } else {
                     try await request.decode(Body.self)
@@ -68,7 +73,7 @@ package struct Endpoint<Body: Codable & Sendable, Response: Codable & Sendable>:
                 body: body,
                 names: request.parameters,
                 query: request.target,
-                status: self.status
+                status: self.description.statuses[0]
             )
             let response: Response
             do { response = try await self.handler(administrator, &call) } catch let error
@@ -88,7 +93,7 @@ package struct Endpoint<Body: Codable & Sendable, Response: Codable & Sendable>:
 /// An ``Endpoint`` without the types of its bodies.
 package protocol AnyEndpoint: Sendable {
     var method: HTTPMethod { get }
-    /// The path, with a `*` for each segment that is a name.
+    /// The path, with a `{name}` for each segment that is a name.
     var path: String { get }
     var access: AdminRoute.Access { get }
 

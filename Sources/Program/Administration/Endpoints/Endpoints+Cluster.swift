@@ -10,11 +10,12 @@ import StorageNode
 extension Endpoints {
     static let ofCluster: [any AnyEndpoint] = [
         Self.cluster, Self.nodes, Self.status, Self.layout, Self.planLayout, Self.changeLayout,
-        Self.rotateSecret,
+        Self.rotateSecret, Self.traffic, Self.claimStop,
     ]
 
     package static let cluster = Endpoint<EmptyBody, ClusterSummary>(
-        .GET, "/v1/cluster", access: .localReads
+        .GET, "/v1/cluster", access: .localReads,
+        .init("getCluster", "Get the version and the readiness of this node.")
     ) { admin, _ in
         ClusterSummary(
             version: ProductVersion.text,
@@ -26,29 +27,48 @@ extension Endpoints {
     }
 
     package static let nodes = Endpoint<EmptyBody, NodeList>(
-        .GET, "/v1/nodes", access: .localReads
+        .GET, "/v1/nodes", access: .localReads,
+        .init("listNodes", "List the nodes of the layout.")
     ) { admin, _ in NodeList(nodes: await admin.local.nodes()) }
 
     package static let status = Endpoint<EmptyBody, StatusReport>(
-        .GET, "/v1/status", access: .localReads
+        .GET, "/v1/status", access: .localReads,
+        .init("getStatus", "Get the health of the cluster, with warnings and their cures.")
     ) { admin, _ in await admin.cluster.status() }
 
+    static let traffic = Endpoint<EmptyBody, TrafficReport>(
+        .GET, "/v1/traffic", access: .localReads,
+        .init("getTraffic", "Get the S3 requests of all nodes in the last 15 minutes.")
+    ) { admin, _ in await admin.cluster.traffic() }
+
     package static let layout = Endpoint<EmptyBody, LayoutReport>(
-        .GET, "/v1/layout", access: .localReads
+        .GET, "/v1/layout", access: .localReads,
+        .init("getLayout", "Get the nodes, waiting ones too, and the replicas of each partition.")
     ) { admin, _ in await admin.local.layout() }
 
     package static let planLayout = Endpoint<LayoutChangeRequest, PlanReport>(
-        .POST, "/v1/layout/plan", access: .localReads
+        .POST, "/v1/layout/plan", access: .localReads,
+        .init("planLayoutChange", "Compute what a layout change would move; change nothing.")
     ) { admin, call in try await admin.cluster.plan(call.body) }
 
     package static let changeLayout = Endpoint<LayoutChangeRequest, LayoutReport>(
-        .POST, "/v1/layout/change", access: .localReads
+        .POST, "/v1/layout/change", access: .localReads,
+        .init(
+            "changeLayout", "Add, remove, replace, change or forget one node.",
+            statuses: [.ok, .accepted]
+        )
     ) { admin, call in
         if try await !admin.local.change(call.body) { call.status = .accepted }
         return await admin.local.layout()
     }
 
+    package static let claimStop = Endpoint<StopRequest, StopReport>(
+        .POST, "/v1/stop-claim", access: .localReads,
+        .init("claimStop", "Ask whether this node may stop; if so, the others wait for it.")
+    ) { admin, call in await admin.cluster.claimStop(call.body) }
+
     package static let rotateSecret = Endpoint<RotationRequest, RotationReport>(
-        .POST, "/v1/secrets/rotate", access: .token
+        .POST, "/v1/secrets/rotate", access: .token,
+        .init("rotateSecret", "Make all nodes read the files of a secret again.")
     ) { admin, call in try await admin.cluster.rotate(call.body) }
 }

@@ -14,11 +14,13 @@ extension Endpoints {
         }
 
     package static let copies = Endpoint<EmptyBody, CopiesReport>(
-        .GET, "/v1/copies", access: .localReads
+        .GET, "/v1/copies", access: .localReads,
+        .init("listCopies", "List the present and recent copies of this node.")
     ) { admin, _ in await admin.local.copies() }
 
     package static let copy = Endpoint<EmptyBody, CopiesReport.Copy>(
-        .GET, "/v1/copies/*", access: .localReads
+        .GET, "/v1/copies/{id}", access: .localReads,
+        .init("getCopy", "Get one copy of this node.")
     ) { admin, call in
         let id = call.names[0]
         let found = await admin.local.copies().copies(id)
@@ -34,29 +36,35 @@ extension Endpoints {
     }
 
     package static let copiesOfNode = Endpoint<EmptyBody, CopiesReport>(
-        .GET, "/v1/nodes/*/copies", access: .localReads
+        .GET, "/v1/nodes/{node}/copies", access: .localReads,
+        .init("listCopiesOfNode", "List the present and recent copies of a member.")
     ) { admin, call in try await admin.cluster.copies(of: call.names[0]) }
 
     package static let repairs = Endpoint<EmptyBody, RepairReport>(
-        .GET, "/v1/repairs", access: .localReads
+        .GET, "/v1/repairs", access: .localReads,
+        .init("getRepairs", "Get the progress of repair and scrub on this node.")
     ) { admin, _ in await admin.local.repairs() }
 
     package static let repair = Endpoint<EmptyBody, RepairReport.Repair>(
-        .GET, "/v1/repairs/repair", access: .localReads
+        .GET, "/v1/repairs/repair", access: .localReads,
+        .init("getRepair", "Get the progress of repair on this node.")
     ) { admin, _ in await admin.local.repairs().repair }
 
     package static let scrub = Endpoint<EmptyBody, RepairReport.Scrub>(
-        .GET, "/v1/repairs/scrub", access: .localReads
+        .GET, "/v1/repairs/scrub", access: .localReads,
+        .init("getScrub", "Get the progress of scrub on this node.")
     ) { admin, _ in await admin.local.repairs().scrub }
 
     package static let repairsOfNode = Endpoint<EmptyBody, RepairReport>(
-        .GET, "/v1/nodes/*/repairs", access: .localReads
+        .GET, "/v1/nodes/{node}/repairs", access: .localReads,
+        .init("getRepairsOfNode", "Get the progress of repair and scrub on a member.")
     ) { admin, call in try await admin.cluster.repairs(of: call.names[0], starting: nil) }
 
     static func start(_ work: RepairWork) -> Endpoint<EmptyBody, RepairReport> {
-        Endpoint(.POST, "/v1/repairs/\(work.rawValue)", access: .localReads, status: .accepted) {
-            admin,
-            _ in
+        Endpoint(
+            .POST, "/v1/repairs/\(work.rawValue)", access: .localReads,
+            .init("\(work)", "Start a \(work) on this node.", statuses: [.accepted])
+        ) { admin, _ in
             await admin.local.start(work)
             return await admin.local.repairs()
         }
@@ -65,9 +73,9 @@ extension Endpoints {
     package static func startOnNode(_ work: RepairWork) -> Endpoint<EmptyBody, RepairReport> {
         Endpoint(
             .POST,
-            "/v1/nodes/*/repairs/\(work.rawValue)",
+            "/v1/nodes/{node}/repairs/\(work.rawValue)",
             access: .localReads,
-            status: .accepted
+            .init("\(work)Node", "Start a \(work) on a member.", statuses: [.accepted])
         ) { admin, call in
             try await admin.cluster.repairs(of: call.names[0], starting: work)
         }

@@ -19,9 +19,12 @@ struct WorkerList: CommandReport {
 
     static let command = (name: "workers", abstract: "Show the background jobs of a node.")
 
-    static let endpoint = Endpoint<EmptyBody, Self>(.GET, "/v1/workers", access: .localReads) {
-        admin,
-        _ in
+    static let endpoint = Endpoint<EmptyBody, Self>(
+        .GET,
+        "/v1/workers",
+        access: .localReads,
+        .init("listWorkers", Self.command.abstract)
+    ) { admin, _ in
         Self(
             workers: admin.local.clusterNode.runner.statuses.map {
                 Job(

@@ -20,6 +20,7 @@ final class NodeMonitor: Sendable {
 
     let admin: NodeAdmin
     let secrets: [RotatingSecret]
+    let traffic: TrafficHistory
     private let certificateExpiry: @Sendable () -> Date?
     private let started = ContinuousClock.now
     private let trends = Mutex(Trends())
@@ -29,10 +30,12 @@ final class NodeMonitor: Sendable {
     init(
         _ admin: NodeAdmin,
         secrets: [RotatingSecret],
+        traffic: TrafficHistory,
         certificateExpiry: @escaping @Sendable () -> Date?
     ) {
         self.admin = admin
         self.secrets = secrets
+        self.traffic = traffic
         self.certificateExpiry = certificateExpiry
     }
 

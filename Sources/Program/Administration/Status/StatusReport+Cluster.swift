@@ -71,7 +71,9 @@ extension StatusReport {
     private func warnings(of node: Node, now: Double) -> [Warning] {
         let name = node.layout.name
         guard node.layout.up else {
-            var cure = "systemctl start triolet, on \(name)"
+            var cure =
+                Kubernetes.isPresent
+                ? "kubectl describe pod \(name)" : "systemctl start triolet, on \(name)"
             // A layout change needs a quorum.
             if self.tolerance.nodes >= 0 {
                 cure += "; if it is lost: triolet layout replace \(name)"
@@ -84,7 +86,10 @@ extension StatusReport {
             warnings.append(Warning("\(name) \(text)", cure: cure))
         }
         if let reason = status.notReady {
-            add("is not ready: \(reason)", "journalctl -u triolet, on \(name)")
+            add(
+                "is not ready: \(reason)",
+                Kubernetes.isPresent ? "kubectl logs \(name)" : "journalctl -u triolet, on \(name)"
+            )
         }
         let space = "delete objects and wait a minute, or add a node: triolet layout add"
         if status.freeBytes < UInt64(Limit.chunkBytes) * 2 {
@@ -148,8 +153,11 @@ extension StatusReport {
             warnings.append(
                 Warning(
                     "the previous \(kind) secret is still valid",
-                    cure: "once it is unused, delete the file .previous beside the secret's file"
-                        + " on all nodes, then: triolet secret rotate \(kind)"
+                    cure: Kubernetes.isPresent
+                        ? "once it is unused, empty the value auth.previous… with helm upgrade, or"
+                            + " delete the key that ends in .previous from your own Secret"
+                        : "once it is unused, delete the file .previous beside the secret's file"
+                            + " on all nodes, then: triolet secret rotate \(kind)"
                 )
             )
         }

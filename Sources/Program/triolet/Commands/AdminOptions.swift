@@ -37,7 +37,7 @@ struct NodeSelection: ParsableArguments, AdminOptions {
     var tokenFile: String? { self.port.tokenFile }
     var json: Bool { self.port.json }
 
-    /// Calls an endpoint for each selected node, whose name is the `*` of the path.
+    /// Calls an endpoint for each selected node, whose name is the `{name}` of the path.
     ///
     /// A node that does not respond is reported on standard error, unless it is the only one.
     ///
@@ -68,7 +68,7 @@ struct NodeSelection: ParsableArguments, AdminOptions {
 }
 
 extension AdminOptions {
-    /// Calls an endpoint that takes no body; `names` replace the `*` of its path.
+    /// Calls an endpoint that takes no body; `names` replace the `{name}` of its path.
     func call<Response>(
         _ endpoint: Endpoint<EmptyBody, Response>,
         of names: String...,
@@ -78,7 +78,7 @@ extension AdminOptions {
             .response
     }
 
-    /// Calls an endpoint with a body; `names` replace the `*` of its path.
+    /// Calls an endpoint with a body; `names` replace the `{name}` of its path.
     ///
     /// - Returns: the response, and whether the work is complete; otherwise it goes on in the node.
     @discardableResult
@@ -127,7 +127,8 @@ extension AdminOptions {
         }
     }
 
-    private static func encode(_ value: some Encodable) throws -> String {
+    /// The JSON of a value, in one line.
+    static func encode(_ value: some Encodable) throws -> String {
         return String(
             decoding: try AdminJSON.encode(value, as: [.withoutEscapingSlashes]),
             as: UTF8.self

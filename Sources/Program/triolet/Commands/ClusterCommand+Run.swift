@@ -24,6 +24,7 @@ extension ClusterCommand {
             let cluster = try self.shape.openOrCreate(directory, host: self.host)
             try await cluster.up()
             for line in cluster.addressLines() { Terminal.print(line) }
+            Terminal.print("Sign in to the console with: \(try cluster.consoleLink())")
             Terminal.print("export AWS_ACCESS_KEY_ID=\(cluster.root.accessKey)")
             Terminal.print("export AWS_SECRET_ACCESS_KEY=\(cluster.root.secretKey.text)")
             for await _ in signals { break }

@@ -28,7 +28,7 @@ struct ClusterCommand: AsyncParsableCommand {
 
         @Option(
             help: ArgumentHelp(
-                "S3 port of node 1; its admin and peer ports follow, other nodes are 10 apart."
+                "S3 port of node 1; admin, peer and console follow, other nodes are 10 apart."
             )
         )
         var basePort = 7_330
@@ -73,6 +73,7 @@ struct ClusterCommand: AsyncParsableCommand {
             let cluster = try self.shape.openOrCreate(ClusterDirectory(self.location.directory))
             try await cluster.up()
             for line in cluster.addressLines() { Terminal.print(line) }
+            Terminal.print("Sign in to the console with: \(try cluster.consoleLink())")
             Terminal.print("Configure aws, boto3 and other clients with: eval \"$(triolet env)\"")
         }
     }

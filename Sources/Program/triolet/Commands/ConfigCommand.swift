@@ -50,7 +50,8 @@ struct NodeOptions: ParsableArguments {
             return try NodeConfiguration.load(
                 flags: self.settings,
                 environment: ProcessInfo.processInfo.environment,
-                file: self.config
+                file: self.config,
+                memoryLimit: MemoryBudget.limitOfControlGroup()
             )
         } catch {
             throw Failure("\(error)", .usage)

@@ -40,7 +40,8 @@ struct DemoCommand: AsyncParsableCommand {
             let place =
                 self.location.directory == ClusterDirectory.standard
                 ? "" : " --directory \(self.location.directory)"
-            Terminal.print("All nodes run; their status is at http://\(cluster.plan.admin(1))/")
+            Terminal.print("All nodes run.")
+            Terminal.print("  open the console:   \(try cluster.consoleLink())")
             Terminal.print("  configure clients:  eval \"$(\(program) env\(place))\"")
             Terminal.print("  stop the nodes:     \(program) cluster down\(place)")
         }

@@ -26,7 +26,7 @@ struct SalvageCommand: AsyncParsableCommand {
     @Option(help: "A new folder, or s3://BUCKET[/PREFIX] of an existing bucket.")
     var to: String
 
-    @Option(help: "The server of s3://, http://host:port. Default: AWS_ENDPOINT_URL.")
+    @Option(help: "The URL of the server of s3://. Default: AWS_ENDPOINT_URL.")
     var endpoint: String?
 
     @Option(
@@ -58,33 +58,13 @@ struct SalvageCommand: AsyncParsableCommand {
     }
 
     private func bucket() throws(Failure) -> BucketTarget {
-        let environment = ProcessInfo.processInfo.environment
-        guard let endpoint = self.endpoint ?? environment["AWS_ENDPOINT_URL"],
-            endpoint.hasPrefix("http://"),
-            let address = SocketName(String(endpoint.dropFirst(7).prefix { $0 != "/" }))
-        else {
-            throw Failure(
-                "expected --endpoint http://host:port"
-                    + " (for HTTPS salvage to a folder, and upload that)",
-                .usage
-            )
-        }
-        guard let accessKey = environment["AWS_ACCESS_KEY_ID"],
-            let secret = environment["AWS_SECRET_ACCESS_KEY"]
-        else {
-            throw Failure("missing AWS_ACCESS_KEY_ID or AWS_SECRET_ACCESS_KEY", .usage)
-        }
         let path = self.to.dropFirst(5).split(separator: "/")
         guard let bucket = path.first else {
             throw Failure("invalid --to (expected s3://BUCKET)", .usage)
         }
-        let region = environment["AWS_DEFAULT_REGION"] ?? ClientSettings.defaultRegion
+
         return BucketTarget(
-            client: S3Client(
-                address,
-                .init(accessKey: accessKey, secretKey: Secret(secret)),
-                region: region
-            ),
+            client: try S3Client(endpoint: self.endpoint),
             bucket: String(bucket),
             prefix: path.dropFirst().map { $0 + "/" }.joined(),
             partBytes: min(

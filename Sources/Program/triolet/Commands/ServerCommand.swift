@@ -18,6 +18,9 @@ struct ServerCommand: AsyncParsableCommand {
     var arguments: [String] = []
 
     func run() async throws {
+        if ["-h", "--help"].contains(where: self.arguments.contains) {
+            throw CleanExit.helpRequest(self)
+        }
         let options = MinIOOptions(
             arguments: self.arguments,
             environment: ProcessInfo.processInfo.environment
@@ -36,12 +39,16 @@ extension MinIOOptions {
     func configuration() throws(ConfigurationError) -> NodeConfiguration {
         var configuration: NodeConfiguration
         do throws(ConfigurationError) {
-            configuration = try .load(flags: self.flags, environment: self.environment)
+            configuration = try .load(
+                flags: self.flags,
+                environment: self.environment,
+                memoryLimit: MemoryBudget.limitOfControlGroup()
+            )
         } catch { throw ConfigurationError(errors: self.errors + error.errors.map(self.named)) }
         guard self.errors.isEmpty else { throw ConfigurationError(errors: self.errors) }
         configuration.printsNewRootKey = true
-        configuration.statusPage = self.console
-        configuration.startupLog = self.log()
+
+        configuration.startupLog += self.log()
         return configuration
     }
 

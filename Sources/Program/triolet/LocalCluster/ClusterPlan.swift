@@ -11,7 +11,7 @@ struct ClusterPlan: Codable, Hashable, Sendable {
     static let nodesMax = 9
 
     var nodes: Int
-    /// The S3 port of node 1; its admin and peer ports follow.
+    /// The S3 port of node 1; its admin, peer and console ports follow.
     var basePort: Int
     /// Address on which the S3 ports listen; nil for the loopback interface.
     var host: String?
@@ -29,6 +29,7 @@ struct ClusterPlan: Codable, Hashable, Sendable {
     func admin(_ number: Int) -> SocketName { self.address(number, offset: 1) }
 
     func peer(_ number: Int) -> SocketName { self.address(number, offset: 2) }
+    func console(_ number: Int) -> SocketName { self.address(number, offset: 3) }
 
     private func address(_ number: Int, offset: Int) -> SocketName {
         precondition(self.numbers.contains(number), "No node \(number).")
@@ -82,6 +83,7 @@ struct ClusterDirectory: Hashable, Sendable {
     var accessKey: String { self.path + "/access_key" }
     var secretKey: String { self.path + "/secret_key" }
     var peerSecret: String { self.path + "/peer_secret" }
+    var consoleToken: String { self.path + "/console_token" }
 
     func node(_ number: Int) -> String { self.path + "/n\(number)" }
     func data(_ number: Int) -> String { self.node(number) + "/data" }

@@ -1,4 +1,7 @@
 import Configuration
+import Console
+import Foundation
+import S3Protocol
 
 /// Operations on all nodes.
 extension LocalCluster {
@@ -22,10 +25,32 @@ extension LocalCluster {
         }
     }
 
+    /// The admin token of the console, which is created at its first use.
+    ///
+    /// The admin ports have none, so that commands on this machine need none.
+    func consoleToken() throws -> Secret {
+        if !FileManager.default.fileExists(atPath: self.directory.consoleToken) {
+            try SecretFile.create(self.directory.consoleToken, SecretFile.random(43).text)
+        }
+        return try SecretFile.read(self.directory.consoleToken)
+    }
+
+    /// A link to a node's console with a new session of root that has the admin token.
+    func consoleLink(_ number: Int = 1) throws -> String {
+        let session = SessionToken(
+            accessKey: self.root.accessKey,
+            secret: SecretKey(self.root.secretKey.text),
+            adminToken: SecretKey(try self.consoleToken().text),
+            now: Int64(Date().timeIntervalSince1970)
+        )
+        return "http://\(self.plan.console(number))/#session=\(session.text)"
+    }
+
     func addressLines() -> [String] {
         self.plan.numbers.map { number in
             "n\(number)  S3 http://\(self.plan.s3(number))"
                 + "  admin http://\(self.plan.admin(number))"
+                + "  console http://\(self.plan.console(number))"
         }
     }
 }

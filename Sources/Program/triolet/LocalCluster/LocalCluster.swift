@@ -82,7 +82,9 @@ struct LocalCluster: Sendable {
     /// Starts a node unless it is running.
     func start(_ number: Int) throws {
         guard self.process(number) == nil else { return }
-        for address in [self.plan.s3(number), self.plan.admin(number), self.plan.peer(number)]
+        for address in [self.plan.s3, self.plan.admin, self.plan.peer, self.plan.console].map({
+            $0(number)
+        })
         where Self.isTaken(address) {
             throw Failure(
                 "cannot start node n\(number): another program listens on \(address) (find it with:"
@@ -99,11 +101,20 @@ struct LocalCluster: Sendable {
             accessKey: self.root.accessKey
         ).write(toFile: self.directory.settings(number), atomically: true, encoding: .utf8)
         let log = self.directory.log(number)
+        // These are flags, so that the file stays valid for release 0.2.0.
+        let console = SocketName(
+            host: self.plan.host ?? "127.0.0.1",
+            port: self.plan.console(number).port
+        )
+        _ = try self.consoleToken()
+        let flags = [
+            "--console-listen", "\(console)", "--console-token-file", self.directory.consoleToken,
+        ]
         let child: ChildProcess?
         do {
             child = try ChildProcess.start(
                 URL(fileURLWithPath: "/proc/self/exe").resolvingSymlinksInPath().path,
-                ["serve", "--config", self.directory.settings(number)],
+                ["serve", "--config", self.directory.settings(number)] + flags,
                 environment: Self.environment(ProcessInfo.processInfo.environment),
                 output: try PlainFile(log, O_WRONLY | O_CREAT | O_APPEND)
             )

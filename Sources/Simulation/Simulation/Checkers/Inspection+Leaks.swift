@@ -56,10 +56,11 @@ extension Inspection {
     private func leakedObjects() async -> [String] {
         guard let bucket = await self.bucket() else { return [] }
         var problems: [String] = []
-        let existing = [
+        var existing = [
             nil, bucket, await self.bucket(VersionWorkload.copies.bucket),
             await self.bucket(ExpiryClient.name("-").bucket),
         ]
+        for name in JobClient.buckets { existing.append(await self.bucket(name)) }
         for key in self.keys(where: { !existing.contains($0.bucket) }) {
             guard await self.chosen(key)?.body != nil else { continue }
             problems.append("\(key) still exists, its bucket does not")

@@ -27,6 +27,8 @@ package struct Violation: Hashable, Sendable, CustomStringConvertible {
         case wrongBytes
         /// Lifecycle expiry has deleted an object that was not due.
         case wronglyExpired
+        /// A job has lost or replaced a write, or has left a key undone without a reason.
+        case wrongJob
         /// A live version has too few replicas, or no reference that protects its chunks.
         case contentAtRisk
         /// After repair, a chunk is not on exactly its primary replicas.
@@ -68,6 +70,7 @@ extension Violation.Kind {
         case .reserveUsed: "a disk fills up, and its node can neither delete nor start"
         case .forgottenAccept: "an object loses its content if another node misses it, too"
         case .wronglyExpired: "an object that no lifecycle rule expires is deleted"
+        case .wrongJob: "a job loses or replaces a write of a client"
         case .wrongBytes: "a client reads wrong bytes"
         case .contentAtRisk: "an object loses its content, at once or with the next disk"
         case .notRepaired: "an object stays on too few nodes"

@@ -228,6 +228,9 @@ extension Client {
             self.record(call, upload.key, .refused(condition), \.refused)
         case .failure(let error)? where error.code == .objectNotFound:
             self.record(call, upload.key, .missing, \.refused)
+        case .failure(let error)? where error.code == .keyChanged:
+            if condition == .none { self.reportMismatch(call, "the completion has no condition") }
+            self.history.end(call.number, \.refused)
         case .failure(let error)? where error.code == .uploadConflict:
             // A part that was replaced may have the same ETag.
             let known = self.uploads.update(place) { _ in }

@@ -119,8 +119,8 @@ extension Client {
             etag = try await coordinator.open(name).summary.etag
         } catch { guard error.code == .objectNotFound else { throw error } }
         switch condition {
-        // Only deletions expect more.
-        case .none, .expects: break
+        // Only deletions and jobs expect more.
+        case .none, .expects, .unchanged: break
         case .absent: if etag != nil { throw ClusterError(.preconditionFailed, "put \(name)") }
         case .matches(let wanted):
             guard let etag else { throw ClusterError(.objectNotFound, "put \(name)") }

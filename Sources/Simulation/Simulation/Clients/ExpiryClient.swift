@@ -48,7 +48,7 @@ final class ExpiryClient: Sendable {
             filter: LifecycleFilter(sizeAbove: UInt64(Self.shortBytes)),
             expiration: .days(1)
         )
-        let result = await self.execute("create the expiring bucket") {
+        let result = await self.cluster.execute("create the expiring bucket") {
             coordinator throws(ClusterError) in
             var settings = BucketSettings()
             settings.set(.document(.lifecycle, LifecycleRules([rule]).encoded))
@@ -119,7 +119,7 @@ final class ExpiryClient: Sendable {
             condition: .none,
             announcedBytes: UInt64(bytes)
         )
-        let result = await self.execute("put \(bytes) bytes to \(name)") {
+        let result = await self.cluster.execute("put \(bytes) bytes to \(name)") {
             coordinator throws(ClusterError) in
             _ = try await coordinator.put(request, body: body)
         }
@@ -129,7 +129,8 @@ final class ExpiryClient: Sendable {
 
     /// - Returns: nil if the read has failed.
     private func exists(_ name: ObjectName) async -> Bool? {
-        let result = await self.execute("head \(name)") { coordinator throws(ClusterError) in
+        let result = await self.cluster.execute("head \(name)") {
+            coordinator throws(ClusterError) in
             _ = try await coordinator.open(name)
         }
         return switch result {
@@ -139,22 +140,6 @@ final class ExpiryClient: Sendable {
         }
     }
 
-    /// Runs an operation on any ready node; nil if there is none, or if it crashes.
-    private func execute(
-        _ what: String,
-        _ body: @escaping @Sendable (Coordinator) async throws(ClusterError) -> Void
-    ) async -> Result<Void, ClusterError>? {
-        let ready = self.cluster.members.filter { $0.coordinator != nil && !$0.isRetired }
-        guard !ready.isEmpty else { return nil }
-        let member = self.simulator.draw { $0.pick(ready) }
-        guard let coordinator = member.coordinator else { return nil }
-        self.cluster.log.record("\(what) at \(member.name)")
-        return await member.machine.perform {
-            do throws(ClusterError) { return .success(try await body(coordinator)) } catch {
-                return .failure(error)
-            }
-        }
-    }
 }
 
 extension Scenario {

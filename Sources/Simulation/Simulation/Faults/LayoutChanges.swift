@@ -29,8 +29,11 @@ package struct LayoutChanges: Hashable, Sendable {
     package var scrapPermille = 500
     /// Whether only nodes that remain in the layout execute changes.
     package var usesRemainingNodes = false
+    /// Whether the members admit new and emptied machines without an operator.
+    package var isAutomatic: Bool
 
-    package init(kinds: [Kind], pauseMicroseconds: ClosedRange<Int>) {
+    package init(kinds: [Kind], pauseMicroseconds: ClosedRange<Int>, isAutomatic: Bool = false) {
+        self.isAutomatic = isAutomatic
         self.kinds = kinds
         self.pauseMicroseconds = pauseMicroseconds
     }
@@ -38,7 +41,8 @@ package struct LayoutChanges: Hashable, Sendable {
     /// Swift code that creates it.
     var source: String {
         let kinds = self.kinds.map { ".\($0.rawValue)" }.joined(separator: ", ")
-        return "LayoutChanges(kinds: [\(kinds)], pauseMicroseconds: \(self.pauseMicroseconds))"
+        return "LayoutChanges(kinds: [\(kinds)], pauseMicroseconds: \(self.pauseMicroseconds)"
+            + (self.isAutomatic ? ", isAutomatic: true)" : ")")
     }
 
     /// Draws kinds and pauses.
@@ -47,7 +51,8 @@ package struct LayoutChanges: Hashable, Sendable {
         let shortest = random.pick([50_000, 300_000, 1_000_000])
         self.init(
             kinds: kinds.isEmpty ? [.replace] : kinds,
-            pauseMicroseconds: shortest...(shortest * 4)
+            pauseMicroseconds: shortest...(shortest * 4),
+            isAutomatic: random.chance(permille: 300)
         )
     }
 }
@@ -106,13 +111,14 @@ final class LayoutChanger: Sendable {
         let member = self.simulator.draw { $0.pick(inside) }
         switch kind {
         case .add where mayGrow:
-            if let node = await self.startMachine() { await self.execute(.add(node)) }
+            if let node = await self.startMachine() { await self.admit(.add(node)) }
         case .remove where inside.count > Self.nodesMin:
             guard let id = member.id else { return }
             member.isMember = false
             await self.execute(.remove(id))
             self.scrap(member)
-        case .swap where mayGrow:
+            if self.plan.isAutomatic, !member.isScrapped { await self.readmit(member) }
+        case .swap where mayGrow && !self.plan.isAutomatic:
             guard let id = member.id, let node = await self.startMachine() else { return }
             member.isMember = false
             await self.execute(.replace(id, by: node))
@@ -121,7 +127,7 @@ final class LayoutChanger: Sendable {
             guard let id = member.id else { return }
             self.isReplacing.withLock { $0 = true }
             if let node = await self.restartEmpty(member) {
-                await self.execute(.replace(id, by: node))
+                await self.admit(.replace(id, by: node))
                 self.isReplacing.withLock { $0 = false }
             }
         case .add, .remove, .swap, .replace: break
@@ -183,6 +189,36 @@ final class LayoutChanger: Sendable {
         return nil
     }
 
+    /// Makes a change by which a machine joins; with automatic membership, waits for it.
+    private func admit(_ change: MembershipChange) async {
+        guard self.plan.isAutomatic else { return await self.execute(change) }
+        self.cluster.log.record("expecting: \(change)")
+        for _ in 0..<(5 * Self.attemptsMax) {
+            if let layout = self.cluster.newestLayout, !layout.isJoint,
+                change.isDone(in: layout.record)
+            {
+                return self.record(change, completedBy: layout.epoch)
+            }
+            await self.sleep(100)
+        }
+        self.history.report(Violation(.noProgress, "the members do not \(change)"))
+    }
+
+    /// Checks that a removed node that still runs stays out, and joins again once it is forgotten.
+    private func readmit(_ member: Member) async {
+        await self.sleep(2_500)
+        guard let node = member.node?.description else { return }
+        if self.cluster.newestLayout?.members.contains(node.id) == true {
+            self.history.report(Violation(.changeNotInForce, "\(member.name) has joined again"))
+        }
+        await self.execute(.forget(node.id))
+        member.isMember = true
+        self.cluster.log.record("\(member.name) may join again")
+        // The operator may have seen the layout by which it has joined.
+        self.epochs.withLock { _ = $0.popLast() }
+        await self.admit(.add(node))
+    }
+
     private func execute(_ change: MembershipChange) async {
         self.cluster.log.record("\(change)")
         for _ in 0..<Self.attemptsMax {
@@ -225,17 +261,20 @@ final class LayoutChanger: Sendable {
     }
 }
 
-extension Inspection {
-    private var newestLayout: Layout? {
-        let layouts = self.cluster.members.compactMap { $0.node?.layouts.layout }
+extension Cluster {
+    fileprivate var newestLayout: Layout? {
+        let layouts = self.members.compactMap { $0.node?.layouts.layout }
         return layouts.max { $0.epoch < $1.epoch }
     }
+}
 
-    var isLayoutJoint: Bool { self.newestLayout?.isJoint == true }
+extension Inspection {
+
+    var isLayoutJoint: Bool { self.cluster.newestLayout?.isJoint == true }
 
     /// Checks that all nodes have the same layout, and that it is stable.
     func checkLayouts() {
-        let newest = self.newestLayout
+        let newest = self.cluster.newestLayout
         if let newest, newest.isJoint {
             self.history.report(
                 Violation(.noProgress, "the layout of epoch \(newest.epoch) stays joint")

@@ -68,6 +68,8 @@ extension InjectedBug {
         case .refusalIgnoresFirstTry: .refusalIgnoresFirstTry
         case .firstTryCountsAsRetry: .firstTryCountsAsRetry
         case .expiryTrustsScan: .expiryTrustsScan
+        case .moveIgnoresSourceChange: .moveIgnoresSourceChange
+        case .jobReplacesLaterWrite: .jobReplacesLaterWrite
         case .sealIgnoresFreedParts: .sealIgnoresFreedParts
         case .creationNotRepeated: .creationNotRepeated
         default: self.archiveBugs

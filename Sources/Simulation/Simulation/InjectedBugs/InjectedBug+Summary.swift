@@ -28,6 +28,9 @@ extension InjectedBug {
         case .rowsIgnoreReserve: "a node with a full disk goes on storing small objects"
         case .firstTryCountsAsRetry: "a first try with a known id is taken for a retry (D2)"
         case .expiryTrustsScan: "lifecycle expiry deletes a key without judging its present version"
+        case .moveIgnoresSourceChange:
+            "a move deletes a source that has changed since its copy (J4)"
+        case .jobReplacesLaterWrite: "a resumed job replaces a client's write to the target (J2)"
         case .sealIgnoresFreedParts:
             "a completion seals a replaced part whose chunks are freed (H6)"
         case .creationNotRepeated:

@@ -30,6 +30,8 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
 
     // Lifecycle rules.
     case expiryTrustsScan
+    // Jobs.
+    case moveIgnoresSourceChange, jobReplacesLaterWrite
     // Layout changes.
     case fenceIgnored, migrationBeforeSwitch, noRowMigration, jointQuorumOfNewSet
     case migrationIgnoresPromises, noContentMigration, contentNotReplicated, creationNotRepeated
@@ -89,7 +91,7 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
             .renameWithoutSecondRead, .writeBeforeRenameFinishes, .idempotencyKeyWithoutUser,
             .idempotencyKeyPerNode, .refusalIgnoresFirstTry, .firstTryCountsAsRetry,
             .progressNotCompared, .rowsIgnoreReserve, .creationNotRepeated, .sealIgnoresFreedParts,
-            .expiryTrustsScan:
+            .expiryTrustsScan, .moveIgnoresSourceChange, .jobReplacesLaterWrite:
             true
         default: false
         }

@@ -72,15 +72,16 @@ extension Scenario {
     mutating func exposeManifestBug(_ bug: InjectedBug) -> Bool {
         switch bug {
         case .creationOnMinority:
-            // One replica has a creation; an orphan search reaches the two others, and the creator
-            // gets no reply in time.
+            // One replica has a creation; an orphan search prevents it on the two others before
+            // the creator's messages reach them.
             self.contendForManifests(under: [.lateness], copies: 0, deletes: 0)
             self.registerTimeout = .milliseconds(200)
             self.orphanSearchPause = .milliseconds(30)
             self.workload.clients = 3
             self.workload.keys = 50
             self.workload.pauseMicroseconds = 300_000
-            self.delayCreation(at: .creationToOne, 700, 300_000...900_000)
+            self.sparesInFlight = false
+            self.delayCreation(at: .creationToOne, 600, 300_000...900_000)
         case .absentManifestIsDeleted, .preventionBelowCreation:
             self.contendForManifests(under: [.lateness], copies: 10, deletes: 5)
             self.delayCreation(at: .creationBallot, 600, 50_000...400_000)

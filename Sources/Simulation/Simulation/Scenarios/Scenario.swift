@@ -48,6 +48,8 @@ package struct Scenario: Sendable {
     package var checksCleanup: Bool
     /// Whether a further bucket has a lifecycle rule: see ``ExpiryClient``.
     package var expiresObjects = false
+    /// Whether jobs run on further buckets: see ``JobClient``.
+    package var hasJobs = false
     /// Whether every operation must succeed, or be refused for a reason of its own.
     package var expectsNoFailure = false
     /// Length of each of the three phases, in virtual time.
@@ -82,8 +84,18 @@ package struct Scenario: Sendable {
         self.drawRetries()
         self.drawLayoutChanges()
         self.drawVersions()
+        var jobs = SplitMix64(seed: seed ^ 0x6A6F_6273_0000_0000)
+        self.hasJobs = jobs.chance(permille: 150)
         var delays = SplitMix64(seed: seed ^ 0x7261_7265_0000_0001)
         self.injectedDelays = InjectedDelay.draw(&delays)
+        if jobs.chance(permille: 600) {
+            self.delay(at: .job, 100, 1_000...300_000, crashPermille: 100)
+        }
+    }
+
+    /// Whether the wall clocks of all nodes agree at all times.
+    var hasExactClocks: Bool {
+        !self.faults.has(.skew) && !self.faults.has(.resettingClocks) && !self.skewsFromStart
     }
 
     // Each of these draws from a generator of its own: new parameters do not change the others.

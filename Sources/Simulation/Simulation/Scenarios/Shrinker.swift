@@ -200,6 +200,7 @@ extension Scenario {
             "scenario.workload.retryPermille = \(workload.retryPermille)",
             "scenario.workload.versions.clients = \(workload.versions.clients)",
             "scenario.expiresObjects = \(self.expiresObjects)",
+            "scenario.hasJobs = \(self.hasJobs)",
             "scenario.workload.abortPercent = \(workload.abortPercent)",
             "scenario.workload.weights = [\(weights)]",
         ]

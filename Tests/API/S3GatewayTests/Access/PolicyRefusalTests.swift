@@ -18,7 +18,7 @@ struct PolicyRefusalTests {
             ("{\"Version", "[\"Version", "byte 10, where"), ("}]}", "}]", "byte"),
             (#""Id": "a""#, #""Id": 1"#, "for Id (valid: a string)"),
             ("2012-10-17", "2012-10-18", "(valid: 2012-10-17, 2008-10-17)"),
-            (#""Id""#, #""id""#, "Unknown field id (valid: Version, Id, Statement)"),
+            (#""Id""#, #""id""#, "Unknown field id (valid: Version, Id, ID, Statement)"),
             (#""Statement": ["#, #""Statement": [], "Id": ["#, "Id occurs more than once"),
             (#""Sid": "b""#, #""Comment": "b""#, "Statement 1: Unknown field Comment (valid: Sid,"),
             (#""Sid": "b""#, #""Effect": "Deny""#, "The field Effect occurs more than once"),
@@ -57,10 +57,10 @@ struct PolicyRefusalTests {
             ("StringEquals", "NullIfExists", "Invalid Condition type : NullIfExists"),
             ("StringEquals", "ForAnyValue:Null", "Invalid Condition type : ForAnyValue:Null"),
             (
-                "aws:Referer", "aws:RequestedRegion",
-                "invalid condition key: \"aws:RequestedRegion\""
+                "aws:Referer", "aws:RequestedZone",
+                "invalid condition key: \"aws:RequestedZone\""
             ),
-            ("aws:Referer", "s3:nothing", "(valid: s3:ExistingObjectTag/, s3:LocationConstraint"),
+            ("aws:Referer", "s3:nothing", "(valid: s3:AccessGrantsInstanceArn, s3:Access"),
             ("aws:Referer", "s3:prefix", #"requests for "s3:getobject" have no s3:prefix"#),
             (#"{"aws:Referer": "x"}"#, "{}", "at least one condition key"),
             (#": "x"}"#, #": "x", "AWS:referer": "y"}"#, "and each key only once"),

@@ -148,7 +148,7 @@ struct BucketTests {
                 let wrong = try await server.send("PUT", target, ["x-amz-acl": "open"])
                 #expect(wrong.code == "InvalidArgument")
                 let other = Array(shown.text.replacing("owner-id", with: "other").utf8)
-                #expect(try await server.send("PUT", target, body: other).status == 403)
+                #expect(try await server.send("PUT", target, body: other).code == "InvalidArgument")
                 #expect(try await server.send("PUT", target).status == 400)
             }
             #expect(try await server.send("GET", "/src/none?acl").code == "NoSuchKey")

@@ -84,7 +84,7 @@ struct SettingsTests {
             let wrong = try await server.send(
                 "PUT",
                 "/src/o?tagging",
-                body: Array("<Tagging/>".utf8)
+                body: Array("<Other/>".utf8)
             )
             #expect(wrong.code == "MalformedXML")
             for (tags, code) in [

@@ -369,7 +369,7 @@ struct VersioningTests {
             #expect(
                 try await server.send("GET", "/src/o?acl&versionId=\(marker)").status == 405
             )
-            #expect(try await server.send("GET", "/src/o?tagging").code == "NoSuchKey")
+            #expect(try await server.send("GET", "/src/o?tagging").status == 405)
         }
     }
 

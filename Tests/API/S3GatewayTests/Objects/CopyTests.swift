@@ -391,7 +391,8 @@ struct CopyTests {
             #expect(
                 response.element("Message")
                     == "The specified copy source is larger than the maximum allowable size for a "
-                    + "copy source: 10"
+                    + "copy source: 10. Copy it in parts (UploadPartCopy), or raise the setting "
+                    + "s3.copy_limit."
             )
         }
     }

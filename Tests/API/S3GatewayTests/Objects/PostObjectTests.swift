@@ -341,7 +341,7 @@ struct PostObjectTests {
                 ("x-amz-storage-class", "NONE", "InvalidStorageClass"),
                 ("x-amz-server-side-encryption", "AES256", "NotImplemented"),
                 ("acl", "what", "InvalidArgument"), ("tagging", "a=b", "MalformedXML"),
-                ("x-amz-meta-a", "b\r\nc", "InvalidArgument"),
+                ("Cache-Control", "b\r\nc", "InvalidArgument"),
                 ("x-amz-meta-a: b", "c", "InvalidArgument"),
                 // A name that is invalid in a response.
                 ("x-amz-meta-\u{E9}", "b", "InvalidArgument"),

@@ -97,12 +97,12 @@ extension MemoryStore {
         var content = Array(source.content[Int(range.lowerBound)..<Int(range.upperBound)])
         let known = source.summary.checksums.filter { $0.parts == 0 }
         var checksums = range.count == source.content.count ? known : []
-        if let observe = request.observe {
-            let body = observe(ArrayBody(content))
+        if request.checksums.required != nil {
+            let body = request.checksums.observe(ArrayBody(content))
             content = try await self.read(body)
             checksums = await body.checksumsAtEnd()
         }
-        let isShared = request.observe == nil && request.mode != .independent
+        let isShared = request.mode != .independent
         let reference = SourceRange(
             of: ManifestID(
                 partition: .system,

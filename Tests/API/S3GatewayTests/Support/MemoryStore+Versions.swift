@@ -148,7 +148,7 @@ extension MemoryStore {
         version.isMarker = object.isMarker
         return (
             .version(ListedVersion(key, version, isLatest: isLatest)),
-            .init(key.bytes, version: version.name)
+            .init(key.bytes, version: VersionMarker(version.name))
         )
     }
 }

@@ -224,7 +224,8 @@ actor MemoryStore: ObjectStore {
         try self.check(request.condition, request.target)
         try await self.applyFaults()
         var checksums = source.summary.checksums
-        if let body = request.observe?(source.summary, ArrayBody(source.content)) {
+        if let algorithm = request.checksums.required, checksums[ofContent: algorithm] == nil {
+            let body = request.checksums.observe(ArrayBody(source.content))
             _ = try await self.read(body)
             checksums = await body.checksumsAtEnd()
         }
@@ -353,7 +354,7 @@ actor MemoryStore: ObjectStore {
             storageClass: storageClass,
             modified: self.time,
             metadata: metadata,
-            checksums: checksums,
+            checksums: Array(checksums.prefix(1)),
             parts: parts,
             tags: tags,
             access: access

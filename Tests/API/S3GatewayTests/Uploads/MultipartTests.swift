@@ -143,7 +143,7 @@ struct MultipartTests {
             #expect(none.code == "InvalidRequest")
             #expect(none.element("Message") == "You must specify at least one part")
             let empty = try await server.send("POST", "/dst/m?uploadId=\(upload)")
-            #expect(empty.code == "MalformedXML")
+            #expect(empty.code == "InvalidRequest")
             let size = try await server.complete(
                 "/dst/m",
                 upload,

@@ -100,7 +100,7 @@ struct ObjectPartsTests {
             #expect(all.element("IsTruncated") == "false")
             for (marker, numbers, next, isTruncated) in [
                 ("0", ["2", "5"], "5", "true"), ("4", ["5", "6"], "6", "false"),
-                ("10000", [], "10000", "false"),
+                ("10000", [], "0", "false"),
             ] as [(String, [String], String, String)] {
                 let page = try await Self.attributes(
                     "/dst/o",

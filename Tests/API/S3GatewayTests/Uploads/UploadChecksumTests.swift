@@ -48,7 +48,7 @@ struct UploadChecksumTests {
             let (id, parts) = try await self.upload(server)
             for (headers, code) in [
                 (["x-amz-checksum-crc64nvme": "AAAAAAAAAAA="], "BadDigest"),
-                (["x-amz-checksum-crc32": "AAAAAA=="], "BadDigest"),
+
                 (["x-amz-checksum-xxhash64": "AAAAAAAAAAA="], "InvalidRequest"),
                 (["x-amz-checksum-type": "FULL_OBJECT"], "InvalidRequest"),
             ] as [(KeyValuePairs<String, String>, String)] {

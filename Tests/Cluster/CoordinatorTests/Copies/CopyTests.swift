@@ -47,7 +47,8 @@ struct CopyTests {
                 await cluster.wait()
                 let stored = cluster.chunks
                 let request = Self.request(name, "d") {
-                    $0.observe = { _, body in Counted(body) }
+                    $0.checksums.required = .crc32
+                    $0.checksums.observe = { Counted($0) }
                 }
                 let result = try await cluster[1].copy(request)
                 let counted = String(bytes.readableBytes)
@@ -56,7 +57,7 @@ struct CopyTests {
                 #expect(try await cluster[2].get(object("d")) == bytes)
                 // Copied unchanged.
                 let carried = try await cluster[1].copy(
-                    Self.request("d", "e") { $0.observe = { _, _ in nil } }
+                    Self.request("d", "e") { $0.checksums.required = .crc32 }
                 )
                 #expect(carried.summary.checksums == result.summary.checksums)
             }

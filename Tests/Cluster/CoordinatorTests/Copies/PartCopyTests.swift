@@ -364,14 +364,11 @@ struct PartCopyTests {
             let body = content(2 * Limit.chunkBytes)
             try await cluster[0].put(object("s"), body)
             let upload = try await cluster[0].createUpload(object("d"))
-            let copied = try await cluster[1].copyPart(
-                CopyPartRequest(
-                    source: object("s"),
-                    upload: upload,
-                    number: part(1),
-                    observe: { Observed(body: $0) }
-                )
-            )
+            var request = CopyPartRequest(source: object("s"), upload: upload, number: part(1))
+            request.checksums.required = .sha1
+            request.checksums.observe = { Observed(body: $0) }
+            let copied = try await cluster[1].copyPart(request)
+            #expect(copied.mode == .reference)
             #expect(copied.part.etag == md5(body))
             #expect(copied.part.checksums == [Observed.checksum])
         }

@@ -127,7 +127,7 @@ struct ArchiveTests {
         }
     }
 
-    @Test("A listing continues near a marker that is deleted and in no page any more")
+    @Test("A listing continues behind a marker that is deleted and in no page any more")
     func deletedMarker() throws {
         try Self.run { cluster in
             let names = try await Self.put(60, cluster)
@@ -135,9 +135,9 @@ struct ArchiveTests {
             await cluster.tidyUp()
             let request = ListVersionsRequest(
                 bucket: photos,
-                after: .init(Self.name.key.bytes, version: names[20])
+                after: .init(Self.name.key.bytes, version: VersionMarker(try #require(names[20])))
             )
-            #expect((20...30).contains(try await cluster[2].listVersions(request).entries.count))
+            #expect(try await cluster[2].listVersions(request).entries.count == 20)
         }
     }
 

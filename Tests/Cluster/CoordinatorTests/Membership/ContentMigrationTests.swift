@@ -386,6 +386,28 @@ struct ContentMigrationTests {
         }
     }
 
+    @Test("With automatic membership a change waits for a chunk without any copy")
+    func neverLost() throws {
+        try TestCluster.run(
+            settings: { $0.membership.isAutomatic = true },
+            { cluster in
+                try await cluster[0].put(object("a"), Self.small)
+                await cluster.wait()
+                let chunk = try #require(await Self.chunks(cluster.nodes[0]).first)
+                for index in 0..<3 { _ = await cluster.ask(index, .dropCopies([chunk])) }
+                let larger = try await cluster.adding(cluster.simulator.machine("n4"))
+                await larger.wait(.seconds(1))
+                let change = MembershipChange.add(larger.nodes[3].storage.description)
+                let layout = try await larger[0].membership.beginLayoutChange(
+                    change,
+                    waiting: .seconds(700)
+                )
+                #expect(layout == nil && larger[0].layout?.isJoint == true)
+                #expect(larger[0].maintenance.repair.status.lost == 0)
+            }
+        )
+    }
+
     @Test("A chunk without any copy does not stop a layout change, and is reported")
     func lost() throws {
         try Self.run { cluster in

@@ -340,7 +340,7 @@ struct VersionTests {
             var request = ListVersionsRequest(bucket: photos, limit: 2)
             let first = try await cluster[1].listVersions(request)
             request.after = first.next
-            #expect(request.after?.version == names[1])
+            #expect(request.after?.version?.name == names[1])
             for name in names[..<2] {
                 try await cluster[2].delete(DeleteRequest(name: Self.key, version: name))
             }

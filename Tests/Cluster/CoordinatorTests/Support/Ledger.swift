@@ -99,6 +99,8 @@ final class Ledger: Sendable {
                 case .layout: "layout"
                 case .accessKeys: "access keys"
                 case .quotas: "quotas"
+                case .jobs: "jobs"
+                case .signOuts: "sign-outs"
                 }
             switch request {
             case .prepare: return "prepare \(kind)"
@@ -120,6 +122,7 @@ final class Ledger: Sendable {
         case .describe: return "describe"
         case .format: return "format"
         case .clock: return "clock"
+        case .idleTime: return "idleTime"
         case .usage: return "usage"
         case .batch: return "batch"
         case .admin: return "admin"

@@ -76,7 +76,7 @@ struct OpenPartTests {
         }
     }
 
-    @Test("An object has number, size, ETag and checksum of its parts; a copy has none")
+    @Test("An object has number, size, ETag and checksum of its parts; so has its copy")
     func list() throws {
         try TestCluster.run(settings: Self.smallParts) { cluster in
             let upload = try await cluster[0].createUpload(object("a"))
@@ -104,7 +104,7 @@ struct OpenPartTests {
                     #expect(listed.number == part.number && listed.size == part.size)
                     #expect(listed.etag == part.etag && listed.checksum == part.checksums.first)
                 }
-                #expect(try await coordinator.open(object("b")).parts() == nil)
+                #expect(try await coordinator.open(object("b")).parts() == list)
             }
         }
     }

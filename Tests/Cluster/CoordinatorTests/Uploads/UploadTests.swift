@@ -91,7 +91,7 @@ struct UploadTests {
             _ = try await cluster[2].copy(
                 CopyRequest(source: object("a"), target: object("copy"))
             )
-            #expect(try await cluster[0].open(object("copy")).summary.parts.isEmpty)
+            #expect(try await cluster[0].open(object("copy")).summary.parts == made.parts)
             try await cluster[1].delete(object("copy"))
             var whole = ByteBuffer()
             for body in bodies { whole.writeImmutableBuffer(body) }

@@ -1,0 +1,223 @@
+import AdminAPI
+import HTTPServer
+import NIOHTTP1
+import ObjectStore
+import Runtime
+import S3Gateway
+import S3Protocol
+import StoreModel
+
+/// The requests below `/api`: what a browser needs besides S3 and the admin API.
+///
+/// Source: docs/reference/admin-api.md, "The console's port".
+struct ConsoleEndpoints: Sendable {
+    /// Time in which a download has to begin, in seconds.
+    private static let downloadSeconds: Int64 = 60
+
+    let settings: ConsoleSettings
+    let sessions: Sessions
+    let cluster: any ConsoleCluster
+    /// A list reads all buckets, so only one is in progress.
+    private let listing = AsyncMutex()
+
+    init(settings: ConsoleSettings, sessions: Sessions, cluster: any ConsoleCluster) {
+        (self.settings, self.sessions, self.cluster) = (settings, sessions, cluster)
+    }
+
+    /// The routes, and that of their OpenAPI document; each handler checks its session.
+    var routes: [AdminRoute] {
+        let document = OpenAPIDocument(
+            title: "Triolet console API",
+            version: self.settings.version,
+            routes: self.describedRoutes
+        )
+        return self.describedRoutes + [
+            AdminRoute(.GET, "/api/openapi.json", access: .open) { _ in try document.response() }
+        ]
+    }
+
+    private var describedRoutes: [AdminRoute] {
+        var signIn = OperationDescription("signIn", "Begin a session.")
+        (signIn.request, signIn.response) = (SignInRequest.self, SessionReport.self)
+        var session = OperationDescription("getSession", "Get the user and the expiry.")
+        session.response = SessionReport.self
+        let signOut = OperationDescription("signOut", "End the session.", statuses: [.noContent])
+        var buckets = OperationDescription("listBuckets", "List owned and granted buckets.")
+        buckets.response = VisibleBuckets.self
+        var share = OperationDescription("createLink", "Presign a GetObject on the S3 port.")
+        (share.request, share.response) = (LinkRequest.self, Link.self)
+        var download = OperationDescription("createDownload", "Get a path for one download.")
+        (download.request, download.response) = (LinkRequest.self, Link.self)
+
+        return [
+            AdminRoute(.POST, "/api/session", access: .open, description: signIn) {
+                try .json(await self.signIn($0))
+            },
+            self.route(.GET, "/api/session", description: session) {
+                try .json(self.report($1, to: $0))
+            },
+            self.route(.DELETE, "/api/session", description: signOut) { _, session in
+                try await self.sessions.signOut(session)
+                return HTTPResponse(.noContent)
+            },
+            self.route(.GET, "/api/buckets", description: buckets) {
+                try .json(await self.buckets(of: $1))
+            },
+            self.route(.POST, "/api/links", description: share) {
+                try .json(await self.shareLink($0, session: $1))
+            },
+            self.route(.POST, "/api/downloads", description: download) {
+                try .json(await self.downloadLink($0, session: $1))
+            },
+        ]
+    }
+
+    private func route(
+        _ method: HTTPMethod,
+        _ path: String,
+        description: OperationDescription,
+        handler: @escaping @Sendable (AdminRequest, Session) async throws -> HTTPResponse
+    ) -> AdminRoute {
+        AdminRoute(method, path, access: .token, description: description) { request in
+            try await handler(request, self.sessions.session(in: request.headers))
+        }
+    }
+
+    // MARK: Sessions
+
+    private func signIn(_ request: AdminRequest) async throws -> SessionReport {
+        // A page of another site cannot send this type, and so cannot use up the attempts.
+        guard request.headers.first(name: "content-type")?.hasPrefix("application/json") == true
+        else { throw AdminError(.notJSON, "missing header (send Content-Type: application/json)") }
+        let session = try await self.sessions.signIn(from: request.client) {
+            try await request.decode(SignInRequest.self, bytesMax: 4 << 10)
+        }
+        var report = self.report(session, to: request)
+        report.token = session.token.text
+        return report
+    }
+
+    private func report(_ session: Session, to request: AdminRequest) -> SessionReport {
+        SessionReport(
+            accessKey: session.token.claims.accessKey,
+            user: session.credential.owner.displayName,
+            admin: (try? self.sessions.checkAdmin(session)) != nil,
+            expires: self.sessions.expiry(of: session.token),
+            endpoint: self.endpoint(for: request),
+            region: self.settings.region,
+            version: self.settings.version
+        )
+    }
+
+    /// The address of the S3 port, without a slash at its end or a default port.
+    private func endpoint(for request: AdminRequest) -> String {
+        var url =
+            self.settings.s3URL
+            ?? {
+                let host = (request.headers.first(name: "host") ?? "localhost").replacing(
+                    /:\d+$/,
+                    with: ""
+                )
+                return "\(request.scheme)://\(host):\(self.settings.s3Port)"
+            }()
+        if url.hasSuffix("/") { url.removeLast() }
+        // Browsers send `Host` in lower case and without a default port, and it is signed.
+        return url.lowercased().replacing(url.hasPrefix("https") ? /:443$/ : /:80$/, with: "")
+    }
+
+    // MARK: Buckets
+
+    private func buckets(of session: Session) async throws(AdminError) -> VisibleBuckets {
+        try session.checkConfirmed()
+        let user = session.credential.owner
+        await self.listing.acquire()
+        defer { self.listing.release() }
+        guard let all = try? await self.cluster.buckets() else {
+            throw AdminError(.unavailable, "too few nodes answer to list the buckets")
+        }
+        let accounts = all.contains { $0.isOwned(by: user) } ? await self.cluster.accounts() : []
+        let byName = Dictionary(accounts.map { ($0.quota.bucket, $0) }) { first, _ in first }
+        let visible = all.filter { $0.isOwned(by: user) || $0.isGranted(to: user) }
+        return VisibleBuckets(
+            buckets: visible.map { summary in
+                var bucket = VisibleBuckets.Bucket(
+                    name: summary.name.text,
+                    created: Double(summary.created.microseconds) / 1e6,
+                    owned: summary.isOwned(by: user)
+                )
+                guard bucket.owned else { return bucket }
+                (bucket.public, bucket.versioning) = (
+                    summary.isPublic, "\(summary.settings.versioning)"
+                )
+                bucket.documents = BucketDocument.Kind.allCases.filter {
+                    summary.settings[$0] != nil
+                }.map { "\($0)" }
+                (bucket.usage, bucket.quota) = (
+                    byName[bucket.name]?.usage, byName[bucket.name]?.quota
+                )
+                return bucket
+            }
+        )
+    }
+
+    // MARK: Links
+
+    /// A presigned URL; its rights are checked when it is used.
+    private func shareLink(_ request: AdminRequest, session: Session) async throws -> Link {
+        try session.checkConfirmed()
+        let body = try await request.decode(LinkRequest.self, bytesMax: 16 << 10)
+        let seconds = body.seconds ?? 3_600
+        guard (1...604_800).contains(seconds) else {
+            throw AdminError(.invalid, "invalid seconds: \(seconds) (valid: 1 to 604800)")
+        }
+        let endpoint = self.endpoint(for: request)
+        let target = session.signer(region: self.settings.region).presigned(
+            method: "GET",
+            target: try body.target(),
+            headers: [HeaderField("host", endpoint.replacing(/^https?:\/\//, with: ""))],
+            expires: seconds,
+            at: CalendarTime(seconds: self.sessions.now)
+        )
+        // Browsers resolve `.` and `..` between plain slashes, and would request another object.
+        let hasDots = body.key.split(separator: "/").contains { $0 == "." || $0 == ".." }
+        let path =
+            hasDots ? "/" + PercentEncoding.encode(target.path.dropFirst()) : target.canonicalPath
+        return Link(url: "\(endpoint)\(path)?\(target.canonicalQuery())")
+    }
+
+    /// A path that needs no header, so that the browser itself writes the object to a file.
+    private func downloadLink(_ request: AdminRequest, session: Session) async throws -> Link {
+        let body = try await request.decode(LinkRequest.self, bytesMax: 16 << 10)
+        let name = body.key.split(separator: "/").last ?? "download"
+        let target = try body.target(adding: [
+            .init(
+                name: "response-content-disposition",
+                value: "attachment; filename*=UTF-8''" + PercentEncoding.encode(name.utf8)
+            )
+        ])
+        var claims = session.token.claims
+        claims.download = SessionToken.Download(
+            target: target.text,
+            expiry: UInt32(clamping: self.sessions.now + Self.downloadSeconds)
+        )
+        return Link(
+            url: "/download/" + SessionToken(claims, secrets: [session.credential.secret]).text
+        )
+    }
+}
+
+extension LinkRequest {
+    /// The target of a GetObject.
+    fileprivate func target(adding query: [RequestTarget.Item] = []) throws(AdminError)
+        -> RequestTarget
+    {
+        guard BucketName(self.bucket) != nil, ObjectKey(self.key) != nil else {
+            throw AdminError(.invalid, "invalid name of a bucket, or invalid key")
+        }
+        let version = self.version.map { [RequestTarget.Item(name: "versionId", value: $0)] }
+        return RequestTarget(
+            path: Array("/\(self.bucket)/\(self.key)".utf8),
+            query: (version ?? []) + query
+        )
+    }
+}

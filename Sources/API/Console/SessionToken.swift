@@ -1,0 +1,92 @@
+import Cryptography
+import Foundation
+package import S3Protocol
+import StoreModel
+
+/// A session of the console, as the browser holds it: claims, and codes (HMAC) that prove them.
+///
+///     claims (JSON) "." code by the secret key [ "." code by the admin token ]    each in hex
+///
+/// Every node can verify it without any state. It stops being valid when the secret key changes,
+/// and its admin part when the admin token does. Source: docs/operate/security.md, "The console".
+package struct SessionToken: Sendable, CustomStringConvertible, CustomReflectable {
+    struct Claims: Codable, Hashable, Sendable {
+        let accessKey: String
+        /// Random, and not 0.
+        let session: UInt64
+        /// The time of the sign-in, in seconds since 1970.
+        let issued: UInt32
+        /// Set if the token allows nothing but one download.
+        var download: Download?
+    }
+
+    struct Download: Codable, Hashable, Sendable {
+        /// Path and query of the GetObject.
+        let target: String
+        /// In seconds since 1970.
+        let expiry: UInt32
+    }
+
+    private static let purpose = "triolet console session"
+
+    let claims: Claims
+    private let payload: [UInt8]
+    /// One or two.
+    private let codes: [[UInt8]]
+
+    /// A new session; `now` is in seconds since 1970.
+    package init(accessKey: String, secret: SecretKey, adminToken: SecretKey?, now: Int64) {
+        let claims = Claims(
+            accessKey: accessKey,
+            session: .random(in: 1...UInt64.max),
+            issued: UInt32(clamping: now)
+        )
+        self.init(claims, secrets: [secret, adminToken].compactMap(\.self))
+    }
+
+    init(_ claims: Claims, secrets: [SecretKey]) {
+        // Strings and integers always encode.
+        let payload = Array((try? JSONEncoder().encode(claims)) ?? Data())
+        (self.claims, self.payload) = (claims, payload)
+        self.codes = secrets.map { $0.derivedKey(for: Self.purpose).code(for: payload) }
+    }
+
+    /// Parses a token without verifying it; nil if the text is none.
+    init?(parsing text: Substring) {
+        let texts = text.split(separator: ".", maxSplits: 3, omittingEmptySubsequences: false)
+        let parts = texts.compactMap(Hexadecimal.bytes)
+        guard parts.count == texts.count, (2...3).contains(parts.count),
+            let claims = try? JSONDecoder().decode(Claims.self, from: Data(parts[0]))
+        else { return nil }
+        (self.claims, self.payload, self.codes) = (claims, parts[0], Array(parts.dropFirst()))
+    }
+
+    package var text: String {
+        ([self.payload] + self.codes).map { Hexadecimal.text($0) }.joined(separator: ".")
+    }
+
+    /// Whether the token has an admin part, valid or not.
+    var claimsAdmin: Bool { self.codes.count > 1 }
+
+    func isSigned(by secret: SecretKey) -> Bool {
+        secret.derivedKey(for: Self.purpose).isCode(self.codes[0], for: self.payload)
+    }
+
+    func isSigned(byAdmin token: SecretKey) -> Bool {
+        self.claimsAdmin
+            && token.derivedKey(for: Self.purpose).isCode(self.codes[1], for: self.payload)
+    }
+
+    /// The entry that ends the session; it is kept as long as any node could accept the token.
+    var signOut: SignOutsRecord.Entry {
+        SignOutsRecord.Entry(
+            accessKey: self.claims.accessKey,
+            session: self.claims.session,
+            expiry: UInt64(self.claims.issued)
+                + UInt64(ConsoleSettings.lifetimeMax.components.seconds)
+        )
+    }
+
+    package var description: String { "session of \(self.claims.accessKey)" }
+    package var customMirror: Mirror { Mirror(self, children: []) }
+}

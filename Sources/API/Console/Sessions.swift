@@ -1,0 +1,199 @@
+import AdminAPI
+import Cryptography
+import HTTPServer
+import NIOHTTP1
+import ObjectStore
+import Runtime
+import S3Gateway
+import S3Protocol
+import StoreModel
+import Synchronization
+
+/// A session whose token has been verified.
+struct Session: Sendable {
+    let token: SessionToken
+    let credential: Credential
+    /// Whether the cluster has just confirmed that the session was not signed out.
+    let isConfirmed: Bool
+}
+
+/// Begins, verifies and ends the sessions of the console.
+final class Sessions: Sendable {
+    /// How far the clock of the node that has issued a token may be ahead, in seconds.
+    private static let skewMax: Int64 = 900
+    /// Time after a failed read of the sign-outs in which requests do not wait for another one.
+    private static let retryPause = Duration.seconds(3)
+    private static let ended = AdminError(.unauthorized, "the session has ended: sign in again")
+
+    private struct Known {
+        /// The sign-outs that the cluster has returned last.
+        var read = SignOutsRecord()
+        /// Those that this node has received, even if the cluster has not stored them.
+        var own = SignOutsRecord()
+        var failure: MonotonicInstant?
+    }
+
+    private let settings: ConsoleSettings
+    private let credentials: any Credentials
+    private let cluster: any ConsoleCluster
+    private let time: any TimeSource
+    /// Failed sign-ins by client address.
+    private let clients = FailureLimiter()
+    /// Wrong admin tokens by access key.
+    private let adminGuesses = FailureLimiter()
+    /// Orders the checks of admin tokens, so that valid ones in parallel never reach the limit.
+    private let adminChecks = Mutex(())
+    private let known = Mutex(Known())
+
+    init(
+        settings: ConsoleSettings,
+        credentials: any Credentials,
+        cluster: any ConsoleCluster,
+        time: any TimeSource
+    ) {
+        (self.settings, self.credentials) = (settings, credentials)
+        (self.cluster, self.time) = (cluster, time)
+    }
+
+    /// In seconds since 1970.
+    var now: Int64 { Int64(self.time.wallMicroseconds / 1_000_000) }
+
+    /// When a session expires, in seconds since 1970.
+    func expiry(of token: SessionToken) -> Int64 {
+        Int64(token.claims.issued) + self.settings.sessionLifetime.components.seconds
+    }
+
+    /// Checks a key, and the admin token if one is given; writes nothing to the cluster.
+    func signIn(from client: ClientAddress, body: () async throws -> SignInRequest) async throws
+        -> Session
+    {
+        // An attempt counts from its head on, so that one address cannot hold many bodies open.
+        try self.clients.begin(client.limitKey, at: self.time.now)
+        let request = try await body()
+        let credential: Credential?
+        do throws(AdminError) {
+            credential = try await self.credential(for: request.accessKey)
+        } catch {
+            self.clients.succeeded(client.limitKey)
+            throw error
+        }
+        let token = SessionToken(
+            accessKey: request.accessKey,
+            secret: SecretKey(request.secretKey),
+            adminToken: request.adminToken.map(SecretKey.init),
+            now: self.now
+        )
+        // An unknown key takes the same work as a known one.
+        guard token.isSigned(by: credential?.secret ?? SecretKey("")), let credential else {
+            throw AdminError(.unauthorized, "wrong access key or secret key")
+        }
+        let session = Session(token: token, credential: credential, isConfirmed: true)
+        if token.claimsAdmin { try self.checkAdmin(session) }
+        self.clients.succeeded(client.limitKey)
+        return session
+    }
+
+    /// The session in the header `Authorization: Bearer TOKEN`; a cookie never counts.
+    func session(in headers: HTTPHeaders) async throws(AdminError) -> Session {
+        guard let header = headers.first(name: "authorization"), header.hasPrefix("Bearer "),
+            let token = SessionToken(parsing: header.dropFirst("Bearer ".count)),
+            token.claims.download == nil
+        else { throw AdminError(.unauthorized, "no session: sign in") }
+        return try await self.verify(token)
+    }
+
+    /// - Throws: `unauthorized` if the token is wrong, or its session has ended.
+    func verify(_ token: SessionToken) async throws(AdminError) -> Session {
+        guard Int64(token.claims.issued) <= self.now + Self.skewMax,
+            self.now < self.expiry(of: token)
+        else { throw Self.ended }
+        let credential = try await self.credential(for: token.claims.accessKey)
+        guard token.isSigned(by: credential?.secret ?? SecretKey("")), let credential else {
+            throw Self.ended
+        }
+        let read = await self.readSignOuts()
+        let hasEnded = self.known.withLock { known in
+            (read ?? known.read).contains(token.signOut) || known.own.contains(token.signOut)
+        }
+        guard !hasEnded else { throw Self.ended }
+        return Session(token: token, credential: credential, isConfirmed: read != nil)
+    }
+
+    /// - Throws: `forbidden` unless the session has proven the admin token.
+    func checkAdmin(_ session: Session) throws(AdminError) {
+        guard let adminToken = self.settings.adminToken else {
+            throw AdminError(.forbidden, "this node has no admin token (set admin.token_file)")
+        }
+        guard session.token.claimsAdmin else {
+            throw AdminError(.forbidden, "this needs the admin token: sign in again with it")
+        }
+        // The holder of a key can make tokens, so each wrong one is a guess of the admin token.
+        let key = session.token.claims.accessKey
+        try self.adminChecks.withLock { _ throws(AdminError) in
+            try self.adminGuesses.begin(key, at: self.time.now)
+            guard session.token.isSigned(byAdmin: adminToken) else {
+                throw AdminError(.forbidden, "wrong admin token")
+            }
+            self.adminGuesses.succeeded(key)
+        }
+    }
+
+    /// Ends a session on all nodes.
+    ///
+    /// - Throws: `unavailable` if it has ended on this node only.
+    func signOut(_ session: Session) async throws(AdminError) {
+        let (entry, now) = (session.token.signOut, UInt64(clamping: self.now))
+        self.known.withLock { _ = $0.own.add(entry, at: now) }
+        do throws(ClusterError) { try await self.cluster.signOut(entry, at: now) } catch {
+            throw AdminError(
+                .unavailable,
+                "the cluster has not stored the sign-out, so the session has ended on this node"
+                    + " only; others accept it until it expires or its key is deleted"
+            )
+        }
+    }
+
+    /// Nil if the cluster does not answer.
+    private func readSignOuts() async -> SignOutsRecord? {
+        if let failure = self.known.withLock({ $0.failure }),
+            self.time.now.elapsed(since: failure) < Self.retryPause
+        {
+            return nil
+        }
+        let record = try? await self.cluster.signOuts()
+        self.known.withLock { known in
+            known.read = record ?? known.read
+            known.failure = record == nil ? self.time.now : nil
+        }
+        return record
+    }
+
+    private func credential(for accessKey: String) async throws(AdminError) -> Credential? {
+        do throws(ClusterError) {
+            return try await self.credentials.credential(for: accessKey)
+        } catch {
+            throw AdminError(
+                .unavailable,
+                "too few nodes answer to check this key; the root key needs no other node"
+            )
+        }
+    }
+}
+
+extension Session {
+    /// Refuses a session that may have been signed out on another node.
+    ///
+    /// Only reports are exempt from this check: an operator needs them most without a quorum.
+    func checkConfirmed() throws(AdminError) {
+        guard !self.isConfirmed else { return }
+        throw AdminError(.unavailable, "too few nodes answer: try again when more of them are up")
+    }
+
+    func signer(region: String) -> RequestSigner {
+        RequestSigner(
+            accessKey: self.token.claims.accessKey,
+            secret: self.credential.secret,
+            region: region
+        )
+    }
+}

@@ -1,0 +1,163 @@
+package import ObjectStore
+package import Runtime
+import S3Protocol
+package import StoreModel
+
+/// Gives a job the rights of the single requests that it replaces.
+///
+/// Source: docs/reference/jobs.md, "Rights".
+package struct JobAccessControl: JobAuthority {
+    private let credentials: any Credentials
+    private let time: any TimeSource
+
+    package init(credentials: any Credentials, time: any TimeSource) {
+        self.credentials = credentials
+        self.time = time
+    }
+
+    package func rights(of job: JobRecord, source: BucketSummary, target: BucketSummary)
+        async throws(ClusterError) -> Result<any JobRights, JobProblem>
+    {
+        guard let user = try await self.credentials.credential(for: job.sender.accessKey)?.owner,
+            user.recordID == job.sender.user
+        else {
+            return .failure(.accessKeyDeleted)
+        }
+        let isEnforced = ObjectOwnership(of: target.settings) == .enforced
+        let access = AccessList(
+            owner: isEnforced && !user.isRoot ? target.settings.access.owner : user.recordID
+        )
+        guard !user.isRoot else {
+            var rights = AllRights()
+            rights.access = access
+            return .success(rights)
+        }
+        let rights = UserRights(
+            definition: job.definition,
+            context: PolicyContext(of: job.sender, at: self.time.calendarTime),
+            source: await BucketAccess(user, source) { await self.credentials.users() },
+            target: await BucketAccess(user, target) { await self.credentials.users() },
+            access: access
+        )
+        do throws(S3Error) {
+            try rights.source.checkListing(for: job.definition, context: rights.context)
+        } catch { return .failure(.accessDenied) }
+        return .success(rights)
+    }
+}
+
+/// The rights of a user other than root; each question has the policy budget of one request.
+private struct UserRights: JobRights {
+    let definition: JobDefinition
+    let context: PolicyContext
+    let source: BucketAccess
+    let target: BucketAccess
+    let access: AccessList
+
+    func mayCopy(_ version: ObjectSummary?, of key: ObjectKey, to target: ObjectKey) -> Bool {
+        guard let version else {
+            return self.authorize(.deleteObject, key: target, in: self.target) != nil
+        }
+        let name = self.definition.includesVersions ? version.name : nil
+        for operation in version.tags.isEmpty
+            ? [S3Operation.getObject] : [.getObject, .getObjectTagging]
+        {
+            guard let reading = self.authorize(operation, key: key, version: name, in: self.source),
+                (try? reading.check(.read, on: version)) != nil
+            else { return false }
+        }
+
+        var context = self.context
+        context["s3:ObjectCreationOperation"] = ["true"]
+        context[PolicyConditionKey.copySource] = ["\(self.definition.source.bucket)/\(key)"]
+        context["s3:If-None-Match"] = self.definition.existing == .keep ? ["*"] : nil
+        context["s3:x-amz-website-redirect-location"] = version.metadata.websiteRedirect.map {
+            [$0]
+        }
+        let storageClass =
+            self.definition.storageClass
+            ?? (version.storageClass == .standard ? nil : version.storageClass)
+        context["s3:x-amz-storage-class"] = storageClass.map { [$0.rawValue] }
+        context.set(requestTags: version.tags)
+        let writing = try? self.target.withNewBudget.authorization(
+            S3Operation.copyObject.action(hasVersion: false),
+            also: version.tags.isEmpty ? [] : ["s3:PutObjectTagging"],
+            authority: S3Operation.copyObject.authority,
+            key: target,
+            context: context
+        )
+        return writing != nil
+    }
+
+    func mayCompare(with object: ObjectSummary, at target: ObjectKey) -> Bool {
+        [S3Operation.getObject, .getObjectTagging].allSatisfy {
+            (try? self.authorize($0, key: target, in: self.target)?.check(.read, on: object)) != nil
+        }
+    }
+
+    func mayDelete(_ version: VersionName?, of key: ObjectKey) -> Bool {
+        self.authorize(.deleteObject, key: key, version: version, in: self.source) != nil
+    }
+
+    /// - Returns: nil if the operation is denied, whatever the object is.
+    private func authorize(
+        _ operation: S3Operation,
+        key: ObjectKey,
+        version: VersionName? = nil,
+        in bucket: BucketAccess
+    ) -> Authorization? {
+        var context = self.context
+        context["s3:VersionId"] = version.map { [$0.description] }
+        return try? bucket.withNewBudget.authorization(
+            operation.action(hasVersion: version != nil),
+            authority: operation.authority,
+            key: key,
+            context: context
+        )
+    }
+}
+
+extension BucketAccess {
+    /// Throws `AccessDenied` unless the sender may list the keys of a job.
+    func checkListing(for definition: JobDefinition, context: PolicyContext) throws(S3Error) {
+        let operation: S3Operation =
+            definition.includesVersions ? .listObjectVersions : .listObjectsV2
+        var context = context
+        context["s3:prefix"] = [definition.source.text]
+        context["s3:max-keys"] = [String(Limit.listEntries)]
+        _ = try self.authorization(
+            operation.action(hasVersion: false),
+            authority: operation.authority,
+            key: nil,
+            context: context
+        )
+    }
+}
+
+extension PolicyContext {
+    /// The condition keys that describe the sender and its connection, not what a request asks for.
+    ///
+    /// Only these are kept for a job: a header that the job ignores must satisfy no condition.
+    private static let ofSender = [
+        "aws:SourceIp", "aws:SecureTransport", "aws:UserAgent", "aws:Referer", "aws:ViaAWSService",
+        "aws:PrincipalType", "aws:userid", "aws:username", "aws:PrincipalAccount",
+        "aws:PrincipalArn",
+        "aws:PrincipalIsAWSService", "s3:signatureversion", "s3:authType", "s3:signatureAge",
+        "s3:x-amz-content-sha256", "s3:TlsVersion", "aws:RequestedRegion",
+    ]
+
+    /// What a job keeps of the context of the request that starts it.
+    var senderAttributes: [JobSender.Attribute] {
+        Self.ofSender.compactMap { name in
+            self[name]?.first.map { JobSender.Attribute(name: name, value: $0) }
+        }
+    }
+
+    /// The context of what a job does at this time.
+    init(of sender: JobSender, at now: CalendarTime) {
+        self.init()
+        for attribute in sender.context { self[attribute.name] = [attribute.value] }
+        self["aws:CurrentTime"] = [now.iso8601]
+        self["aws:EpochTime"] = [String(now.seconds)]
+    }
+}

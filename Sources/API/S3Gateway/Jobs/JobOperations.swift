@@ -1,0 +1,157 @@
+import NIOHTTP1
+import ObjectStore
+import S3Protocol
+import StoreModel
+
+// swift-format-ignore
+/// Operations on jobs, which S3 does not have: docs/reference/jobs.md.
+extension S3Operation {
+    static let ofJobs: [S3Operation] = [.startJob, .getJobs, .cancelJob]
+
+    /// The handler authorizes the listing of the source; the job authorizes each key.
+    static let startJob = S3Operation(
+        "StartJob", route: .bucket(.POST, JobOperations.subresource), action: "s3:ListBucket",
+        authority: .bucket(.read), effect: .none, traits: [.authorizedByHandler]
+    ) { gateway, request, _ throws(S3Error) in
+        try await gateway.jobs.start(request)
+    }
+
+    static let getJobs = S3Operation(
+        "GetJobs",
+        route: Route(resource: .service, method: .GET, subresource: JobOperations.subresource),
+        action: "s3:GetJobs", authority: .authenticatedUsers, effect: .none
+    ) { gateway, request, _ throws(S3Error) in
+        try await gateway.jobs.get(request)
+    }
+
+    static let cancelJob = S3Operation(
+        "CancelJob",
+        route: Route(resource: .service, method: .DELETE, subresource: JobOperations.subresource),
+        action: "s3:CancelJob", authority: .authenticatedUsers, effect: .none
+    ) { gateway, request, _ throws(S3Error) in
+        try await gateway.jobs.cancel(request)
+    }
+}
+
+/// Starts, shows and cancels jobs; a user sees its own, and root all.
+final class JobOperations: StoreClient {
+    /// The query parameter of all operations on jobs; its value is the id of a job, or empty.
+    static let subresource = "triolet-job"
+
+    let store: any ObjectStore
+    private let jobs: (any JobStore)?
+    private let credentials: any Credentials
+
+    init(store: any ObjectStore, jobs: (any JobStore)?, credentials: any Credentials) {
+        self.store = store
+        self.jobs = jobs
+        self.credentials = credentials
+    }
+
+    func start(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
+        guard case .user(let verified, let user) = request.sender else {
+            throw S3Error(.accessDenied)
+        }
+        let definition = try JobDefinition(
+            parsing: try await request.wholeBody(bytesMax: JobDefinition.documentBytesMax),
+            bucket: request.bucket
+        )
+        let attributes = user.isRoot ? [] : try request.policyContext(version: nil).senderAttributes
+        guard
+            let sender = JobSender(
+                accessKey: verified.accessKey,
+                user: user.recordID,
+                context: attributes
+            )
+        else {
+            throw S3Error(.invalidRequest, "User-Agent and Referer are too long for a job.")
+        }
+        try request.sender.bound(by: request.access)?.checkListing(
+            for: definition,
+            context: PolicyContext(of: sender, at: request.received)
+        )
+
+        let subject = ErrorSubject(bucket: definition.target?.bucket.text)
+        let jobs = try self.jobStore()
+        let earlier = request.target[Self.subresource] == "" ? nil : try await self.job(request)
+        let started = try await self.withS3Errors(subject) { () throws(ClusterError) in
+            try await jobs.start(definition, for: sender, following: earlier)
+        }
+        return await self.response(try started.mapError { S3Error($0) }.get())
+    }
+
+    /// Responds with the job that the request names, or with all.
+    func get(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
+        guard request.target[Self.subresource] == "" else {
+            return await self.response(try await self.job(request))
+        }
+        let (jobs, users) = (try await self.visibleJobs(request), await self.credentials.users())
+        let document = XMLWriter.document("ListJobsResult") { writer in
+            for job in jobs {
+                writer.element("Job") {
+                    job.write(to: &$0, owner: users.owner(job.sender.user), withReport: false)
+                }
+            }
+        }
+        return .xml(document)
+    }
+
+    func cancel(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
+        let (job, jobs) = (try await self.job(request), try self.jobStore())
+        let cancelled = try await self.withS3Errors(ErrorSubject()) { () throws(ClusterError) in
+            try await jobs.cancel(job.id)
+        }
+        return await self.response(cancelled ?? job)
+    }
+
+    private func jobStore() throws(S3Error) -> any JobStore {
+        guard let jobs = self.jobs else { throw .notImplemented("A job") }
+        return jobs
+    }
+
+    private func visibleJobs(_ request: GatewayRequest) async throws(S3Error) -> [JobRecord] {
+        let jobs = try self.jobStore()
+        let all = try await self.withS3Errors(ErrorSubject()) { () throws(ClusterError) in
+            try await jobs.jobs()
+        }
+        return all.filter { request.sender.isRoot || $0.sender.user == request.sender.recordID }
+    }
+
+    private func job(_ request: GatewayRequest) async throws(S3Error) -> JobRecord {
+        let id = request.target[Self.subresource].flatMap { JobID($0) }
+        guard let job = try await self.visibleJobs(request).first(where: { $0.id == id }) else {
+            throw S3Error(.noSuchJob)
+        }
+        return job
+    }
+
+    private func response(_ job: JobRecord) async -> GatewayResponse {
+        let owner = await self.credentials.users().owner(job.sender.user)
+        return .xml(
+            XMLWriter.document("Job") { job.write(to: &$0, owner: owner, withReport: true) }
+        )
+    }
+}
+
+extension S3Error {
+    fileprivate init(_ refusal: JobRefusal) {
+        switch refusal {
+        case .overlap:
+            self.init(.invalidRequest, "Source and target overlap: one begins with the other.")
+        case .targetNotVersioned:
+            self.init(.invalidRequest, JobProblem.targetNotVersioned.text.message)
+        case .userLimit:
+            self.init(
+                .slowDown,
+                "A user may have \(Limit.userJobs) active jobs. Wait for one, or cancel it."
+            )
+        case .clusterLimit:
+            self.init(.slowDown, "The cluster has too many active jobs. Try again later.")
+        case .olderRelease:
+            self.init(
+                .serviceUnavailable,
+                "Jobs start once all nodes have run release 0.3.0 or later."
+            )
+        }
+    }
+}

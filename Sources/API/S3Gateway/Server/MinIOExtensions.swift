@@ -1,0 +1,53 @@
+import NIOHTTP1
+import S3Protocol
+
+/// Requests that only MinIO answers: they get 501, with what to use instead.
+///
+/// They are recognized before the signature, which `mc` computes in ways of its own for them.
+/// Source: docs/tutorials/from-minio.md.
+enum MinIOExtensions {
+    /// Words in the paths of `mc admin`, and the commands for the same purpose.
+    private static let commands: KeyValuePairs<String, String> = [
+        "quota": "triolet quota", "polic": "triolet key grant", "group": "triolet key grant",
+        "user": "triolet key", "account": "triolet key", "access-key": "triolet key",
+        "iam": "triolet settings", "bucket-metadata": "triolet settings",
+        "config": "triolet config",
+        "heal": "triolet repair", "info": "triolet status",
+    ]
+
+    /// - Throws: `NotImplemented`.
+    static func check(_ method: HTTPMethod, target: RequestTarget, headers: [HeaderField])
+        throws(S3Error)
+    {
+        // With a region it is a request for an object of the bucket `minio`.
+        if target.path.starts(with: "/minio/admin/".utf8),
+            headers.first("authorization")?.contains("//s3/aws4_request") == true
+        {
+            let name = String(
+                decoding: target.path.dropFirst("/minio/admin/v3/".utf8.count).prefix(60),
+                as: UTF8.self
+            )
+            let command = Self.commands.first { name.contains($0.key) }?.value ?? "triolet help"
+            throw .ofMinIO(
+                "admin API (\(XMLWriter.printable(name)))",
+                instead: "`\(command)` on a node"
+            )
+        }
+        if !target.query.isEmpty, target["events"]?.hasPrefix("s3:") == true, method == .GET {
+            throw .ofMinIO("ListenBucketNotification", instead: "repeated lists")
+        }
+        // For a bucket it only adds the objects, and `BucketNotEmpty` says that they are there.
+        if method == .DELETE, headers.first("x-minio-force-delete") == "true",
+            target.path.dropFirst().dropLast().contains(0x2F)
+        {
+            throw .ofMinIO("forced deletion", instead: "`triolet rm --recursive --versions`")
+        }
+    }
+}
+
+extension S3Error {
+    /// An extension of MinIO that this server lacks.
+    static func ofMinIO(_ feature: String, instead: String) -> S3Error {
+        S3Error(.notImplemented, "MinIO's \(feature) is not implemented. Use \(instead).")
+    }
+}

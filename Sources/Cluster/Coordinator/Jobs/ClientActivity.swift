@@ -1,0 +1,58 @@
+import MetadataClient
+import PeerProtocol
+import Placement
+import Runtime
+import StoreModel
+import Synchronization
+
+/// Finds out whether any node has requests of clients, to which jobs yield.
+final class ClientActivity: Sendable {
+    /// How long a request counts as activity.
+    private static let window = Duration.milliseconds(500)
+    /// The shortest time between two questions to the other nodes.
+    private static let pollInterval = Duration.milliseconds(100)
+
+    private struct State {
+        var polled: MonotonicInstant?
+        /// Until when the last request that another node has reported counts.
+        var activeUntil: MonotonicInstant?
+    }
+
+    private let metadata: MetadataClient
+    private let local: InFlightOperations
+    private let state = Mutex(State())
+
+    init(metadata: MetadataClient, local: InFlightOperations) {
+        self.metadata = metadata
+        self.local = local
+    }
+
+    /// Records a request of a client on this node.
+    func recordRequest() { self.local.recordRequest(at: self.metadata.environment.time.now) }
+
+    /// Whether a client was active lately, as far as is known; asks the others in the background.
+    func areClientsActive() -> Bool {
+        let now = self.metadata.environment.time.now
+        let (isDue, activeUntil) = self.state.withLock { state in
+            let isDue = state.polled.map { now.elapsed(since: $0) >= Self.pollInterval } ?? true
+            if isDue { state.polled = now }
+            return (isDue, state.activeUntil)
+        }
+        if isDue { self.poll() }
+        return self.local.idleTime(at: now) < Self.window || now < activeUntil ?? now
+    }
+
+    private func poll() {
+        let (caller, environment) = (self.metadata.caller, self.metadata.environment)
+        for node in self.metadata.layouts.layout?.members ?? [] where node != caller.own {
+            environment.background.run {
+                // A node that does not answer has no clients.
+                guard let idle = try? await caller.idleTime(of: node, within: Self.window),
+                    idle < Self.window
+                else { return }
+                let end = environment.time.now.advanced(by: Self.window - idle)
+                self.state.withLock { $0.activeUntil = max(end, $0.activeUntil ?? end) }
+            }
+        }
+    }
+}

@@ -1,0 +1,130 @@
+import Content
+import MetadataClient
+package import ObjectStore
+import PeerProtocol
+import Register
+package import Runtime
+package import StoreModel
+import Synchronization
+
+/// The jobs of the cluster, which are one register; ``JobWorker`` runs them.
+///
+/// Source: docs/protocol/jobs.md.
+package final class JobRegistry: JobStore {
+    private struct Alarm {
+        /// Ends the pause in progress.
+        var sleeper: AsyncStream<Void>.Continuation?
+        /// Whether this node has created a job since the last pause.
+        var isSet = false
+    }
+
+    let metadata: MetadataClient
+    let operations: ClientOperations
+    let activity: ClientActivity
+    let settings: JobSettings
+    private let alarm = Mutex(Alarm())
+
+    init(operations: ClientOperations, activity: ClientActivity, settings: JobSettings) {
+        self.metadata = operations.copier.metadata
+        self.operations = operations
+        self.activity = activity
+        self.settings = settings
+    }
+
+    /// The background job that runs jobs on this node, with the rights that `authority` finds.
+    package func worker(authority: any JobAuthority) -> any Worker {
+        JobWorker(registry: self, authority: authority)
+    }
+
+    package func start(
+        _ definition: JobDefinition,
+        for sender: JobSender,
+        following earlier: JobRecord? = nil
+    ) async throws(ClusterError) -> Result<JobRecord, JobRefusal> {
+        guard self.metadata.clusterFormat >= .second else { return .failure(.olderRelease) }
+        guard !definition.overlaps else { return .failure(.overlap) }
+        let source: BucketRecord
+        do throws(ClusterError) {
+            source = try await self.metadata.bucketRecord(definition.source.bucket)
+        } catch { throw error.ofSource }
+        var target = source
+        if let name = definition.target?.bucket {
+            target = try await self.metadata.bucketRecord(name)
+        }
+
+        var definition = definition
+        if source.settings.versioning == .never { definition.includesVersions = false }
+        if definition.includesVersions, definition.target != nil, !target.keepsVersions {
+            return .failure(.targetNotVersioned)
+        }
+        let now = self.metadata.ballots.now()
+        var job = JobRecord(
+            id: JobID(value: self.metadata.environment.random.next()),
+            definition: definition,
+            sender: sender,
+            buckets: (source.id, target.id),
+            created: min(now, earlier?.created ?? now),
+            runner: self.metadata.caller.own
+        )
+        job.updated = now
+        defer { self.wake() }
+        switch try await self.metadata.writer.change(.jobs, JobsChange.create(job)).outcome {
+        case .stored(let job): return .success(job)
+        case .userLimit: return .failure(.userLimit)
+        case .clusterLimit: return .failure(.clusterLimit)
+        case .refused: throw ClusterError(.busy, "the id of the job is taken")
+        }
+    }
+
+    package func jobs() async throws(ClusterError) -> [JobRecord] {
+        guard self.metadata.clusterFormat >= .second else { return [] }
+        let body = try await self.metadata.read(.jobs).body
+        return try decoding { try JobsRecord(body: body).jobs }
+    }
+
+    package func cancel(_ id: JobID) async throws(ClusterError) -> JobRecord? {
+        guard self.metadata.clusterFormat >= .second else { return nil }
+        return try await self.change(.cancel(id))
+    }
+
+    /// Stores a runner's record of a job.
+    ///
+    /// - Returns: the job as stored; nil if another node runs it by now.
+    @discardableResult
+    func update(_ job: JobRecord) async throws(ClusterError) -> JobRecord? {
+        var job = job
+        job.updated = max(job.updated, self.metadata.ballots.now())
+        return try await self.change(.update(job))
+    }
+
+    /// - Returns: the job after the change; nil if the change was refused.
+    func change(_ change: JobsChange) async throws(ClusterError) -> JobRecord? {
+        let outcome = try await self.metadata.writer.change(.jobs, change).outcome
+        return if case .stored(let job) = outcome { job } else { nil }
+    }
+
+    /// Waits for one ``JobSettings/interval``, or until this node creates a job.
+    func pause() async {
+        let (events, sleeper) = AsyncStream.makeStream(of: Void.self)
+        let isSet = self.alarm.withLock { alarm in
+            defer { alarm = Alarm(sleeper: sleeper) }
+            return alarm.isSet
+        }
+        if isSet { return }
+        let environment = self.metadata.environment
+        let timer = environment.background.run {
+            await environment.time.sleep(for: self.settings.interval)
+            sleeper.finish()
+        }
+        for await _ in events {}
+        timer?.cancel()
+    }
+
+    private func wake() {
+        let sleeper = self.alarm.withLock { alarm in
+            alarm.isSet = true
+            return alarm.sleeper
+        }
+        sleeper?.finish()
+    }
+}

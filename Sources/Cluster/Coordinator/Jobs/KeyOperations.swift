@@ -1,0 +1,355 @@
+import ChunkClient
+import Content
+import Manifests
+import MetadataClient
+import ObjectStore
+import Runtime
+import StoreModel
+
+/// Copies, moves or deletes single keys of a job, by conditional writes.
+///
+/// Each call may be repeated, and may run on two nodes at once: the rules J1 to J4 of
+/// docs/protocol/jobs.md depend on the keys alone, not on the record of the job.
+final class KeyOperations: Sendable {
+    private let job: JobRecord
+    private let control: JobControl
+    private let buckets: (source: BucketRecord, target: BucketRecord)
+    private let operations: ClientOperations
+    private let metadata: MetadataClient
+    private let manifests: ManifestStore
+    /// Semaphore for copies that move content.
+    private let transfers = MemoryLimiter(bytes: 4)
+
+    init(
+        job: JobRecord,
+        control: JobControl,
+        buckets: (source: BucketRecord, target: BucketRecord),
+        operations: ClientOperations
+    ) {
+        self.job = job
+        self.control = control
+        self.buckets = buckets
+        self.operations = operations
+        self.metadata = operations.copier.metadata
+        self.manifests = operations.copier.manifests
+    }
+
+    private var definition: JobDefinition { self.job.definition }
+
+    /// Does the job's work on a key; there is none if the key has no object any more.
+    ///
+    /// - Throws: a ``JobProblem`` if the source stays as it is; a ``ClusterError`` of a step.
+    func execute(_ key: ObjectKey) async throws {
+        let source = ObjectLocation(
+            name: ObjectName(self.definition.source.bucket, key),
+            bucket: self.buckets.source
+        )
+        guard
+            let history = try await KeyHistory(
+                of: source,
+                job: self.job,
+                archive: self.manifests.archive
+            )
+        else { return }
+        if self.definition.operation != .copy {
+            try self.checkDeletion(of: history.newest, at: source)
+        }
+        guard let bucket = self.definition.target?.bucket else {
+            return try await self.delete(history, at: source)
+        }
+
+        guard let targetKey = self.definition.targetKey(of: key) else {
+            throw key.bytes == self.definition.source.bytes
+                ? JobProblem.targetIsBucket : .keyTooLong
+        }
+        let target = ObjectLocation(
+            name: ObjectName(bucket, targetKey),
+            bucket: self.buckets.target
+        )
+        try await self.copy(history, from: source, to: target)
+        await self.metadata.environment.failpoint(.job)
+        if self.definition.operation == .move {
+            try await self.delete(history, at: source, copiedTo: target)
+        }
+    }
+
+    // MARK: - Copying
+
+    /// Copies the versions that this job has not copied yet, oldest first.
+    private func copy(_ history: KeyHistory, from source: ObjectLocation, to target: ObjectLocation)
+        async throws
+    {
+        try self.checkCopy(of: history.newest, from: source, to: target)
+        let record = try await self.metadata.record(target)
+        var previous = record.newest
+        let copied = history.entries.lastIndex { $0.mark == previous?.id.low }
+        if copied == nil { try self.checkReplacing(record, at: target, by: history.newest) }
+
+        for entry in history.entries[((copied ?? -1) + 1)...] {
+            guard let version = try await self.version(entry, of: history, at: source) else {
+                continue
+            }
+            if version.id != history.newest.id {
+                try self.checkCopy(of: version, from: source, to: target)
+            }
+            await self.metadata.environment.failpoint(.job)
+            let isStored = try await self.copy(
+                version,
+                from: source,
+                to: target,
+                after: previous,
+                mark: entry.mark
+            )
+            guard !isStored || self.definition.includesVersions else { return }
+            previous = try await self.metadata.record(target).newest
+            guard previous?.id.low == entry.mark else { throw JobProblem.targetChanged }
+            if self.definition.includesVersions, previous?.isNull == true {
+                throw JobProblem.targetNotVersioned
+            }
+        }
+    }
+
+    private func checkCopy(
+        of version: Version,
+        from source: ObjectLocation,
+        to target: ObjectLocation
+    ) throws(JobProblem) {
+        let summary = version.isMarker ? nil : version.summary(in: source.bucket)
+        guard self.control.rights.mayCopy(summary, of: source.name.key, to: target.name.key) else {
+            throw .accessDenied
+        }
+    }
+
+    /// Throws unless the job may write to a target that is not its own copy (rule J2).
+    private func checkReplacing(
+        _ record: ObjectRecord,
+        at target: ObjectLocation,
+        by version: Version
+    ) throws(JobProblem) {
+        // A history that ends with a delete marker exists, too.
+        if self.definition.existing == .keep, self.definition.includesVersions, record.newest != nil
+        {
+            throw .targetExists
+        }
+        if let old = record.current, self.definition.existing != .replace {
+            guard self.definition.existing != .keep else { throw .targetExists }
+            guard
+                self.control.rights.mayCompare(
+                    with: old.summary(in: target.bucket),
+                    at: target.name.key
+                )
+            else { throw .accessDenied }
+            if old.etag == version.etag, old.size == version.size, old.metadata == version.metadata,
+                old.tags == version.tags,
+                old.storageClass == self.definition.storageClass ?? version.storageClass
+            {
+                throw .targetIdentical
+            }
+        }
+        #if INJECTED_BUGS
+        if self.metadata.settings.injects(.jobReplacesLaterWrite) { return }
+        #endif
+        guard record.newest == nil || record.modified < self.job.created else {
+            throw .targetChanged
+        }
+    }
+
+    /// Adds a copy to the target if `previous` is still its newest version (rule J1).
+    ///
+    /// - Returns: false if the key remembers that an earlier try has added the copy (rule J3).
+    private func copy(
+        _ version: Version,
+        from source: ObjectLocation,
+        to target: ObjectLocation,
+        after previous: Version?,
+        mark: UInt64
+    ) async throws(ClusterError) -> Bool {
+        // The copy is not older than the job by any clock, so neither is a write that follows it.
+        let now = max(self.job.created, self.metadata.ballots.now())
+        let id = VersionID(at: self.metadata.ballots.now(), random: mark)
+        let attempt = self.attempt(ofCopy: mark)
+        var request = CopyRequest(
+            source: source.name,
+            target: target.name,
+            storageClass: self.definition.storageClass ?? version.storageClass,
+            metadata: version.metadata,
+            condition: .unchanged(previous?.comparable)
+        )
+        request.access = self.control.rights.access
+        let room = try await self.metadata.admitVersion(of: version.size, at: target)
+        defer { room?.end(isStored: false) }
+
+        let stored: VersionID
+        if version.isMarker {
+            let marker = Version(marker: id, isNull: false, modified: now, access: request.access)
+            let put = PutChange(marker, condition: request.condition)
+            stored = try await self.manifests.commit(put, at: target, reference: nil, from: nil)
+                .version.id
+        } else {
+            stored = try await self.withProgress(
+                of: request,
+                movesContent: request.storageClass != version.storageClass
+            ) { progress throws(ClusterError) in
+                let plan = ObjectCopier.Plan(
+                    request: request,
+                    source: source,
+                    version: version,
+                    checksums: version.checksums,
+                    target: target,
+                    hasCachedBucket: false,
+                    versionID: id,
+                    progress: progress,
+                    began: now,
+                    attempt: attempt
+                )
+                guard let result = try await self.operations.copier.copy(plan) else {
+                    throw ClusterError(.versionGone)
+                }
+                return result.summary.version
+            }
+        }
+        room?.end(isStored: stored == id)
+        return stored == id
+    }
+
+    /// What the target remembers of a copy (rule J3).
+    private func attempt(ofCopy mark: UInt64) -> RequestTry? {
+        #if INJECTED_BUGS
+        // Otherwise rule J3 would hide the bug for five minutes.
+        if self.metadata.settings.injects(.jobReplacesLaterWrite) { return nil }
+        #endif
+        return RequestTry(IdempotencyKey(high: self.job.id.value, low: mark))
+    }
+
+    /// Runs a copy; those that move content run a few at a time, are listed, and stop with the job.
+    private func withProgress(
+        of request: CopyRequest,
+        movesContent: Bool,
+        _ copy: (CopyProgress) async throws(ClusterError) -> VersionID
+    ) async throws(ClusterError) -> VersionID {
+        guard movesContent else {
+            let report = CopyReport(
+                CopyID(value: 0),
+                of: request.source,
+                to: request.target,
+                part: nil,
+                started: 0
+            )
+            return try await copy(CopyProgress(report, time: self.metadata.environment.time))
+        }
+        await self.transfers.take(1)
+        defer { self.transfers.release(1) }
+        try self.control.check()
+        let progress = self.operations.copies.begin(request.source, to: request.target)
+        self.control.watch(progress)
+        defer { self.control.forget(progress) }
+        do throws(ClusterError) {
+            let stored = try await copy(progress)
+            self.operations.copies.end(progress, nil)
+            return stored
+        } catch {
+            self.operations.copies.end(progress, error)
+            throw error
+        }
+    }
+
+    /// Reads a version of the history again.
+    ///
+    /// - Returns: nil if it is deleted.
+    /// - Throws: `sourceChanged` if it differs; `cancelled` if the job has stopped.
+    private func version(
+        _ entry: KeyHistory.Entry,
+        of history: KeyHistory,
+        at source: ObjectLocation
+    ) async throws -> Version? {
+        try self.control.check()
+        if entry.name == history.newest.name { return history.newest }
+        let version = try await self.manifests.archive.read(source) { record, pages in
+            pages.version(entry.name, of: record)
+        }
+        if let version, self.job.mark(of: version) != entry.mark { throw JobProblem.sourceChanged }
+        return version
+    }
+
+    // MARK: - Deleting
+
+    /// Deletes what the key had when the job started, oldest first.
+    private func delete(_ history: KeyHistory, at source: ObjectLocation) async throws {
+        for entry in history.entries {
+            // A renamed object keeps its time, so the time of the key counts. That also grows with
+            // each deleted version, but buckets with versions have no renames.
+            let modified = self.definition.includesVersions ? entry.modified : history.modified
+            guard modified < self.job.created else { throw JobProblem.sourceChanged }
+            try await self.delete(entry, of: history, at: source)
+        }
+    }
+
+    /// Deletes the versions of a key, oldest first, as long as the target has their copies.
+    ///
+    /// - Precondition: this job's copy of the newest one was committed.
+    private func delete(
+        _ history: KeyHistory,
+        at source: ObjectLocation,
+        copiedTo target: ObjectLocation
+    ) async throws {
+        var copies = Set(history.entries.suffix(1).map(\.mark))
+        if history.entries.count > 1 {
+            copies = Set(
+                try await self.manifests.archive.versions(
+                    of: target,
+                    after: nil,
+                    limit: 2 * history.entries.count
+                ) { $0.id.low }
+            )
+        }
+        for entry in history.entries {
+            if copies.contains(entry.mark) {
+                try await self.delete(entry, of: history, at: source)
+            } else if try await self.version(entry, of: history, at: source) != nil {
+                throw JobProblem.sourceChanged
+            }
+        }
+    }
+
+    /// Deletes a version if it is unchanged in every field, inside the change (rule J4).
+    ///
+    /// Unless the job includes versions, a bucket that keeps them gets a delete marker.
+    private func delete(
+        _ entry: KeyHistory.Entry,
+        of history: KeyHistory,
+        at source: ObjectLocation
+    ) async throws {
+        guard let version = try await self.version(entry, of: history, at: source) else { return }
+        if version.id != history.newest.id { try self.checkDeletion(of: version, at: source) }
+        var request = DeleteRequest(
+            name: source.name,
+            version: self.deletedName(of: version),
+            owner: self.job.sender.user
+        )
+        request.condition = .unchanged(version.comparable)
+        #if INJECTED_BUGS
+        if self.metadata.settings.injects(.moveIgnoresSourceChange) { request.condition = .none }
+        #endif
+        do throws(ClusterError) {
+            _ = try await self.operations.deleter.delete(request, in: source.bucket)
+        } catch {
+            guard error.code == .preconditionFailed else { throw error }
+            // Another runner of this job, or a client, may have deleted the version.
+            let left = try await self.manifests.archive.read(source) {
+                [name = request.version] record, pages in
+                if let name { pages.version(name, of: record) } else { record.current }
+            }
+            if left != nil { throw JobProblem.sourceChanged }
+        }
+    }
+
+    private func checkDeletion(of version: Version, at source: ObjectLocation) throws(JobProblem) {
+        guard self.control.rights.mayDelete(self.deletedName(of: version), of: source.name.key)
+        else { throw .accessDenied }
+    }
+
+    /// The version id in the deletion of a version; nil for a deletion of the object.
+    private func deletedName(of version: Version) -> VersionName? {
+        self.definition.includesVersions ? version.name : nil
+    }
+}

@@ -1,0 +1,93 @@
+package import Register
+package import StoreModel
+
+/// A change of the list of jobs.
+///
+/// Source: docs/protocol/jobs.md.
+package enum JobsChange: RegisterChange {
+    case create(JobRecord)
+    /// Makes a node the runner of an active job, if the job still has this revision.
+    case claim(JobID, revision: UInt64, by: NodeID)
+    /// Stores the record if its job is active, and still has this runner.
+    case update(JobRecord)
+    /// Asks the runner to end an active job.
+    case cancel(JobID)
+
+    package enum Outcome: Hashable, Sendable {
+        /// The job after the change.
+        case stored(JobRecord)
+        /// The job is unknown, or the condition of the change is false.
+        case refused
+        /// The user has ``Limit/userJobs`` active jobs.
+        case userLimit
+        /// The cluster has as many active jobs as the user may reach.
+        case clusterLimit
+    }
+
+    /// Size of the ended jobs from which some are forgotten, in bytes: nodes read the list often.
+    static let bytesMax = 256 << 10
+
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError)
+        -> ChangeDecision<Outcome>
+    {
+        var jobs = try JobsRecord(body: value?.body).jobs
+        let index = jobs.firstIndex { $0.id == self.id }
+        var job: JobRecord
+        switch (self, index.map { jobs[$0] }) {
+        case (.create(let new), nil):
+            if let refusal = Self.refusal(ofUser: new.sender.user, jobs: jobs) {
+                return .keep(refusal)
+            }
+            job = new
+            Self.forgetEnded(&jobs)
+        case (.claim(_, let revision, let node), let old?)
+        where old.state.isActive && old.revision == revision:
+            job = old
+            (job.runner, job.revision) = (node, old.revision &+ 1)
+        case (.update(let new), let old?) where old.state.isActive && old.runner == new.runner:
+            job = new
+            (job.isCancelling, job.revision) = (old.isCancelling, old.revision &+ 1)
+        case (.cancel, let old?):
+            guard old.state.isActive, !old.isCancelling else { return .keep(.stored(old)) }
+            job = old
+            job.isCancelling = true
+        default: return .keep(.refused)
+        }
+        if let index { jobs[index] = job } else { jobs.append(job) }
+        assert(jobs.count { $0.state.isActive } <= Limit.activeJobs, "Active jobs are bounded.")
+        return .write(body: JobsRecord(jobs).encoded, hasGarbage: false, .stored(job))
+    }
+
+    private var id: JobID {
+        switch self {
+        case .create(let job), .update(let job): job.id
+        case .claim(let id, _, _), .cancel(let id): id
+        }
+    }
+
+    private static func refusal(ofUser user: String, jobs: [JobRecord]) -> Outcome? {
+        let active = jobs.filter(\.state.isActive)
+        guard !user.isEmpty else { return active.count < Limit.activeJobs ? nil : .clusterLimit }
+        if active.count(where: { $0.sender.user == user }) >= Limit.userJobs { return .userLimit }
+        return active.count < Limit.activeJobs - Limit.userJobs ? nil : .clusterLimit
+    }
+
+    /// Makes room for one more job.
+    ///
+    /// The user with the most ended jobs loses the one that has ended first, so that no user pushes
+    /// the reports of the others out.
+    private static func forgetEnded(_ jobs: inout [JobRecord]) {
+        var bytes = jobs.reduce(0) { $0 + ($1.state.isActive ? 0 : $1.encoded.count) }
+        while jobs.count >= Limit.jobs || bytes > Self.bytesMax {
+            let ended = jobs.indices.filter { !jobs[$0].state.isActive }.sorted {
+                jobs[$0].updated < jobs[$1].updated
+            }
+            let counts = Dictionary(ended.map { (jobs[$0].sender.user, 1) }, uniquingKeysWith: +)
+            let most = counts.values.max()
+            guard let index = ended.first(where: { counts[jobs[$0].sender.user] == most }) else {
+                return
+            }
+            bytes -= jobs.remove(at: index).encoded.count
+        }
+    }
+}

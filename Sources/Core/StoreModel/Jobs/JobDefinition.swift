@@ -1,0 +1,164 @@
+/// The keys of a bucket that begin with a prefix.
+///
+///     bucket name: text | prefix: text
+package struct KeyPrefix: Hashable, Sendable, BinaryRecord, CustomStringConvertible {
+    package let bucket: BucketName
+    /// UTF-8, at most ``Limit/keyBytes``; empty for the whole bucket.
+    package let bytes: [UInt8]
+
+    /// - Returns: nil if the prefix is longer than a key.
+    package init?(_ prefix: String, in bucket: BucketName) {
+        guard prefix.utf8.count <= Limit.keyBytes else { return nil }
+        self.bucket = bucket
+        self.bytes = Array(prefix.utf8)
+    }
+
+    package init(from reader: inout ByteReader) throws(RecordError) {
+        self.bucket = try BucketName(from: &reader)
+        self.bytes = Array(try reader.readString(limit: Limit.keyBytes).utf8)
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        self.bucket.encode(into: &writer)
+        writer.writeBytes(self.bytes)
+    }
+
+    package var text: String { String(decoding: self.bytes, as: UTF8.self) }
+
+    package var description: String { "\(self.bucket)/\(self.text)" }
+}
+
+/// What a job does, as its request has asked for it.
+///
+/// Bytes: docs/format/records.md, "Jobs".
+package struct JobDefinition: Hashable, Sendable, BinaryRecord {
+    package enum Operation: UInt8, Hashable, Sendable, BinaryRecord, CaseIterable {
+        case copy = 1
+        case move = 2
+        case delete = 3
+    }
+
+    /// What happens to an object that a target key has when the job starts.
+    package enum Existing: UInt8, Hashable, Sendable, BinaryRecord, CaseIterable {
+        case replace = 1
+        case keep = 2
+        /// It is kept if ETag, size, metadata, tags and storage class are those of the copy.
+        case replaceIfDifferent = 3
+    }
+
+    package let operation: Operation
+    package let source: KeyPrefix
+    /// Nil exactly for a deletion.
+    package let target: KeyPrefix?
+    /// Whether the prefixes are whole keys: the job concerns one object.
+    package var isSingleKey = false
+    /// Whether old versions and delete markers are included.
+    package var includesVersions = false
+    /// Whether the job only counts its keys.
+    package var isDryRun = false
+    package var existing = Existing.replace
+    /// Nil keeps the storage class of each source.
+    package var storageClass: StorageClass?
+
+    /// - Precondition: there is a target unless the operation is a deletion.
+    package init(_ operation: Operation, _ source: KeyPrefix, to target: KeyPrefix? = nil) {
+        precondition((operation == .delete) == (target == nil), "Only a deletion has no target.")
+        self.operation = operation
+        self.source = source
+        self.target = target
+    }
+
+    /// Whether a key can be both a source and a target, which is not allowed.
+    package var overlaps: Bool {
+        guard let target = self.target, target.bucket == self.source.bucket else { return false }
+        if self.isSingleKey { return target == self.source }
+        return target.bytes.starts(with: self.source.bytes)
+            || self.source.bytes.starts(with: target.bytes)
+    }
+
+    /// The target of a key that begins with the source's prefix; nil if it is empty or too long.
+    package func targetKey(of key: ObjectKey) -> ObjectKey? {
+        assert(key.bytes.starts(with: self.source.bytes), "The key is one of the job's.")
+        return self.target.flatMap {
+            ObjectKey($0.bytes + key.bytes.dropFirst(self.source.bytes.count))
+        }
+    }
+
+    package init(from reader: inout ByteReader) throws(RecordError) {
+        self.operation = try Operation(from: &reader)
+        self.source = try KeyPrefix(from: &reader)
+        self.target = self.operation == .delete ? nil : try KeyPrefix(from: &reader)
+        self.isSingleKey = try reader.readBool()
+        self.includesVersions = try reader.readBool()
+        self.isDryRun = try reader.readBool()
+        self.existing = try Existing(from: &reader)
+        self.storageClass = try reader.readOptional(StorageClass.init(from:))
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        self.operation.encode(into: &writer)
+        self.source.encode(into: &writer)
+        self.target?.encode(into: &writer)
+        writer.write(self.isSingleKey)
+        writer.write(self.includesVersions)
+        writer.write(self.isDryRun)
+        self.existing.encode(into: &writer)
+        writer.writeOptional(self.storageClass) { $1.encode(into: &$0) }
+    }
+}
+
+/// The sender of the request that has started a job, whose rights the job has.
+///
+///     access key: text | user: text | context: u32 count, each name and value: text
+package struct JobSender: Hashable, Sendable, BinaryRecord {
+    /// The value of a condition key of policies, such as `aws:SourceIp`.
+    package struct Attribute: Hashable, Sendable {
+        package let name: String
+        package let value: String
+
+        package init(name: String, value: String) { (self.name, self.value) = (name, value) }
+    }
+
+    /// Attributes of one sender.
+    package static let attributesMax = 32
+    /// Names and values of all attributes, in bytes, together with the access key and the user.
+    package static let textBytesMax = 4 << 10
+
+    package let accessKey: String
+    /// The user's canonical id; empty for the root user.
+    package let user: String
+    /// Empty once the job has ended.
+    package var context: [Attribute]
+
+    /// - Returns: nil if there are too many attributes, or their text is too long.
+    package init?(accessKey: String, user: String, context: [Attribute] = []) {
+        let texts = [accessKey, user] + context.flatMap { [$0.name, $0.value] }
+        guard context.count <= Self.attributesMax,
+            texts.reduce(0, { $0 + $1.utf8.count }) <= Self.textBytesMax
+        else { return nil }
+        self.accessKey = accessKey
+        self.user = user
+        self.context = context
+    }
+
+    package init(from reader: inout ByteReader) throws(RecordError) {
+        self.accessKey = try reader.readString(limit: Self.textBytesMax)
+        self.user = try reader.readString(limit: Self.textBytesMax)
+        self.context = try reader.readList(limit: Self.attributesMax) {
+            reader throws(RecordError) in
+            Attribute(
+                name: try reader.readString(limit: Self.textBytesMax),
+                value: try reader.readString(limit: Self.textBytesMax)
+            )
+        }
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.writeString(self.accessKey)
+        writer.writeString(self.user)
+        writer.writeList(self.context) { writer, attribute in
+            writer.writeString(attribute.name)
+            writer.writeString(attribute.value)
+        }
+    }
+}

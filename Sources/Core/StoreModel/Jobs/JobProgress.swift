@@ -1,0 +1,121 @@
+/// A number of keys, and the size of their objects.
+///
+///     keys u64 | bytes u64
+package struct KeyCount: Hashable, Sendable, BinaryRecord {
+    package var keys: UInt64
+    package var bytes: UInt64
+
+    package init(keys: UInt64 = 0, bytes: UInt64 = 0) { (self.keys, self.bytes) = (keys, bytes) }
+
+    package init(from reader: inout ByteReader) throws(RecordError) {
+        self.init(keys: try reader.read(), bytes: try reader.read())
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.keys)
+        writer.write(self.bytes)
+    }
+
+    /// The sum, which stays at `UInt64.max`: copies by reference can add up to more.
+    package static func + (left: Self, right: Self) -> Self {
+        Self(
+            keys: left.keys + min(right.keys, .max - left.keys),
+            bytes: left.bytes + min(right.bytes, .max - left.bytes)
+        )
+    }
+
+    package static func += (left: inout Self, right: Self) { left = left + right }
+
+    /// The difference, which stays at 0.
+    package static func - (left: Self, right: Self) -> Self {
+        Self(
+            keys: left.keys - min(left.keys, right.keys),
+            bytes: left.bytes - min(left.bytes, right.bytes)
+        )
+    }
+}
+
+/// Why a job has left a key as it was, or has ended early.
+package enum JobProblem: UInt8, Error, Hashable, Sendable, BinaryRecord, CaseIterable {
+    case targetExists = 1
+    case targetIdentical = 2
+    /// The source is the folder marker of the prefix, and the target is a whole bucket.
+    case targetIsBucket = 3
+    case targetChanged = 4
+    case sourceChanged = 5
+    case accessDenied = 6
+    case keyTooLong = 7
+    case tooManyVersions = 8
+    case dataUnavailable = 9
+    /// Too few nodes have answered, again and again.
+    case unavailable = 10
+    case internalError = 11
+    case quotaExceeded = 12
+    case storageFull = 13
+    case noSuchBucket = 14
+    case accessKeyDeleted = 15
+    /// Old versions are to be copied, and the target's bucket does not keep versions.
+    case targetNotVersioned = 16
+
+    /// Whether the request has asked for this outcome, so that it is no failure.
+    package var isSkip: Bool {
+        self == .targetExists || self == .targetIdentical || self == .targetIsBucket
+    }
+}
+
+/// What a job has done so far.
+///
+/// Bytes: docs/format/records.md, "Jobs".
+package struct JobProgress: Hashable, Sendable, BinaryRecord {
+    /// A key of the source that was not copied, moved or deleted.
+    package struct Entry: Hashable, Sendable {
+        package let key: ObjectKey
+        package let problem: JobProblem
+    }
+
+    /// Entries of the report.
+    package static let entriesMax = 100
+    /// Keys of the report, in bytes (16 KiB).
+    package static let reportBytesMax = 16 << 10
+
+    /// What the source had when the job counted it.
+    package var total = KeyCount()
+    package var done = KeyCount()
+    package var skipped = KeyCount()
+    package var failed = KeyCount()
+    /// The first failures, and skipped keys of a move; these fill half of the report at most.
+    package private(set) var report: [Entry] = []
+
+    package init() {}
+
+    package var processed: KeyCount { self.done + self.skipped + self.failed }
+
+    /// Adds a key to the report if that has room.
+    package mutating func report(_ problem: JobProblem, of key: ObjectKey) {
+        let share = problem.isSkip ? 2 : 1
+        let bytes = self.report.reduce(key.bytes.count) { $0 + $1.key.bytes.count }
+        guard self.report.count < Self.entriesMax / share, bytes <= Self.reportBytesMax / share
+        else { return }
+        self.report.append(Entry(key: key, problem: problem))
+    }
+
+    package init(from reader: inout ByteReader) throws(RecordError) {
+        self.total = try KeyCount(from: &reader)
+        self.done = try KeyCount(from: &reader)
+        self.skipped = try KeyCount(from: &reader)
+        self.failed = try KeyCount(from: &reader)
+        self.report = try reader.readList(limit: Self.entriesMax) { reader throws(RecordError) in
+            Entry(key: try ObjectKey(from: &reader), problem: try JobProblem(from: &reader))
+        }
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        for count in [self.total, self.done, self.skipped, self.failed] {
+            count.encode(into: &writer)
+        }
+        writer.writeList(self.report) { writer, entry in
+            entry.key.encode(into: &writer)
+            entry.problem.encode(into: &writer)
+        }
+    }
+}

@@ -1,0 +1,83 @@
+import ArgumentParser
+import Configuration
+
+/// Shows and cancels the jobs that `cp`, `mv` and `rm` start.
+struct JobCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "job",
+        abstract: "Show and cancel jobs, and show single copies in progress.",
+        discussion: "Jobs are read from the S3 port: a user sees its own, and root all.",
+        subcommands: [List.self, Watch.self, Cancel.self]
+    )
+
+    /// Where `list` and `watch` get their subject.
+    struct Subject: ParsableArguments {
+        @OptionGroup var client: JobClient
+
+        @Flag(help: "Instead of jobs: single copies that move content, from the admin port.")
+        var copies = false
+
+        @OptionGroup var port: NodeSelection
+    }
+
+    struct List: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "List active jobs, and the last ended ones."
+        )
+
+        @OptionGroup var subject: Subject
+
+        func run() async throws {
+            guard !self.subject.copies else { return try await self.subject.port.listCopies() }
+            let jobs = try await self.subject.client.jobs()
+            try self.subject.port.print(
+                jobs,
+                [JobStatus.columns] + jobs.map(\.row),
+                empty: "no jobs"
+            )
+        }
+    }
+
+    struct Watch: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Follow a job until it ends. Exit code 1 if it fails, 4 if it is unknown."
+        )
+
+        @Argument(help: "The job or the copy: a prefix of its id.")
+        var id: String
+
+        @OptionGroup var subject: Subject
+
+        func run() async throws {
+            guard !self.subject.copies else {
+                return try await self.subject.port.watchCopy(self.id)
+            }
+            let client = self.subject.client
+            let job = try await client.watch(
+                try await client.id(beginningWith: self.id),
+                asJSON: self.subject.port.json
+            )
+            guard job.isSuccess else { throw ExitCode(Failure.Kind.failed.rawValue) }
+        }
+    }
+
+    struct Cancel: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Stop a job, and wait until it has ended. What it has done stays."
+        )
+
+        @Argument(help: "The job: a prefix of its id.")
+        var id: String
+
+        @Flag(help: "Print JSON.")
+        var json = false
+
+        @OptionGroup var client: JobClient
+
+        func run() async throws {
+            let id = try await self.client.id(beginningWith: self.id)
+            try await self.client.cancel(id)
+            try await self.client.watch(id, asJSON: self.json)
+        }
+    }
+}

@@ -1,0 +1,144 @@
+import Configuration
+import S3Protocol
+
+/// A job as the S3 port reports it; its JSON is the output of `--json`.
+struct JobStatus: Encodable {
+    struct Count: Encodable {
+        let keys: UInt64
+        let bytes: UInt64
+    }
+
+    struct Problem: Encodable {
+        /// Nil if the problem has ended the whole job.
+        let key: String?
+        let code: String
+        let message: String
+
+        init(_ node: XMLNode) {
+            (self.key, self.code, self.message) = (
+                node["SourceKey"], node["Code"] ?? "", node["Message"] ?? ""
+            )
+        }
+    }
+
+    let id: String
+    /// counting, running, cancelling, done, cancelled or failed.
+    let state: String
+    /// copy, move or delete.
+    let operation: String
+    let user: String
+    let source: String
+    let target: String?
+    let isDryRun: Bool
+    let total: Count
+    let done: Count
+    let skipped: Count
+    let failed: Count
+    let elapsedSeconds: Double
+    let keysPerSecond: UInt64
+    let secondsLeft: UInt64?
+    let failure: Problem?
+    let problems: [Problem]
+
+    /// Reads the element `Job`; nil if it is another one.
+    init?(_ node: XMLNode) {
+        func number(_ name: String) -> UInt64 { node[name].flatMap { UInt64($0) } ?? 0 }
+        func count(_ name: String) -> Count {
+            Count(keys: number(name + "Keys"), bytes: number(name + "Bytes"))
+        }
+        func address(_ side: String) -> String? {
+            node[side + "Bucket"].map {
+                "s3://\($0)/\(node[side + "Key"] ?? node[side + "Prefix"] ?? "")"
+            }
+        }
+        guard let id = node["Id"], let state = node["State"], let operation = node["Operation"],
+            let source = address("")
+        else { return nil }
+        (self.id, self.state, self.operation) = (id, state.lowercased(), operation.lowercased())
+        self.user = node.children.first { $0.name == "Owner" }?["DisplayName"] ?? ""
+        (self.source, self.target) = (source, address("Target"))
+        self.isDryRun = node["DryRun"] == "true"
+        (self.total, self.done) = (count("Total"), count("Done"))
+        (self.skipped, self.failed) = (count("Skipped"), count("Failed"))
+        self.elapsedSeconds = Double(number("ElapsedMilliseconds")) / 1_000
+        self.keysPerSecond = number("KeysPerSecond")
+        self.secondsLeft = node["SecondsLeft"].flatMap { UInt64($0) }
+        self.failure = node.children.first { $0.name == "Failure" }.map(Problem.init)
+        self.problems = node.children.filter { $0.name == "Problem" }.map(Problem.init)
+    }
+
+    var hasEnded: Bool { ["done", "cancelled", "failed"].contains(self.state) }
+
+    /// Keys that are still at their source although the job should have removed or copied them.
+    private var leftKeys: UInt64 {
+        self.failed.keys &+ (self.operation == "move" ? self.skipped.keys : 0)
+    }
+
+    /// Whether the job has done all that it was asked for.
+    var isSuccess: Bool { self.state == "done" && self.leftKeys == 0 }
+
+    /// "[#####---------------] 25 %, 250 of 1000 keys, 1 MiB of 4 MiB, 500 keys/s, 2 s left".
+    var progress: String {
+        guard self.state != "counting" else { return "counting: \(Self.text(self.total))" }
+        let counts = [self.done, self.skipped, self.failed]
+        let (keys, bytes) = (
+            counts.reduce(0) { $0 &+ $1.keys }, counts.reduce(0) { $0 &+ $1.bytes }
+        )
+        return ProgressLine.bar(Double(keys) / Double(max(1, self.total.keys)))
+            + ", \(keys) of \(self.total.keys) keys, \(ByteSize.text(bytes: bytes))"
+            + " of \(ByteSize.text(bytes: self.total.bytes))"
+            + ", \(self.keysPerSecond) keys/s" + (self.secondsLeft.map { ", \($0) s left" } ?? "")
+    }
+
+    /// "copied 1000 keys (4 MiB) in 1.2 s, 3 skipped".
+    var result: String {
+        guard !self.isDryRun else { return "would \(self.operation) \(Self.text(self.total))" }
+        let verb = self.operation == "copy" ? "copied" : self.operation + "d"
+        let hundredths = Int((self.elapsedSeconds * 100).rounded())
+        var text = "\(verb) \(Self.text(self.done)) in \(Double(hundredths) / 100) s"
+        if self.skipped.keys > 0 { text += ", \(self.skipped.keys) skipped" }
+        if self.failed.keys > 0 { text += ", \(self.failed.keys) failed" }
+        return text
+    }
+
+    /// The lines that say what the job has left undone, and why.
+    var report: [String] {
+        var lines = self.problems.map {
+            "\(Self.printable($0.key ?? "")): \($0.code): \($0.message)"
+        }
+        if self.leftKeys > lines.count {
+            lines.append("and \(self.leftKeys - UInt64(lines.count)) more keys")
+        }
+        if let failure = self.failure {
+            lines.append("the job has ended early: \(failure.code): \(failure.message)")
+        }
+        if self.state == "cancelled" { lines.append("the job was cancelled") }
+        return lines
+    }
+
+    static let columns = ["id", "user", "state", "operation", "source", "target", "progress"]
+
+    var row: [String] {
+        [
+            self.id, self.user, self.state, self.operation + (self.isDryRun ? " (dry run)" : ""),
+            self.source, self.target ?? "",
+            self.hasEnded ? self.result : self.progress,
+        ].map(Self.printable)
+    }
+
+    private static func text(_ count: Count) -> String {
+        "\(count.keys) \(count.keys == 1 ? "key" : "keys") (\(ByteSize.text(bytes: count.bytes)))"
+    }
+
+    /// Replaces control characters, with which another user's key could command the terminal.
+    private static func printable(_ text: String) -> String {
+        String(
+            String.UnicodeScalarView(
+                text.unicodeScalars.map {
+                    $0.properties.generalCategory == .control || $0.properties.isBidiControl
+                        ? "?" : $0
+                }
+            )
+        )
+    }
+}

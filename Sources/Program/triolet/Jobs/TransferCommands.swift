@@ -1,0 +1,173 @@
+import ArgumentParser
+import Configuration
+import StoreModel
+
+/// An address `s3://bucket/key`.
+struct S3Address {
+    let bucket: String
+    /// Empty for the whole bucket.
+    let key: String
+
+    init(_ text: String) throws(Failure) {
+        let parts = text.utf8.dropFirst("s3://".utf8.count).split(
+            separator: 0x2F,
+            maxSplits: 1,
+            omittingEmptySubsequences: false
+        ).map { String(decoding: $0, as: UTF8.self) }
+        guard text.utf8.starts(with: "s3://".utf8), BucketName(parts[0]) != nil else {
+            throw Failure(
+                "invalid address \"\(text)\" (expected s3://BUCKET/KEY; "
+                    + "for local files use an S3 client)",
+                .usage
+            )
+        }
+        (self.bucket, self.key) = (parts[0], parts.count > 1 ? parts[1] : "")
+    }
+
+    /// Whether the address names a bucket, or ends with a slash.
+    var isFolder: Bool { self.key.isEmpty || self.key.utf8.last == 0x2F }
+
+    /// The prefix of the folder of this name: `a` is `a/`, so that `ab` is no part of it.
+    var prefix: String { self.isFolder ? self.key : self.key + "/" }
+
+    /// The part of the key after its last slash.
+    var name: String {
+        String(decoding: self.key.utf8.reversed().prefix { $0 != 0x2F }.reversed(), as: UTF8.self)
+    }
+}
+
+/// The options of `cp`, `mv` and `rm`.
+struct JobOptions: ParsableArguments {
+    @Flag(name: .shortAndLong, help: "All keys of the folder or the bucket.")
+    var recursive = false
+
+    @Flag(help: "Old versions and delete markers, too. Their deletion is permanent.")
+    var versions = false
+
+    @Flag(help: "Only count keys and bytes.")
+    var dryRun = false
+
+    @Flag(help: "Print the id of the job, and do not wait for it.")
+    var detach = false
+
+    @Flag(help: "Print JSON.")
+    var json = false
+
+    @OptionGroup var client: JobClient
+
+    /// Starts a job and follows it; `elements` are those about its target.
+    func run(
+        _ operation: String,
+        on source: S3Address,
+        elements: [(name: String, text: String)] = []
+    ) async throws {
+        guard self.recursive || !source.isFolder else {
+            throw Failure(
+                "s3://\(source.bucket)/\(source.key) is a folder: add --recursive",
+                .usage
+            )
+        }
+        let own = [
+            ("Operation", operation),
+            self.recursive ? ("Prefix", source.prefix) : ("Key", source.key),
+            ("Versions", String(self.versions)), ("DryRun", String(self.dryRun)),
+        ]
+        let started = try await self.client.start(in: source.bucket, elements: own + elements)
+        guard !self.detach else {
+            return Terminal.print(self.json ? try AdminOption.encode(started) : started.id)
+        }
+
+        let job = try await self.client.watch(started.id, asJSON: self.json)
+        guard job.isSuccess else { throw ExitCode(Failure.Kind.failed.rawValue) }
+        guard job.total.keys == 0, job.done.keys == 0 else { return }
+        guard self.recursive else {
+            throw Failure("no such object: \(job.source) (for a folder add --recursive)", .notFound)
+        }
+        Terminal.printError("triolet: no key begins with \(job.source)")
+    }
+}
+
+/// The arguments of `cp` and `mv`.
+struct TransferOptions: ParsableArguments {
+    enum Existing: String, ExpressibleByArgument, CaseIterable {
+        case replace, keep
+        case replaceIfDifferent = "replace-if-different"
+    }
+
+    @Argument(help: "s3://BUCKET/KEY, or a folder with --recursive.")
+    var source: String
+
+    @Argument(help: "s3://BUCKET/KEY, or a folder that receives the keys.")
+    var target: String
+
+    @Option(help: "What happens to objects that the target has.")
+    var existing = Existing.replace
+
+    @Option(help: "STANDARD or REDUCED_REDUNDANCY. Default: that of each source.")
+    var storageClass: String?
+
+    @OptionGroup var job: JobOptions
+
+    func run(_ operation: String) async throws {
+        let (source, target) = (try S3Address(self.source), try S3Address(self.target))
+        let existing =
+            switch self.existing {
+            case .replace: "Replace"
+            case .keep: "Keep"
+            case .replaceIfDifferent: "ReplaceIfDifferent"
+            }
+        let key = target.isFolder ? target.key + source.name : target.key
+        var elements = [
+            ("TargetBucket", target.bucket),
+            self.job.recursive ? ("TargetPrefix", target.prefix) : ("TargetKey", key),
+            ("Existing", existing),
+        ]
+        if let storageClass { elements.append(("StorageClass", storageClass)) }
+        try await self.job.run(operation, on: source, elements: elements)
+    }
+}
+
+private let jobDiscussion = """
+    The cluster does the work as a job, which goes on if this command is interrupted. Needs \
+    AWS_ENDPOINT_URL, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Exit code 1 if a key is left \
+    undone.
+    """
+
+struct CopyCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "cp",
+        abstract: "Copy an object, a folder or a bucket.",
+        discussion: jobDiscussion
+    )
+
+    @OptionGroup var options: TransferOptions
+
+    func run() async throws { try await self.options.run("Copy") }
+}
+
+struct MoveCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "mv",
+        abstract: "Move an object, a folder or a bucket; no write is lost.",
+        discussion: jobDiscussion
+    )
+
+    @OptionGroup var options: TransferOptions
+
+    func run() async throws { try await self.options.run("Move") }
+}
+
+struct RemoveCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "rm",
+        abstract: "Delete an object, or all objects of a folder or a bucket.",
+        discussion: jobDiscussion
+    )
+
+    @Argument(help: "s3://BUCKET/KEY, or a folder with --recursive.")
+    var source: String
+
+    @OptionGroup var job: JobOptions
+
+    func run() async throws { try await self.job.run("Delete", on: try S3Address(self.source)) }
+}

@@ -1,0 +1,60 @@
+import Administration
+import ArgumentParser
+import Configuration
+import NIOCore
+import NIOHTTP1
+import Platform
+
+struct MayStopCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "may-stop",
+        abstract: "Check whether a node may stop without a loss of quorum. Exit code 3 if not."
+    )
+
+    @Flag(help: "Wait until it may. The other nodes then count it as down, and so take turns.")
+    var wait = false
+
+    @Option(help: "Longest wait, in seconds.")
+    var timeout: UInt16 = 600
+
+    @Flag(help: "With --wait: also go on if all other nodes that are up are waiting to stop.")
+    var orAll = false
+
+    @OptionGroup var node: AdminAddress
+
+    @Option(help: AdminClient.tokenFileHelp)
+    var tokenFile: String?
+
+    func run() async throws {
+        let client = try AdminClient(self.node.text, tokenFile: self.tokenFile)
+        guard self.wait else {
+            let answer = try await client.send(.GET, "/health/may-stop", valid: [200, 503])
+            Terminal.print(answer.text.trimmed())
+            guard answer.status == 200 else { throw ExitCode(Failure.Kind.degraded.rawValue) }
+            return
+        }
+        let port = AdminTarget(admin: self.node.text, tokenFile: self.tokenFile)
+        let deadline = ContinuousClock.now + .seconds(Int(self.timeout))
+        var shown: String?
+        while let reason = try await port.send(
+            StopRequest(orAll: self.orAll),
+            to: Endpoints.claimStop
+        ).response.reason {
+            guard ContinuousClock.now < deadline else {
+                throw Failure("must not stop: \(reason)", .degraded)
+            }
+            if reason != shown { Terminal.printError("waiting: \(reason)") }
+            shown = reason
+            // Random, so that two nodes that have refused each other do not meet again.
+            try await Task.sleep(for: .milliseconds(Int.random(in: 200...1_200)))
+        }
+        Terminal.print("may stop")
+    }
+}
+
+/// An admin port that a command has chosen itself.
+struct AdminTarget: AdminOptions {
+    let admin: String
+    let tokenFile: String?
+    let json = false
+}

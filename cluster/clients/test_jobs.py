@@ -1,0 +1,237 @@
+"""Jobs on folders, through `triolet cp`, `mv`, `rm` and `job`, and through the documented request."""
+
+import json
+import os
+import re
+import subprocess
+import threading
+
+import pytest
+
+from lib.cluster import BINARY, code, content, started, wait_until
+from lib.fast import FastClient, Refused
+
+
+class Commands:
+    """The commands of one user on one node; they get nothing but the variables of AWS."""
+
+    def __init__(self, cluster, node=1, user=None, **variables):
+        self.keys = cluster.keys() | {"AWS_ENDPOINT_URL": cluster.endpoint(node)} | variables
+        if user:
+            new = json.loads(cluster.command("key", "create", "--user", user, "--json").stdout)
+            self.keys |= {"AWS_ACCESS_KEY_ID": new["key"]["id"], "AWS_SECRET_ACCESS_KEY": new["secret_key"]}
+            self.user = new["key"]["user"]["id"]
+        self.host = cluster.host(node)
+
+    def __call__(self, line, exits=0):
+        result = subprocess.run([BINARY, *line.split()], env={"PATH": os.defpath} | self.keys, capture_output=True, text=True, timeout=300)
+        assert result.returncode == exits, result.stdout + result.stderr
+        return result.stdout + result.stderr
+
+    def json(self, line, exits=0):
+        return json.loads(self(f"{line} --json", exits))
+
+    def request(self, method, path, job="", body=""):
+        return FastClient(self.host, self.keys).request(method, path, {"triolet-job": job}, body.encode()).decode()
+
+    def done_keys(self, job):
+        return int(re.search("<DoneKeys>(\\d+)", self.request("GET", "/", job))[1])
+
+
+def listing(s3, bucket, prefix=""):
+    """ETag and size by the rest of each key."""
+    pages = s3.get_paginator("list_objects_v2").paginate(Bucket=bucket, Prefix=prefix)
+    return {entry["Key"].removeprefix(prefix): (entry["ETag"], entry["Size"]) for page in pages for entry in page.get("Contents", [])}
+
+
+def problems(job):
+    return {problem["key"]: problem["code"] for problem in job["problems"]}
+
+
+def fill(cluster, bucket, *workloads):
+    cluster.run("bench", "--directory", str(cluster.directory), "--bucket", bucket, "--keep", "--time", "120s", *workloads)
+
+
+@pytest.fixture
+def bucket(cluster, request):
+    name = re.sub("[^a-z]+", "-", request.node.name)[5:45].strip("-")
+    cluster.s3(1).create_bucket(Bucket=name)
+    return name
+
+
+def test_a_move_brings_metadata_tags_checksums_and_folder_markers(cluster, bucket):
+    s3, triolet = cluster.s3(2), Commands(cluster)
+    keys = ["", "sub/", "sub/ü +&<.txt", "large"]
+    for number, key in enumerate(keys):
+        s3.put_object(Bucket=bucket, Key=f"a/{key}", Body=b"" if key[-1:] in "/" else content(number, 40_000 * number), Tagging="a=b",
+                      Metadata={"n": str(number)}, CacheControl="no-cache", ContentType="text/x", WebsiteRedirectLocation="/x",
+                      ChecksumAlgorithm="SHA256", StorageClass="REDUCED_REDUNDANCY" if number == 3 else "STANDARD")
+    s3.put_object(Bucket=bucket, Key="ab", Body=b"no part of the folder a")
+
+    def described(key):
+        answer = s3.get_object(Bucket=bucket, Key=key, ChecksumMode="ENABLED")
+        own = {"Body": answer["Body"].read(), "ResponseMetadata": s3.get_object_tagging(Bucket=bucket, Key=key)["TagSet"], "LastModified": 0}
+        return answer | own
+
+    before = [described(f"a/{key}") for key in keys]
+    assert triolet(f"mv -r s3://{bucket}/a s3://{bucket}/b --dry-run").startswith("would move 4 keys")
+    assert triolet(f"mv --recursive s3://{bucket}/a s3://{bucket}/b").startswith("moved 4 keys")
+    assert [described(f"b/{key}") for key in keys] == before
+    assert list(listing(s3, bucket, "a")) == ["b"]
+    assert triolet(f"rm -r s3://{bucket}").startswith("deleted 5 keys")
+    assert listing(s3, bucket) == {}
+
+
+def test_single_objects_and_mistakes(cluster, bucket):
+    s3, triolet = cluster.s3(1), Commands(cluster)
+    for key in ("dir/x", "dir/xy"):
+        s3.put_object(Bucket=bucket, Key=key, Body=b"x")
+    triolet(f"cp s3://{bucket}/dir/x s3://{bucket}/other/")
+    triolet(f"mv s3://{bucket}/dir/x s3://{bucket}/dir/x2 --storage-class REDUCED_REDUNDANCY")
+    assert list(listing(s3, bucket)) == ["dir/x2", "dir/xy", "other/x"]
+    assert "no such object" in triolet(f"rm s3://{bucket}/dir", exits=4)
+    assert "--recursive" in triolet(f"rm s3://{bucket}/dir/", exits=2)
+    assert "overlap" in triolet(f"mv -r s3://{bucket}/dir s3://{bucket}/dir/below", exits=2)
+    assert "overlap" in triolet(f"mv -r s3://{bucket}/dir s3://{bucket}", exits=2)
+    assert "NoSuchBucket" in triolet(f"cp -r s3://{bucket} s3://no-such-bucket", exits=4)
+    assert problems(triolet.json(f"mv -r s3://{bucket}/dir s3://{bucket}/{'k' * 1_022}", exits=1)) == {"dir/x2": "KeyTooLong", "dir/xy": "KeyTooLong"}
+    for body in ("", "<Prefix/><Dryrun>true</Dryrun>", "<Prefix/><DryRun>True</DryRun>", "<Prefix/><Key>dir/xy</Key>", "<Key/>"):
+        with pytest.raises(Refused, match="400"):
+            triolet.request("POST", f"/{bucket}", body=f"<Job><Operation>Delete</Operation>{body}</Job>")
+    assert len(listing(s3, bucket)) == 3
+
+
+def test_a_job_has_the_rights_of_single_requests(cluster, bucket):
+    s3, ada = cluster.s3(1), Commands(cluster, user="ada")
+    for key in ("free", "unreadable", "undeletable", "unwritable"):
+        s3.put_object(Bucket=bucket, Key=f"a/{key}", Body=b"x")
+    for key, tags in (("secret", "class=secret"), ("public", "class=public")):
+        s3.put_object(Bucket=bucket, Key=f"a/{key}", Body=b"x", Tagging=tags)
+    move = f"mv -r s3://{bucket}/a s3://{bucket}/b"
+    assert "AccessDenied" in ada(f"{move} --dry-run", exits=2)
+
+    def allow(address):
+        def statement(effect, action, key, **more):
+            return {"Effect": effect, "Principal": {"CanonicalUser": ada.user}, "Action": action, "Resource": f"arn:aws:s3:::{bucket}{key}"} | more
+        s3.put_bucket_policy(Bucket=bucket, Policy=json.dumps({"Version": "2012-10-17", "Statement": [
+            statement("Allow", "s3:ListBucket", "", Condition={"StringLike": {"s3:prefix": "a/*"}}),
+            statement("Allow", "s3:*", "/*", Condition={"IpAddress": {"aws:SourceIp": address}}),
+            statement("Deny", "s3:GetObject", "/a/unreadable"), statement("Deny", "s3:DeleteObject", "/a/undeletable"),
+            statement("Deny", "s3:PutObject", "/b/unwritable"), statement("Deny", "s3:GetObjectTagging", "/b/free"),
+            statement("Deny", "s3:GetObject", "/*", Condition={"StringEquals": {"s3:ExistingObjectTag/class": "secret"}}),
+            statement("Deny", "s3:PutObject", "/*", Condition={"StringEquals": {"s3:RequestObjectTag/class": "public"}}),
+        ]}))
+
+    allow("10.0.0.0/8")
+    assert ada.json(move, exits=1)["failed"]["keys"] == 6
+    allow("127.0.0.0/8")
+    assert "AccessDenied" in ada(f"rm -r s3://{bucket}", exits=2)
+    job = ada.json(move, exits=1)
+    assert set(problems(job).values()) == {"AccessDenied"} and len(problems(job)) == 5
+    assert list(listing(s3, bucket, "b/")) == ["free"] and len(listing(s3, bucket, "a/")) == 5
+
+    # A comparison would reveal the tags of the target.
+    s3.put_object(Bucket=bucket, Key="a/free", Body=b"x")
+    assert problems(ada.json(f"{move} --existing replace-if-different", exits=1))["a/free"] == "AccessDenied"
+
+    bob = Commands(cluster, user="bob")
+    assert bob("job list") == "no jobs\n"
+    for method in ("GET", "DELETE"):
+        with pytest.raises(Refused, match="NoSuchJob"):
+            bob.request(method, "/", job["id"])
+    assert job["id"] in Commands(cluster, node=3)("job list")
+
+
+def test_a_copy_of_versions_can_be_repeated(cluster, bucket):
+    s3, triolet = cluster.s3(1), Commands(cluster)
+    s3.put_bucket_versioning(Bucket=bucket, VersioningConfiguration={"Status": "Enabled"})
+    for key in ("a/kept", "a/deleted"):
+        s3.put_object(Bucket=bucket, Key=key)
+    s3.delete_object(Bucket=bucket, Key="a/deleted")
+    copy = f"cp -r --versions s3://{bucket}/a s3://{bucket}/b --existing"
+    assert [triolet.json(f"{copy} keep")["done"]["keys"] for _ in range(2)] == [2, 0]
+    assert "not compared" in triolet(f"{copy} replace-if-different", exits=2)
+
+
+def test_a_move_loses_no_write_to_its_source(cluster, bucket):
+    keys, triolet = [f"{number:03}" for number in range(300)], Commands(cluster)
+    client, last, is_over = FastClient(cluster.host(2), triolet.keys), {}, threading.Event()
+
+    def write(round):
+        for key in keys:
+            last[key] = f"{round} {key}".encode()
+            client.put(bucket, f"a/{key}", last[key])
+
+    write(0)
+    writer = threading.Thread(target=lambda: [write(round) for round in range(1, 100) if not is_over.is_set()])
+    writer.start()
+    for _ in range(5):
+        job = triolet(f"mv -r s3://{bucket}/a s3://{bucket}/b --detach").strip()
+        wait_until(lambda: "<State>Done" in triolet.request("GET", "/", job), "the end of the job")
+    is_over.set()
+    writer.join()
+    left = listing(cluster.s3(1), bucket, "a/")
+    assert {key: client.get(bucket, f"{'a' if key in left else 'b'}/{key}") for key in keys} == last
+
+
+def test_a_copy_is_exact_although_another_node_and_then_its_own_are_killed(fresh_cluster):
+    cluster, s3 = fresh_cluster, fresh_cluster.s3(2)
+    count = int(os.environ.get("JOB_OBJECTS", 20_000))  # `cluster/test soak` has 100,000.
+    for size in ("1KiB", "64KiB"):
+        fill(cluster, "source", f"put:{size}:64:{count // 2}")
+    s3.create_bucket(Bucket="target")
+    watcher = Commands(cluster, node=2)
+    job = Commands(cluster)("cp -r s3://source s3://target --detach").strip()
+    wait_until(lambda: watcher.done_keys(job) > 0, "the first page")
+    cluster.kill(3)
+    before = watcher.done_keys(job)
+    wait_until(lambda: watcher.done_keys(job) > before, "a page without node 3")
+    cluster.kill(1)
+    cluster.restart(3)
+    assert watcher.done_keys(job) < count, "The job has ended before its node was killed."
+    assert watcher.json(f"job watch {job[:8]}")["done"]["keys"] == count
+    source = listing(s3, "source")
+    assert listing(s3, "target") == source and len(source) == count
+    client = FastClient(cluster.host(3), watcher.keys)
+    for key in list(source)[::50]:
+        assert client.get("target", key) == client.get("source", key)
+
+
+def test_a_job_stops_at_a_quota_at_a_cancellation_and_with_its_key(fresh_cluster):
+    cluster, ada = fresh_cluster, Commands(fresh_cluster, user="ada")
+    s3 = cluster.s3(1, 1, ada.keys["AWS_ACCESS_KEY_ID"], ada.keys["AWS_SECRET_ACCESS_KEY"])
+    for name in ("source", "small", "target"):
+        s3.create_bucket(Bucket=name)
+    s3.put_object(Bucket="source", Key="0/k", Body=b"x")
+    for number in range(13):
+        for half in "ab":
+            ada(f"cp -r s3://source/{number} s3://source/{number + 1}/{half}")
+
+    # Four jobs take turns, and yield to the requests of this test: none ends soon.
+    jobs = [ada(f"cp -r s3://source s3://target/{number} --detach").strip() for number in range(4)]
+    assert "4 active jobs" in ada("cp -r s3://source s3://target/more", exits=3)
+    assert ada.json(f"job cancel {jobs[0]}")["state"] == "cancelled"
+    cluster.command("key", "delete", ada.keys["AWS_ACCESS_KEY_ID"], "--yes")
+    root = Commands(cluster)
+
+    def ended():
+        s3_of_root.list_objects_v2(Bucket="source", MaxKeys=1)
+        return "<Runner>" not in root.request("GET", "/")
+
+    s3_of_root = cluster.s3(2)
+    wait_until(ended, "the end of the jobs")
+    assert root.json(f"job watch {jobs[3]}", exits=1)["failure"]["code"] == "AccessKeyDeleted"
+
+    cluster.command("quota", "set", "--bucket", "small", "--objects", "1")
+    wait_until(lambda: code(s3_of_root.put_object, Bucket="small", Key=os.urandom(8).hex()), "the quota on node 2")
+    job = Commands(cluster, node=2).json("mv -r s3://source/13 s3://small", exits=1)
+    assert job["failure"]["code"] == "QuotaExceeded" and len(listing(s3_of_root, "source", "13/")) == 1 << 13
+
+
+def test_the_commands_use_tls(tmp_path):
+    subprocess.run([BINARY, "dev-cert", "--directory", tmp_path], check=True, capture_output=True)
+    files = {"TRIOLET_TLS_CERT": str(tmp_path / "cert.pem"), "TRIOLET_TLS_KEY": str(tmp_path / "key.pem")}
+    for cluster in started(tmp_path / "secure", nodes=1, environment=files):
+        endpoint = {"AWS_ENDPOINT_URL": f"https://{cluster.host(1)}"}
+        assert Commands(cluster, **endpoint, AWS_CA_BUNDLE=str(tmp_path / "ca.pem"))("job list") == "no jobs\n"
+        assert "AWS_CA_BUNDLE" in Commands(cluster, **endpoint)("job list", exits=2)

@@ -1,0 +1,171 @@
+{{- $name := include "triolet.name" . }}
+{{- $users := .Values.existingUsersSecret | default (.Values.users | empty | ternary "" (printf "%s-users" $name)) }}
+{{- $ingress := .Values.ingress }}
+{{- $s3Url := .Values.console.s3Url | default ($ingress.enabled | ternary (printf "%s://%s" ($ingress.tlsSecret | empty | ternary "http" "https") $ingress.host) "") }}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+  namespace: {{ .Release.Namespace }}
+  labels: {{- include "triolet.labels" . | nindent 4 }}
+spec:
+  replicas: {{ .Values.replicas }}
+  serviceName: {{ $name }}-admin
+  # No pod is ready before the others run. Updates still restart one pod at a time.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: {{- include "triolet.selector" . | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- merge (include "triolet.selector" . | fromYaml) .Values.podLabels | toYaml | nindent 8 }}
+      annotations:
+        checksum/settings: {{ list .Values.settings .Values.auth .Values.users | toJson | sha256sum }}
+        {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
+    spec:
+      {{- include "triolet.pod" . | nindent 6 }}
+      serviceAccountName: {{ $name }}
+      automountServiceAccountToken: {{ ne .Values.zones.label "" }}
+      {{- with .Values.shutdown }}
+      terminationGracePeriodSeconds: {{ add .waitSeconds .drainSeconds .requestSeconds 25 }}
+      {{- end }}
+      {{- with .Values.priorityClassName }}
+      priorityClassName: {{ . }}
+      {{- end }}
+      affinity:
+        {{- $others := dict "matchLabels" (include "triolet.selector" . | fromYaml) }}
+        {{- $machine := dict "labelSelector" $others "topologyKey" "kubernetes.io/hostname" }}
+        {{- if .Values.affinity }}
+        {{- toYaml .Values.affinity | nindent 8 }}
+        {{- else }}
+        podAntiAffinity:
+          {{- if eq .Values.antiAffinity "required" }}
+          requiredDuringSchedulingIgnoredDuringExecution: [{{ toJson $machine }}]
+          {{- end }}
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - { weight: 100, podAffinityTerm: {{ toJson $machine }} }
+            {{- with .Values.zones.label }}
+            - { weight: 50, podAffinityTerm: {{ dict "labelSelector" $others "topologyKey" . | toJson }} }
+            {{- end }}
+        {{- end }}
+      containers:
+        - name: triolet
+          {{- include "triolet.container" . | nindent 10 }}
+          {{- with .Values.zones.label }}
+          command:
+            - sh
+            - -ec
+            - |
+              # The zone is a label of the machine. A node that has data starts without it: its zone is in the layout.
+              account=/var/run/secrets/kubernetes.io/serviceaccount
+              if machine=$(echo "Authorization: Bearer $(cat $account/token)" | curl --silent --show-error --fail --max-time 5 --retry 3 \
+                  --retry-all-errors --cacert $account/ca.crt --header @- "https://kubernetes.default.svc/api/v1/nodes/$MACHINE?pretty=true"); then
+                zone=$(echo "$machine" | sed -n 's|^      "{{ . }}": "\(.*\)",\?$|\1|p' | head -n 1)
+                if [ -n "$zone" ]; then export TRIOLET_NODE_ZONE="$zone"; fi
+              elif [ ! -e /data/format ]; then
+                echo "cannot read the labels of $MACHINE: check the ClusterRole, or set zones.label to an empty string" >&2
+                exit 1
+              fi
+              exec triolet serve
+          {{- else }}
+          command: [triolet, serve]
+          {{- end }}
+          env:
+            - { name: MACHINE, valueFrom: { fieldRef: { fieldPath: spec.nodeName } } }
+            - { name: TRIOLET_CONFIG, value: /settings/triolet.yaml }
+            - { name: TRIOLET_NODE_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: TRIOLET_NODE_DATA, value: /data }
+            {{- if not (dig "node" "capacity" "" .Values.settings) }}
+            # On a shared disk the file system is larger than the claim.
+            - { name: TRIOLET_NODE_CAPACITY, value: {{ .Values.persistence.size }}B }
+            {{- end }}
+            - { name: TRIOLET_PEER_ADVERTISE, value: "$(TRIOLET_NODE_NAME):7332" }
+            - { name: TRIOLET_PEER_SEEDS, valueFrom: { configMapKeyRef: { name: {{ $name }}, key: seeds } } }
+            - { name: TRIOLET_PEER_SECRET_FILE, value: /secrets/peer-secret }
+            - { name: TRIOLET_MEMBERSHIP_AUTOMATIC, value: {{ .Values.membership.automatic | quote }} }
+            - { name: TRIOLET_ROOT_ACCESS_KEY, valueFrom: { secretKeyRef: { name: {{ include "triolet.secret" . }}, key: root-access-key } } }
+            - { name: TRIOLET_ROOT_SECRET_KEY_FILE, value: /secrets/root-secret-key }
+            - { name: TRIOLET_ADMIN_LISTEN, value: "0.0.0.0:7331" }
+            - { name: TRIOLET_ADMIN_TOKEN_FILE, value: /secrets/admin-token }
+            - name: TRIOLET_ADMIN_HOSTS
+              value: {{ concat (list "$(TRIOLET_NODE_NAME)" (printf "%s-admin" $name) (printf "%s-admin.%s.svc" $name .Release.Namespace)) (dig "admin" "hosts" list .Values.settings | toStrings) | join "," | quote }}
+            - { name: TRIOLET_CONSOLE_LISTEN, value: {{ .Values.console.enabled | ternary "0.0.0.0:7333" "none" | quote }} }
+            - { name: TRIOLET_S3_DRAIN_DELAY, value: {{ .Values.shutdown.drainSeconds }}s }
+            - { name: TRIOLET_S3_STOP_TIMEOUT, value: {{ .Values.shutdown.requestSeconds }}s }
+            {{- with $s3Url }}
+            - { name: TRIOLET_CONSOLE_S3_URL, value: {{ quote . }} }
+            {{- end }}
+            {{- with .Values.buckets }}
+            - { name: TRIOLET_BUCKETS, value: {{ join "," . | quote }} }
+            {{- end }}
+            {{- if $users }}
+            - { name: TRIOLET_USERS_FILE, value: /users/users.yaml }
+            {{- end }}
+            {{- if .Values.tls.existingSecret }}
+            - { name: TRIOLET_TLS_CERT, value: /tls/tls.crt }
+            - { name: TRIOLET_TLS_KEY, value: /tls/tls.key }
+            {{- end }}
+          ports:
+            - { name: s3, containerPort: 7330 }
+            - { name: admin, containerPort: 7331 }
+            - { name: peer, containerPort: 7332 }
+            - { name: console, containerPort: 7333 }
+          # A start after a crash may take minutes. Neither this probe nor the next one needs a quorum.
+          startupProbe:
+            httpGet: { path: /health/live, port: admin }
+            periodSeconds: 1
+            timeoutSeconds: 5
+            failureThreshold: 3600
+          livenessProbe:
+            httpGet: { path: /health/live, port: admin }
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: { path: /health/serving, port: admin }
+            periodSeconds: 2
+            timeoutSeconds: 5
+          lifecycle:
+            preStop:
+              exec:
+                command: [triolet, may-stop, --wait, --or-all, --timeout, {{ .Values.shutdown.waitSeconds | quote }}]
+          resources: {{- toYaml .Values.resources | nindent 12 }}
+          volumeMounts:
+            - { name: data, mountPath: /data }
+            - { name: settings, mountPath: /settings, readOnly: true }
+            - { name: secrets, mountPath: /secrets, readOnly: true }
+            {{- if $users }}
+            - { name: users, mountPath: /users, readOnly: true }
+            {{- end }}
+            {{- if .Values.tls.existingSecret }}
+            - { name: tls, mountPath: /tls, readOnly: true }
+            {{- end }}
+      volumes:
+        - { name: settings, configMap: { name: {{ $name }} } }
+        - { name: secrets, secret: { secretName: {{ include "triolet.secret" . }}, defaultMode: 0440 } }
+        {{- with $users }}
+        - { name: users, secret: { secretName: {{ . }}, defaultMode: 0440 } }
+        {{- end }}
+        {{- with .Values.tls.existingSecret }}
+        - { name: tls, secret: { secretName: {{ . }}, defaultMode: 0440 } }
+        {{- end }}
+  volumeClaimTemplates:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.persistence.storageClass }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources: { requests: { storage: {{ .Values.persistence.size }} } }
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ $name }}
+  namespace: {{ .Release.Namespace }}
+  labels: {{- include "triolet.labels" . | nindent 4 }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {{- include "triolet.selector" . | nindent 6 }}
