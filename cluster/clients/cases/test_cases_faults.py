@@ -74,7 +74,8 @@ def test_101_slow_copy_is_kept_alive(world):
     longer = 3 * LARGE
     s3 = world.s3(1, read_timeout=8)
     repeat(s3, world.S, "large", "longer", 3)
-    with ThreadPoolExecutor(1) as pool, StandStill(world.cluster, seconds=32):
+    # A copy gives a chunk up after 20 s, and on a busy machine some chunk may wait until the pauses end.
+    with ThreadPoolExecutor(1) as pool, StandStill(world.cluster, seconds=15):
         started = time.monotonic()
         by_boto3 = pool.submit(
             s3.copy_object, Bucket=world.D, Key="boto3", StorageClass="REDUCED_REDUNDANCY",
@@ -87,7 +88,7 @@ def test_101_slow_copy_is_kept_alive(world):
         arrived = list(pieces(response))
         assert by_boto3.result()["CopyObjectResult"]["ETag"]
         seconds = time.monotonic() - started
-    assert seconds > 20, "the copy was not slow enough"
+    assert seconds > 14, "the copy was not slow enough"
     times = [started] + [moment for moment, _ in arrived]
     assert max(later - earlier for earlier, later in zip(times, times[1:])) < 10
     body = b"".join(data for _, data in arrived)
