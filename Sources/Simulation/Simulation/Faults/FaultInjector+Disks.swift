@@ -118,10 +118,12 @@ extension FaultInjector {
         // A paused node notices it later.
         guard !self.plan.has(.pauses) else { return }
         await self.sleep(microseconds: 1_200_000)
-        let before = member.storedVersions
+        let before = member.storedRecords
         guard self.simulator.nanoseconds < end else { return }
         await self.simulator.sleep(nanoseconds: end - self.simulator.nanoseconds - 1)
-        let added = member.storedVersions.subtracting(before).count
+        let added = member.storedRecords.reduce(0) { count, row in
+            count + row.value.countOfNewVersions(since: before[row.key])
+        }
         guard added > 0 else { return }
         self.state.withLock {
             $0.violations.append(
@@ -135,19 +137,30 @@ extension FaultInjector {
 }
 
 extension Member {
-    /// The objects in the records on its disk, except those that have returned from archive pages.
-    fileprivate var storedVersions: Set<VersionID> {
-        var versions: Set<VersionID> = []
+    /// The records of objects on its disk, by the keys of their rows.
+    fileprivate var storedRecords: [[UInt8]: ObjectRecord] {
+        var records: [[UInt8]: ObjectRecord] = [:]
         for (key, value) in self.machine.engine.rows(of: .rows) {
             guard case .object? = try? RegisterKey(row: key),
-                let row = try? AcceptorRow(sealed: value, under: key),
-                let record = try? ObjectRecord(row.value)
+                let row = try? AcceptorRow(sealed: value, under: key)
             else { continue }
-            let archived = record.archive?.highestArchived
-            for version in record.holders where !version.isMarker {
-                if archived.map({ version.sequence > $0 }) ?? true { versions.insert(version.id) }
-            }
+            records[key] = try? ObjectRecord(row.value)
         }
-        return versions
+        return records
+    }
+}
+
+extension ObjectRecord {
+    /// Counts the objects that an earlier record lacks, except those from archive pages.
+    ///
+    /// The deletion that brings a version back may also remove the last page, so the archives of
+    /// both records count.
+    fileprivate func countOfNewVersions(since earlier: ObjectRecord?) -> Int {
+        let known = Set(earlier?.holders.map(\.id) ?? [])
+        let archived = [earlier, self].compactMap { $0?.archive?.highestArchived }.max()
+        return self.holders.count { version in
+            !version.isMarker && !known.contains(version.id)
+                && archived.map { version.sequence > $0 } ?? true
+        }
     }
 }
