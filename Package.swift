@@ -175,6 +175,7 @@ let peer = layer(
             on: ["Cryptography", "Runtime", "StoreModel", "Wire"],
             using: [nioCore, nioPosix, logging, metrics]
         ),
+        module("PeerCertificates", on: ["Cryptography", "Peering"], using: [nioCore, nioSSL]),
         tests(
             "PeerProtocolTests",
             on: ["PeerProtocol", "Register", "Runtime", "StoreModel", "TestSupport", "Wire"],
@@ -182,8 +183,11 @@ let peer = layer(
         ),
         tests(
             "PeeringTests",
-            on: ["EventLoopSupport", "Peering", "Runtime", "StoreModel", "TestSupport", "Wire"],
-            using: [nioCore, nioPosix, nioEmbedded, logging]
+            on: [
+                "EventLoopSupport", "PeerCertificates", "Peering", "Runtime", "StoreModel",
+                "TestSupport", "Wire",
+            ],
+            using: [nioCore, nioPosix, nioSSL, nioEmbedded, logging]
         ),
     ]
 )
@@ -394,7 +398,8 @@ let program = layer(
             on: [
                 "AdminAPI", "Administration", "ChunkStore", "Configuration", "Console",
                 "Coordinator", "HTTPServer", "MetadataClient", "MetadataStore", "Node",
-                "ObjectStore", "PeerProtocol", "Peering", "Placement", "Platform", "Runtime",
+                "ObjectStore", "PeerCertificates", "PeerProtocol", "Peering", "Placement",
+                "Platform", "Runtime",
                 "S3Gateway", "S3Protocol", "StorageNode", "StoreModel",
             ],
             using: [nioCore, nioPosix, nioSSL, logging, metrics, lifecycle, unixSignals]
@@ -597,7 +602,9 @@ case "core":
     package.targets.removeAll { !names.contains($0.name) }
 case "simulation":
     let others = Set(
-        (api + program).map(\.name) + ["Peering", "EventLoopSupport", "triolet-chaos"]
+        (api + program).map(\.name) + [
+            "Peering", "PeerCertificates", "EventLoopSupport", "triolet-chaos",
+        ]
     ).subtracting(["Node"])
     package.products = []
     package.targets.removeAll {

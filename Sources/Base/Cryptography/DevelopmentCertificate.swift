@@ -77,6 +77,20 @@ package struct DevelopmentCertificate: Sendable {
     }
 }
 
+/// A certificate that names no host and is signed by its own, new key.
+package struct SelfSignedCertificate: Sendable {
+    /// PEM of the certificate.
+    package let certificate: String
+    /// PEM of the private key (PKCS #8).
+    package let key: String
+
+    package init(name: String) throws(CertificateError) {
+        let key = try PrivateKey()
+        self.certificate = try Certificate(name, key, days: 3_650, by: nil, []).pem()
+        self.key = try key.pem()
+    }
+}
+
 package enum CertificateError: Error, Hashable, Sendable, CustomStringConvertible {
     case invalidHost(String)
     /// No client accepts the certificate for any host by this name.

@@ -48,6 +48,7 @@ final class FrameConnection: ChannelInboundHandler {
     private var unflushedBytes = 0
     private var isPumpScheduled = false
     private var isPumping = false
+    private var isEncrypted = false
     private var isClosed = false
 
     init(
@@ -69,6 +70,8 @@ final class FrameConnection: ChannelInboundHandler {
 
     /// Puts the handler at the end of the channel's pipeline.
     func install() throws {
+        self.isEncrypted =
+            (try? self.channel.pipeline.syncOperations.context(name: PeerTLS.handlerName)) != nil
         if let options = self.channel.syncOptions {
             let allocator = FixedSizeRecvByteBufferAllocator(capacity: Self.readBytes)
             try options.setOption(.recvAllocator, value: allocator)
@@ -77,6 +80,9 @@ final class FrameConnection: ChannelInboundHandler {
     }
 
     // MARK: Sending
+
+    /// Bytes after which a connection with TLS is flushed.
+    private static let encryptedFlushBytes = 256 << 10
 
     /// Sends a message with the next flush; a short one skips an empty queue.
     ///
@@ -159,6 +165,8 @@ final class FrameConnection: ChannelInboundHandler {
                 for buffer in frame { self.write(buffer, to: context) }
                 if let finished { self.end.didSend(finished, on: self) }
                 self.writeBatch(to: context)
+                // TLS holds bytes back until a flush, and the channel would stay writable for good.
+                if self.isEncrypted, self.unflushedBytes >= Self.encryptedFlushBytes { break }
             }
             guard self.unflushedBytes > 0 else { return }
             self.instruments.sent(bytes: self.unflushedBytes)

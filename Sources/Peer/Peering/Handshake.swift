@@ -102,6 +102,10 @@ struct Handshake {
     var secondKey: AuthenticationKey?
     /// Without one the local end remembers nothing, and accepts every mark.
     var detector: (any RollbackDetector)?
+    /// The proofs cover its hashes, so that they are worthless in another TLS session.
+    var binding = ChannelBinding()
+    /// Whether the local listener accepts TLS, so that no dialer has a reason to fall back.
+    var acceptsTLS = false
     private let ownHello: HandshakeHello
     private var state = State.hello
 
@@ -120,9 +124,14 @@ struct Handshake {
         self.ownHello = HandshakeHello(role: role, node: own, nonce: nonce, versions: versions)
     }
 
+    /// Begins the nonce of a dialer that has tried TLS first, as in RFC 8446, section 4.1.3.
+    private static let fallbackMark = Array("DOWNGRD\u{1}".utf8)
+
     /// Random bytes from the system's generator, which is cryptographically secure.
-    static func freshNonce() -> [UInt8] {
-        (0..<HandshakeHello.nonceBytes).map { _ in UInt8.random(in: .min ... .max) }
+    static func freshNonce(isFallback: Bool = false) -> [UInt8] {
+        let mark = isFallback ? Self.fallbackMark : []
+        return mark
+            + (mark.count..<HandshakeHello.nonceBytes).map { _ in UInt8.random(in: .min ... .max) }
     }
 
     /// The dialer's first message; empty for the listener, which waits for it.
@@ -146,6 +155,11 @@ struct Handshake {
             guard let version = self.ownHello.versions.common(with: hello.versions) else {
                 throw .noCommonVersion(hello.versions)
             }
+            // A resumed TLS session shows no certificate.
+            guard !self.binding.isEncrypted || !self.binding.hashes.isEmpty else {
+                throw .tlsRefused
+            }
+            if self.acceptsTLS, hello.nonce.starts(with: Self.fallbackMark) { throw .downgrade }
             self.state = .proof(hello, version: version)
             return .send(
                 self.role == .dialer
@@ -171,7 +185,12 @@ struct Handshake {
                 throw .rolledBack
             }
             let last = self.role == .listener ? self.ownProof(to: hello) : []
-            return .finished(AuthenticatedPeer(node: hello.node, version: version), last: last)
+            let peer = AuthenticatedPeer(
+                node: hello.node,
+                version: version,
+                isEncrypted: self.binding.isEncrypted
+            )
+            return .finished(peer, last: last)
         }
     }
 
@@ -183,10 +202,10 @@ struct Handshake {
         return mark + self.key.code(for: self.transcript(self.role, hello) + mark)
     }
 
-    /// What the proof of `role` covers: its role, the dialer's hello, the listener's.
+    /// What the proof of `role` covers: its role, the dialer's hello, the listener's, the binding.
     private func transcript(_ role: HandshakeRole, _ other: HandshakeHello) -> [UInt8] {
         let (dialer, listener) =
             self.role == .dialer ? (self.ownHello, other) : (other, self.ownHello)
-        return [role.rawValue] + dialer.encoded + listener.encoded
+        return [role.rawValue] + dialer.encoded + listener.encoded + self.binding.hashes
     }
 }

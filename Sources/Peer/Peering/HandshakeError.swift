@@ -23,6 +23,14 @@ enum HandshakeError: Error, Hashable, Sendable {
     case tooManyConnections
     /// The other end remembers writes that the local data directory lacks.
     case rolledBack
+    /// The listener has closed the connection in place of showing a certificate.
+    case tlsRefused
+    /// The dialer has begun with TLS, which the local node has switched off.
+    case tlsIsOff
+    /// The dialer has begun without TLS, which the local node requires.
+    case tlsRequired
+    /// The dialer has fallen back from TLS, although both ends have it.
+    case downgrade
 }
 
 extension HandshakeError: CustomStringConvertible {
@@ -50,6 +58,12 @@ extension HandshakeError: CustomStringConvertible {
             "closed by the peer after \(count) bytes: look for its reason in its log"
         case .unexpectedNode(let node):
             "another node answers there, \(node.short): check the peer addresses"
+        case .tlsRefused:
+            "no TLS handshake: the peer is stopping, has peer.tls off, or runs release 0.2.0"
+        case .tlsIsOff: "the peer asks for TLS, and this node has peer.tls off"
+        case .tlsRequired: "the peer does not use TLS, which this node requires: compare peer.tls"
+        case .downgrade:
+            "the peer's attempt with TLS has failed: if this repeats, the network interferes"
         case .tooManyConnections: "too many connections"
         case .rolledBack: "the data directory of this node was restored to an earlier state"
         }

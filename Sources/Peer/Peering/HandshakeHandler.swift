@@ -87,15 +87,19 @@ final class HandshakeHandler: ChannelInboundHandler, RemovableChannelHandler {
     }
 
     func channelInactive(context: ChannelHandlerContext) {
-        let isRefused = !self.isListener && self.receivedBytes == HandshakeHello.byteCount
-        self.finish(
-            .failure(isRefused ? .secretRefused : .closed(receivedBytes: self.receivedBytes)),
-            context: context
-        )
+        self.finish(.failure(self.reasonOfClosing), context: context)
         context.fireChannelInactive()
     }
 
+    private var reasonOfClosing: HandshakeError {
+        let binding = self.handshake.binding
+        if !self.isListener, binding.isEncrypted, binding.hashes.isEmpty { return .tlsRefused }
+        let isRefused = !self.isListener && self.receivedBytes == HandshakeHello.byteCount
+        return isRefused ? .secretRefused : .closed(receivedBytes: self.receivedBytes)
+    }
+
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
+        if let error = error as? HandshakeError { self.finish(.failure(error), context: context) }
         context.close(promise: nil)
     }
 

@@ -52,10 +52,13 @@ final class PeerDialer: Sendable {
     }
 
     /// Dials with the first key, and with the others if that is refused.
+    ///
+    /// `isFallback` dials without TLS, after the other end has refused it.
     private func dial(
         _ address: PeerAddress,
         on loop: any EventLoop,
         keys: ArraySlice<AuthenticationKey>,
+        isFallback: Bool = false,
         expected: NodeID?,
         accept: @escaping @Sendable (AuthenticatedPeer, any Channel) throws -> Void
     ) -> EventLoopFuture<NodeID> {
@@ -67,7 +70,17 @@ final class PeerDialer: Sendable {
             .channelOption(.recvAllocator, value: FixedSizeRecvByteBufferAllocator(capacity: 256))
             .channelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
-                    let handler = self.handshakeHandler(keys[keys.startIndex]) { result, channel in
+                    let handshake = self.handshake(keys[keys.startIndex], isFallback: isFallback)
+                    if let tls = self.settings.tls, !isFallback {
+                        try channel.pipeline.syncOperations.addHandler(
+                            tls.handler(of: .dialer, filling: handshake.binding),
+                            name: PeerTLS.handlerName
+                        )
+                    }
+                    let handler = HandshakeHandler(
+                        handshake,
+                        timeout: self.settings.handshakeTimeout
+                    ) { result, channel in
                         do {
                             let peer = try result.get()
                             if let expected, peer.node != expected {
@@ -82,6 +95,18 @@ final class PeerDialer: Sendable {
                                 address,
                                 on: loop,
                                 keys: keys.dropFirst(),
+                                isFallback: isFallback,
+                                expected: expected,
+                                accept: accept
+                            ).cascade(to: dialed)
+                        } catch HandshakeError.tlsRefused
+                            where self.settings.tls?.isRequired == false
+                        {
+                            self.dial(
+                                address,
+                                on: loop,
+                                keys: keys,
+                                isFallback: true,
                                 expected: expected,
                                 accept: accept
                             ).cascade(to: dialed)
@@ -102,22 +127,16 @@ final class PeerDialer: Sendable {
         return dialed.futureResult
     }
 
-    private func handshakeHandler(
-        _ key: AuthenticationKey,
-        _ completion: @escaping (Result<AuthenticatedPeer, HandshakeError>, any Channel) -> Void
-    ) -> HandshakeHandler {
+    private func handshake(_ key: AuthenticationKey, isFallback: Bool) -> Handshake {
         var handshake = Handshake(
             role: .dialer,
             own: self.settings.own,
             key: key,
+            nonce: Handshake.freshNonce(isFallback: isFallback),
             versions: self.settings.versions
         )
         handshake.detector = self.settings.detector
-        return HandshakeHandler(
-            handshake,
-            timeout: self.settings.handshakeTimeout,
-            completion: completion
-        )
+        return handshake
     }
 
     /// Logs why an address, such as that of a seed, accepts no connection.
@@ -160,6 +179,7 @@ final class PeerDialer: Sendable {
 
 extension PeerDialer {
     func connected(_ peer: AuthenticatedPeer) {
+        self.instruments.opened(isEncrypted: peer.isEncrypted)
         let isNews = self.availability.withLock { availability in
             defer { self.instruments.connected(availability.count) }
             return availability.connected(peer.node)
@@ -167,7 +187,10 @@ extension PeerDialer {
         guard isNews else { return }
         self.logger.info(
             "peer up",
-            metadata: ["peer": "\(peer.node.short)", "protocol": "\(peer.version)"]
+            metadata: [
+                "peer": "\(peer.node.short)", "protocol": "\(peer.version)",
+                "tls": "\(peer.isEncrypted)",
+            ]
         )
     }
 

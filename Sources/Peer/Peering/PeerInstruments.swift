@@ -29,6 +29,12 @@ struct PeerInstruments: Sendable {
     /// A connection was refused or broke the protocol.
     func failed() { self.errors.increment() }
 
+    /// The local node has opened a connection.
+    func opened(isEncrypted: Bool) {
+        Counter(label: "peer_connections_total", dimensions: [("tls", "\(isEncrypted)")])
+            .increment()
+    }
+
     func sent(bytes: Int) { self.sentBytes.increment(by: bytes) }
 
     func received(bytes: Int) { self.receivedBytes.increment(by: bytes) }

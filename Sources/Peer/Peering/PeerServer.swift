@@ -167,6 +167,7 @@ package final class PeerServer: Sendable {
         )
         handshake.secondKey = keys.dropFirst().first
         handshake.detector = self.settings.detector
+        handshake.acceptsTLS = self.settings.tls != nil
         let handler = HandshakeHandler(handshake, timeout: self.settings.handshakeTimeout) {
             result,
             channel in
@@ -179,12 +180,14 @@ package final class PeerServer: Sendable {
             case .failure(let error): self.refused(error, channel: channel)
             }
         }
-        try channel.pipeline.syncOperations.addHandler(handler)
+        let detector = TLSDetector(self.settings.tls, binding: handshake.binding)
+        try channel.pipeline.syncOperations.addHandlers(detector, handler)
     }
 
     private func refused(_ error: HandshakeError, channel: any Channel) {
         // Health checks of load balancers connect and send nothing: no warning.
-        let isProbe = error == .closed(receivedBytes: 0)
+        // Nor is there one for a node that prefers TLS: it dials again without.
+        let isProbe = error == .closed(receivedBytes: 0) || error == .tlsIsOff
         if !isProbe { self.instruments.failed() }
         self.logger.log(
             level: isProbe ? .debug : .warning,

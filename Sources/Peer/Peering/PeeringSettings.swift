@@ -20,6 +20,8 @@ package struct PeeringSettings: Sendable {
     var versions = ProtocolVersions.supported
     /// Checks each new connection; without one a rolled-back directory goes undetected.
     package var detector: (any RollbackDetector)?
+    /// Nil if connections are not encrypted.
+    package var tls: PeerTLS?
 
     /// Longest wait for a connection, name look-up included.
     package var connectTimeout: Duration = .seconds(1)

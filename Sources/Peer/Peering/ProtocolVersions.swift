@@ -31,4 +31,5 @@ struct AuthenticatedPeer: Hashable, Sendable {
     let node: NodeID
     /// The version of the protocol on this connection: the highest that both ends support.
     let version: UInt8
+    var isEncrypted = false
 }

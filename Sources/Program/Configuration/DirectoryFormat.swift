@@ -41,6 +41,12 @@ package enum DirectoryFormat {
         )
     }
 
+    /// The format in the file; nil if there is none.
+    static func ofCreation(_ directory: String) -> ClusterFormat? {
+        let text = try? PlainFile(directory + "/format", O_RDONLY).text()
+        return text.flatMap { UInt8($0.trimmed()) }.map { ClusterFormat($0) }
+    }
+
     /// Writes the file durably if the directory has no rows yet.
     package static func create(in directory: String) throws(SystemError) {
         guard !FileManager.default.fileExists(atPath: directory + "/rows/CURRENT") else { return }

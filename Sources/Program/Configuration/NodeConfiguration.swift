@@ -66,6 +66,8 @@ package struct NodeConfiguration: Sendable {
         package var seeds: [String]
         /// nil: generated, for a cluster of one node.
         package var secret: Secret?
+        /// nil: see ``NodeConfiguration/peerEncryption``.
+        var tls: PeerEncryption?
     }
 
     package struct RootKey: Hashable, Sendable {
@@ -312,7 +314,8 @@ package struct NodeConfiguration: Sendable {
             listen: listen,
             advertise: advertise,
             seeds: seeds.sorted(),
-            secret: secret
+            secret: secret,
+            tls: reader.choice("peer.tls").flatMap(PeerEncryption.init)
         )
     }
 

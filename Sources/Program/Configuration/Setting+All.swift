@@ -196,6 +196,13 @@ extension Setting {
             "Address at which other nodes reach peer.listen; required for 0.0.0.0 in a cluster."
         ),
         Setting(
+            "peer.tls",
+            .choice(PeerEncryption.allCases.map(\.rawValue)),
+            "[off if all peers are on loopback; else required, and preferred after an upgrade]",
+            "Encryption between nodes; it needs no certificates. With preferred a node also "
+                + "talks to nodes without it."
+        ),
+        Setting(
             "peer.seeds",
             .list,
             "[this node alone]",

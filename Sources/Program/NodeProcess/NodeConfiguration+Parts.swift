@@ -9,6 +9,7 @@ import HTTPServer
 import Logging
 import NIOCore
 import ObjectStore
+import PeerCertificates
 import Peering
 import Runtime
 import S3Gateway
@@ -39,6 +40,8 @@ extension NodeConfiguration {
         let listen = PeerAddress(host: self.peer.listen.host, port: self.peer.listen.port)
         var settings = PeeringSettings(secret: secret, own: node.id, listen: listen)
         settings.detector = node
+        let encryption = self.peerEncryption
+        if encryption != .off { settings.tls = try PeerTLS(isRequired: encryption == .required) }
         if let bytes = self.memory?.peerBytes {
             (settings.requestBytes, settings.replyBytes) = (bytes, bytes)
         }
@@ -66,6 +69,7 @@ extension NodeConfiguration {
             "admin.listen": "\(self.admin.listen)",
             "peer.listen": "\(self.peer.listen)",
             "peer.seeds": "\(self.peer.seeds.joined(separator: ","))",
+            "peer.tls": "\(self.peerEncryption.rawValue)",
             "node.data": "\(self.node.data)",
             "s3.requests": "\(self.s3.requestsMax)",
         ]

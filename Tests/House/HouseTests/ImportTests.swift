@@ -15,6 +15,7 @@ struct ImportTests {
         "Wire": ["CChecksum", "CLibdeflate", "CZstd"],
         "MetadataStore": ["CRocksDB", "CRocksReads", "NIOPosix"],
         "Peering": ["NIOPosix"],
+        "PeerCertificates": ["NIOSSL"],
         "Platform": ["CPlatform", "NIOPosix", "Glibc"],
         "HTTPServer": ["NIOHTTP1", "NIOPosix", "ServiceLifecycle", "Glibc"],
     ]
