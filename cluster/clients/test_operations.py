@@ -40,6 +40,9 @@ VALUES = {
     "LifecycleConfiguration": {"Rules": [{"Prefix": "x", "Status": "Enabled", "Expiration": {"Days": 1}}]},
     "MpuObjectSize": len(CONTENT),
     "MultipartUpload": {"Parts": [{"PartNumber": 1, "ETag": ETAG}]},
+    "LegalHold": {"Status": "OFF"},
+    "ObjectLockConfiguration": {"ObjectLockEnabled": "Enabled"},
+    "Retention": {"Mode": "GOVERNANCE", "RetainUntilDate": FUTURE},
     "Policy": lambda request: json.dumps({
         "Version": "2012-10-17",
         "Statement": [{
@@ -74,6 +77,9 @@ NEEDED = {
     "PutBucketLifecycleConfiguration": ["LifecycleConfiguration"],
     "PutObject": ["Body"],
     "PutObjectAcl": ["ACL"],
+    "PutObjectLegalHold": ["LegalHold"],
+    "PutObjectLockConfiguration": ["ObjectLockConfiguration"],
+    "PutObjectRetention": ["Retention"],
     "UploadPart": ["Body"],
     "VersionIdMarker": ["KeyMarker"],
 }
@@ -149,12 +155,17 @@ class Request:
     @cached_property
     def bucket(self):
         name = self.new_name()
-        self.s3.create_bucket(Bucket=name)
+        self.s3.create_bucket(Bucket=name, ObjectLockEnabledForBucket=self.operation == "PutObjectLockConfiguration")
         return name
 
     @cached_property
     def key(self):
         self.s3.put_object(Bucket=self.bucket, Key="o", Body=CONTENT)
+        if self.operation.endswith(("ObjectLegalHold", "ObjectRetention")):
+            self.s3.put_bucket_versioning(Bucket=self.bucket, VersioningConfiguration=VALUES["VersioningConfiguration"])
+            self.s3.put_object_lock_configuration(Bucket=self.bucket, ObjectLockConfiguration=VALUES["ObjectLockConfiguration"])
+            self.s3.put_object_retention(Bucket=self.bucket, Key="o", Retention=VALUES["Retention"])
+            self.s3.put_object_legal_hold(Bucket=self.bucket, Key="o", LegalHold=VALUES["LegalHold"])
         return "o"
 
     @cached_property

@@ -251,3 +251,23 @@ def test_a_deletion_of_several_items_names_the_loss_and_spares_a_later_write(adm
     admin.click("Delete")
     admin.sees("Done: 1 object, 1 failed")
     assert stored(s3, "later") == {"in/b": b"new"}
+
+
+def test_object_lock_is_set_up_shown_and_enforced(admin, cluster):
+    s3 = cluster.s3(1)
+    s3.create_bucket(Bucket="vault")
+    s3.put_bucket_versioning(Bucket="vault", VersioningConfiguration={"Status": "Enabled"})
+    admin.open("settings", bucket="vault")
+    admin.click("Set up object lock")
+    admin.page.get_by_label("Default retention of new versions").select_option("GOVERNANCE")
+    admin.click("Save")
+    admin.sees("GOVERNANCE for 30 days")
+    version = s3.put_object(Bucket="vault", Key="file", Body=b"data")["VersionId"]
+    admin.open("object", bucket="vault", key="file")
+    admin.sees("GOVERNANCE until")
+    admin.click("Place legal hold")
+    admin.click("Hold")
+    admin.sees("Lift legal hold")
+    assert code(s3.delete_object, Bucket="vault", Key="file", VersionId=version, BypassGovernanceRetention=True) == "AccessDenied"
+    admin.open("settings", bucket="vault")
+    admin.sees("4 B in 1 version")

@@ -8,6 +8,8 @@ package struct BucketReport: Hashable, Sendable, Codable {
     package var versioning: String
     /// Kinds of the settings that exist: `policy`, `cors`, `lifecycle`, ...
     package var settings: [String]
+    /// The default retention, such as `COMPLIANCE for 30 days`; null if there is none.
+    package var defaultRetention: String?
     /// Grants made by administrators; null in lists.
     package var grants: [GrantReport]?
     /// Null while it is not available.
@@ -42,8 +44,11 @@ package struct BucketRequest: Hashable, Sendable, Codable {
     package var name: String
     /// An access key of the future owner; nil for the root user.
     package var owner: String?
+    /// Whether the bucket gets object lock, and with it versioning.
+    package var objectLock: Bool?
 
-    package init(name: String, owner: String? = nil) {
+    package init(name: String, owner: String? = nil, objectLock: Bool? = nil) {
+        self.objectLock = objectLock
         self.name = name
         self.owner = owner
     }

@@ -24,6 +24,7 @@ extension S3Error {
         case invalidBucketAclWithObjectOwnership = "InvalidBucketAclWithObjectOwnership"
         case invalidBucketName = "InvalidBucketName"
         case invalidBucketOwner = "InvalidBucketOwnerAWSAccountID"
+        case invalidBucketState = "InvalidBucketState"
         case invalidDigest = "InvalidDigest"
         case invalidPart = "InvalidPart"
         case invalidPartNumber = "InvalidPartNumber"
@@ -32,6 +33,7 @@ extension S3Error {
         case invalidRange = "InvalidRange"
         case invalidRedirectLocation = "InvalidRedirectLocation"
         case invalidRequest = "InvalidRequest"
+        case invalidRetentionPeriod = "InvalidRetentionPeriod"
         case invalidStorageClass = "InvalidStorageClass"
         case invalidTag = "InvalidTag"
         case invalidURI = "InvalidURI"
@@ -54,6 +56,7 @@ extension S3Error {
         case noSuchJob = "NoSuchJob"
         case noSuchKey = "NoSuchKey"
         case noSuchLifecycleConfiguration = "NoSuchLifecycleConfiguration"
+        case noSuchObjectLockConfiguration = "NoSuchObjectLockConfiguration"
         case noSuchPart = "NoSuchPart"
         case noSuchPublicAccessBlock = "NoSuchPublicAccessBlockConfiguration"
         case noSuchTagSet = "NoSuchTagSet"
@@ -90,12 +93,13 @@ extension S3Error {
                 .noSuchKey,
                 .noSuchLifecycleConfiguration, .noSuchPart, .noSuchPublicAccessBlock, .noSuchTagSet,
                 .noSuchUpload, .noSuchVersion, .noSuchWebsiteConfiguration,
-                .objectLockConfigurationNotFound, .ownershipControlsNotFound,
+                .noSuchObjectLockConfiguration, .objectLockConfigurationNotFound,
+                .ownershipControlsNotFound,
                 .replicationConfigurationNotFound, .encryptionConfigurationNotFound:
                 404
             case .methodNotAllowed: 405
             case .bucketAlreadyExists, .bucketAlreadyOwnedByYou, .bucketNotEmpty,
-                .conditionalRequestConflict:
+                .conditionalRequestConflict, .invalidBucketState:
                 409
             case .missingContentLength: 411
             case .preconditionFailed: 412
@@ -211,6 +215,12 @@ extension S3Error {
                 "The specified bucket does not have a website configuration"
             case .notImplemented: "A header or operation you used is not implemented."
             case .notModified: "Not Modified"
+            case .invalidBucketState:
+                "The request is not valid for the current state of the bucket."
+            case .invalidRetentionPeriod:
+                "The default retention period must be from 1 day to 100 years."
+            case .noSuchObjectLockConfiguration:
+                "The specified object does not have a ObjectLock configuration"
             case .objectLockConfigurationNotFound:
                 "Object Lock configuration does not exist for this bucket"
             case .ownershipControlsNotFound: "The bucket ownership controls were not found"

@@ -191,6 +191,18 @@ package struct CoordinatorBugs: OptionSet, Hashable, Sendable {
     package static let jobReplacesLaterWrite = CoordinatorBugs(rawValue: 1 << 96)
     /// The creation of a manifest that a layout change has interrupted is given up.
     package static let creationNotRepeated = CoordinatorBugs(rawValue: 1 << 93)
+    /// The deletion of a version takes every retention for ended (K1).
+    package static let deletionIgnoresRetention = CoordinatorBugs(rawValue: 1 << 97)
+    /// A batch of deletions takes every retention for ended (K1).
+    package static let batchIgnoresRetention = CoordinatorBugs(rawValue: 1 << 98)
+    /// Lifecycle expiry takes every retention for ended (K1).
+    package static let expiryIgnoresRetention = CoordinatorBugs(rawValue: 1 << 99)
+    /// A job bypasses GOVERNANCE retentions (K1).
+    package static let jobBypassesGovernance = CoordinatorBugs(rawValue: 1 << 100)
+    /// A retention in force is shortened (K2).
+    package static let editIgnoresRetention = CoordinatorBugs(rawValue: 1 << 101)
+    /// A retention ends by the coordinator's own clock (K3).
+    package static let lockTrustsOwnClock = CoordinatorBugs(rawValue: 1 << 102)
 }
 
 /// Settings of a part of a coordinator that bugs can be injected into.

@@ -64,6 +64,9 @@ static const struct {
     {"nodes.js", (const unsigned char[]){
 #embed "../../API/Console/Web/nodes.js"
     , 0}},
+    {"lock.js", (const unsigned char[]){
+#embed "../../API/Console/Web/lock.js"
+    , 0}},
     {"jobs.js", (const unsigned char[]){
 #embed "../../API/Console/Web/jobs.js"
     , 0}},

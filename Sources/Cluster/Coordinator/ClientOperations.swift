@@ -1,5 +1,6 @@
 import Maintenance
 import Manifests
+import Membership
 import MetadataClient
 import PeerProtocol
 
@@ -24,6 +25,7 @@ struct ClientOperations: Sendable {
     init(
         manifests: ManifestStore,
         maintenance: Maintenance,
+        membership: Membership,
         local: any LocalStorage,
         settings: CoordinatorSettings
     ) {
@@ -31,7 +33,7 @@ struct ClientOperations: Sendable {
         let idempotency = Idempotency(metadata: metadata, local: local)
         let lifecycleDay = maintenance.lifecycle.lifecycleDay
         self.copies = CopyTable(metadata.environment)
-        self.buckets = BucketRegistry(metadata: metadata)
+        self.buckets = BucketRegistry(metadata: metadata, membership: membership)
         self.lister = ObjectLister(archive: manifests.archive)
         self.opener = ObjectOpener(manifests: manifests, lifecycleDay: lifecycleDay)
         self.writer = ObjectWriter(

@@ -71,6 +71,11 @@ extension Coordinator {
     ) async throws(ClusterError) -> Version? {
         let target = try await self.location(of: name)
         try self.metadata.checkRoom(in: target.key.partition)
+        if !old.lock.isEmpty, !target.bucket.settings.hasObjectLock {
+            // The record of the bucket was lost, or is older than the version.
+            try await self.set(.versioning(.enabled), of: name.bucket)
+            try await self.set(.document(.objectLock, LockConfiguration().encoded), of: name.bucket)
+        }
         let writer = self.manifests.manifestWriter(
             of: old.id,
             as: old.storageClass,

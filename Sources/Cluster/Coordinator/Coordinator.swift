@@ -100,6 +100,7 @@ package final class Coordinator: Sendable {
         self.operations = ClientOperations(
             manifests: self.manifests,
             maintenance: self.maintenance,
+            membership: self.membership,
             local: local,
             settings: settings
         )

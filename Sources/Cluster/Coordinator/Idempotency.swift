@@ -164,7 +164,8 @@ extension ClusterError.Code {
         case .bucketNotFound, .bucketAlreadyOwned, .bucketNotEmpty, .tooManyBuckets, .versionGone,
             .tokenReused,
             .tooFragmented, .bodyInvalid, .busy, .quorumUnavailable, .cancelled,
-            .outcomeUnknown, .dataUnavailable, .storageFull, .notReady, .internalError:
+            .outcomeUnknown, .dataUnavailable, .storageFull, .notReady, .internalError,
+            .locked, .lockNotEnabled, .lockNeedsVersioning, .timeUnconfirmed, .olderRelease:
             false
         }
     }

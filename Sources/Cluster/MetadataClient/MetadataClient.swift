@@ -21,6 +21,7 @@ package final class MetadataClient: Sendable {
     package let forwarder: ChangeForwarder
     package let buckets = BucketCache()
     package let quotaLedger = QuotaLedger()
+    let clock: MajorityClock
     /// Semaphore for the items of ``inBatches(_:_:)``: replicas keep room for other requests.
     let batchedItems = MemoryLimiter(bytes: 2 * RequestBatcher.requestsMax)
     package let instruments: MetadataInstruments
@@ -42,6 +43,12 @@ package final class MetadataClient: Sendable {
         self.layouts = layouts
         self.environment = environment
         self.ballots = ballots
+        self.clock = MajorityClock(
+            caller: caller,
+            layouts: layouts,
+            environment: environment,
+            timeout: settings.registerTimeout
+        )
         self.proposer = RegisterProposer(
             replicas: ClusterReplicas(
                 client: ReplicaClient(

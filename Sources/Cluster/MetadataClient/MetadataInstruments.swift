@@ -19,6 +19,8 @@ package final class MetadataInstruments: Sendable {
     private let proposals = Counter(label: "meta_proposals_total")
     private let changes = Counter(label: "meta_changes_total")
     private let received = Counter(label: "meta_changes_received_total")
+    let lockRefusals = Counter(label: "object_lock_refusals_total")
+    let unconfirmedTimes = Counter(label: "object_lock_unconfirmed_time_total")
     let writes = WriteCounter()
     let logger: Logger
 

@@ -49,6 +49,16 @@ package struct ClusterError: Error, Sendable, CustomStringConvertible {
         case tooManyVersions
         /// The bucket keeps versions, or did: its objects cannot be renamed.
         case bucketKeepsVersions
+        /// A retention or a legal hold protects the version.
+        case locked
+        /// The request concerns a lock, and the bucket has no object lock.
+        case lockNotEnabled
+        /// The setting would end the bucket's object lock, or leave it without versioning.
+        case lockNeedsVersioning
+        /// No majority of members has confirmed the time, which a retention needs. Retry.
+        case timeUnconfirmed
+        /// The request needs a format that a member does not read yet.
+        case olderRelease
         /// The client token was used for a rename with another target or other conditions.
         case tokenReused
         /// The upload is not open: it never existed, or was completed or aborted.
@@ -114,6 +124,8 @@ package struct ClusterError: Error, Sendable, CustomStringConvertible {
         case .targetMissing: self.init(Code.objectNotFound)
         case .garbageFull: self.init(Code.busy, "the key has no room for more garbage")
         case .tooManyVersions: self.init(Code.tooManyVersions)
+        case .locked: self.init(Code.locked)
+        case .timeUnconfirmed: self.init(Code.timeUnconfirmed)
         }
     }
 
@@ -161,6 +173,11 @@ extension ClusterError.Code {
         case .entityTooLarge: "the object exceeds the size limit of one request"
         case .tooManyVersions: "old versions of the key cannot be archived now"
         case .bucketKeepsVersions: "objects of a bucket with versions cannot be renamed"
+        case .locked: "a retention or a legal hold protects the version"
+        case .lockNotEnabled: "the bucket has no object lock"
+        case .lockNeedsVersioning: "object lock needs versioning, and neither can be switched off"
+        case .timeUnconfirmed: "no majority of the nodes agrees on the time"
+        case .olderRelease: "a node has not run release 0.3.0 or later yet"
         case .tokenReused: "the client token was used with other parameters"
         case .uploadNotFound: "the upload is not open"
         case .uploadConflict: "another list of parts is sealed"

@@ -23,6 +23,8 @@ package struct CopyRequest: Sendable {
     package var tags: [Tag]?
     /// The target's access list; never inherited.
     package var access = AccessList()
+    /// The target's lock; never inherited.
+    package var lock = ObjectLock()
     package var condition: WriteCondition
     package var token: ClientToken?
     /// Largest source that is copied, in bytes.

@@ -52,6 +52,7 @@ package struct ListedVersion: Hashable, Sendable {
     package let checksums: [Checksum]
     /// A canonical id; empty for the root user.
     package let owner: String
+    package let lock: ObjectLock
 
     package init(_ key: ObjectKey, _ version: Version, isLatest: Bool) {
         self.key = key
@@ -64,6 +65,7 @@ package struct ListedVersion: Hashable, Sendable {
         self.modified = version.modified
         self.checksums = version.shownChecksums
         self.owner = version.access.owner
+        self.lock = version.lock
     }
 }
 

@@ -54,6 +54,8 @@ package protocol ObjectStore: Sendable {
     /// Deletes an object, or one version of it.
     ///
     /// Succeeds if there is none.
+    ///
+    /// - Throws: `locked` or `timeUnconfirmed` for a version with a lock.
     @discardableResult
     func delete(_ request: DeleteRequest) async throws(ClusterError) -> DeleteResult
 
@@ -62,12 +64,12 @@ package protocol ObjectStore: Sendable {
     /// - Returns: the results, in the order of the requests.
     func delete(_ requests: [DeleteRequest]) async -> [Result<DeleteResult, ClusterError>]
 
-    /// Changes the tags or the access list of a version; of the newest one for nil.
+    /// Changes tags, access list or lock of a version; of the newest one for nil.
     ///
     /// `expected` is the version for which the request was authorized.
     ///
     /// - Throws: `objectNotFound` if there is none, or only a delete marker; `busy` if another
-    ///   version than `expected` is found.
+    ///   version than `expected` is found; `lockNotEnabled`, `locked` or `timeUnconfirmed`.
     func edit(
         _ name: ObjectName,
         _ version: VersionName?,

@@ -49,6 +49,7 @@ package struct ObjectSummary: Hashable, Sendable {
     package let access: AccessList
     /// When the rules of the bucket remove it if it stays the current version; nil in listings.
     package let expiry: LifecycleExpiry?
+    package let lock: ObjectLock
 
     package init(
         version: VersionID,
@@ -62,7 +63,8 @@ package struct ObjectSummary: Hashable, Sendable {
         parts: [PartRun] = [],
         tags: [Tag] = [],
         access: AccessList = AccessList(),
-        expiry: LifecycleExpiry? = nil
+        expiry: LifecycleExpiry? = nil,
+        lock: ObjectLock = ObjectLock()
     ) {
         self.version = version
         self.name = name
@@ -76,5 +78,6 @@ package struct ObjectSummary: Hashable, Sendable {
         self.tags = tags
         self.access = access
         self.expiry = expiry
+        self.lock = lock
     }
 }

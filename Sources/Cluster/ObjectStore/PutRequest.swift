@@ -2,8 +2,7 @@ package import StoreModel
 
 package struct PutRequest: Sendable {
     package let name: ObjectName
-    package var metadata: ObjectMetadata
-    package var storageClass: StorageClass
+    package var attributes: ObjectAttributes
     package var condition: WriteCondition
     /// The client's Content-Length; nil if it has sent none.
     package var announcedBytes: UInt64?
@@ -11,27 +10,38 @@ package struct PutRequest: Sendable {
     ///
     /// Others follow the body: ``BodySource/checksumsAtEnd()``.
     package var checksums: [Checksum]
-    package var tags: [Tag]
-    package var access: AccessList
+
     package var token: ClientToken?
 
+    package init(
+        name: ObjectName,
+        attributes: ObjectAttributes,
+        condition: WriteCondition = .none,
+        announcedBytes: UInt64?,
+        checksums: [Checksum] = []
+    ) {
+        self.name = name
+        self.attributes = attributes
+        self.condition = condition
+        self.announcedBytes = announcedBytes
+        self.checksums = checksums
+    }
+
+    /// A request for a private object without tags and lock.
     package init(
         name: ObjectName,
         metadata: ObjectMetadata,
         storageClass: StorageClass = .standard,
         condition: WriteCondition = .none,
         announcedBytes: UInt64?,
-        checksums: [Checksum] = [],
-        tags: [Tag] = [],
-        access: AccessList = AccessList()
+        checksums: [Checksum] = []
     ) {
-        self.name = name
-        self.metadata = metadata
-        self.storageClass = storageClass
-        self.condition = condition
-        self.announcedBytes = announcedBytes
-        self.checksums = checksums
-        self.tags = tags
-        self.access = access
+        self.init(
+            name: name,
+            attributes: ObjectAttributes(metadata: metadata, storageClass: storageClass),
+            condition: condition,
+            announcedBytes: announcedBytes,
+            checksums: checksums
+        )
     }
 }

@@ -15,30 +15,30 @@ package struct UploadName: Hashable, Sendable, CustomStringConvertible {
 
 package struct CreateUploadRequest: Sendable {
     package let name: ObjectName
-    package var metadata: ObjectMetadata
-    package var storageClass: StorageClass
+    /// Those of the future object.
+    package var attributes: ObjectAttributes
     /// The checksum that each part must have, if any.
     package var checksum: ChecksumKind?
-    /// The object's.
-    package var tags: [Tag]
-    /// The object's.
-    package var access: AccessList
     package var token: ClientToken?
 
+    package init(name: ObjectName, attributes: ObjectAttributes, checksum: ChecksumKind? = nil) {
+        self.name = name
+        self.attributes = attributes
+        self.checksum = checksum
+    }
+
+    /// A request for a private object without tags and lock.
     package init(
         name: ObjectName,
         metadata: ObjectMetadata,
         storageClass: StorageClass = .standard,
-        checksum: ChecksumKind? = nil,
-        tags: [Tag] = [],
-        access: AccessList = AccessList()
+        checksum: ChecksumKind? = nil
     ) {
-        self.name = name
-        self.metadata = metadata
-        self.storageClass = storageClass
-        self.checksum = checksum
-        self.tags = tags
-        self.access = access
+        self.init(
+            name: name,
+            attributes: ObjectAttributes(metadata: metadata, storageClass: storageClass),
+            checksum: checksum
+        )
     }
 }
 

@@ -15,7 +15,7 @@ package final class ClusterRecovery: SalvageTarget {
     /// Attempts of a step that fails because nodes are slow or down, a second apart.
     private static let attemptsMax = 60
     private static let transient: [ClusterError.Code] = [
-        .busy, .quorumUnavailable, .outcomeUnknown, .notReady, .tooManyVersions,
+        .busy, .quorumUnavailable, .outcomeUnknown, .notReady, .tooManyVersions, .olderRelease,
     ]
 
     /// Equal for versions with the same chunks.

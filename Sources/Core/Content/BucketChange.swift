@@ -30,6 +30,8 @@ package enum BucketChange: RegisterChange {
         case deleted
         /// The bucket's record after the change.
         case set(BucketRecord)
+        /// The setting would end object lock, or leave it without versioning.
+        case refused
         /// The bucket is in another state than the change expects: its record.
         case unchanged(BucketRecord?)
     }
@@ -67,6 +69,7 @@ package enum BucketChange: RegisterChange {
             let before = record.settings
             record.settings.set(setting)
             guard record.settings != before else { return .keep(.set(record)) }
+            guard record.settings.keepsObjectLock(of: before) else { return .keep(.refused) }
             if setting.bindsWrites { record.generation += 1 }
             return Self.write(record, after: current, outcome: .set(record))
         default:

@@ -37,6 +37,7 @@ package struct DeleteChange: RegisterChange, PagedChange {
     package let condition: WriteCondition
     package let now: HybridTime
     package let attempt: RequestTry?
+    package var authority = LockAuthority.none
 
     package init(
         _ deletion: Deletion = .null,
@@ -128,7 +129,7 @@ package struct DeleteChange: RegisterChange, PagedChange {
             return .unchanged(.refused(refusal))
         }
         guard let version else { return .unchanged(.absent) }
-        switch record.delete(version, at: ballot, &pages) {
+        switch record.delete(version, at: ballot, by: self.authority, &pages) {
         case .dropped: break
         case .above(let ceiling): return .above(ceiling)
         case .refused(let refusal): return .unchanged(.refused(refusal))

@@ -4,6 +4,8 @@ package import StoreModel
 package struct LifecycleClock: Hashable, Sendable {
     package let now: HybridTime
     package let day: LifecycleDay
+    /// Decides which retentions have ended; a locked version is not due.
+    package var authority = LockAuthority.none
 
     package init(now: HybridTime, day: LifecycleDay) {
         self.now = now
@@ -167,9 +169,9 @@ extension LifecycleRule {
         _ clock: LifecycleClock
     ) -> Bool {
         assert(self.isEnabled, "Only enabled rules are evaluated.")
-        guard let noncurrent = self.noncurrent, self.filter.matches(key, version) else {
-            return false
-        }
+        guard let noncurrent = self.noncurrent, self.filter.matches(key, version),
+            version.lock.refusalOfDeletion(by: clock.authority) == nil
+        else { return false }
         return newer >= Int(noncurrent.kept ?? 0)
             && clock.hasPassed(noncurrent.days, since: replaced)
     }

@@ -1,18 +1,20 @@
 package import Register
 package import StoreModel
 
-/// Changes tags or access control list of one version.
+/// Changes tags, access control list or lock of one version.
 package struct EditChange: PagedChange {
     package enum Outcome: Hashable, Sendable {
         case edited(Version)
         /// The key has no such version.
         case absent
-        /// The version is a delete marker, which has neither.
+        /// The version is a delete marker, which has none of these.
         case marker(Version)
         /// Another version has replaced it.
         case replaced
         /// The record has no room for the new value.
         case full
+        /// The present retention does not allow the new one.
+        case refused(WriteRefusal)
     }
 
     /// Space that edits leave free in a record, in bytes: more than a delete marker takes.
@@ -23,6 +25,7 @@ package struct EditChange: PagedChange {
     package let edit: VersionEdit
     /// The expected version; nil accepts any.
     package let expected: VersionID?
+    package var authority = LockAuthority.none
 
     package init(
         _ name: VersionName?,
@@ -48,6 +51,12 @@ package struct EditChange: PagedChange {
         switch self.edit {
         case .tags(let tags): after.tags = tags
         case .access(let access): after.access = access
+        case .legalHold(let isOn): after.lock.legalHold = isOn
+        case .retention(let retention, _):
+            if let refusal = before.lock.refusal(ofRetention: retention, by: self.authority) {
+                return .keep(.refused(refusal))
+            }
+            after.lock.retention = retention
         }
         guard after != before else { return .keep(.edited(after)) }
         guard record.update(after) else { return .keep(.full) }

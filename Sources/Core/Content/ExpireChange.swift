@@ -86,13 +86,13 @@ package struct ExpireChange: PagedChange {
         removal.outcome.refusal = refusal
         for id in due.versions {
             guard let version = record.versions.first(where: { $0.id == id }) else { continue }
-            removal.remove(\.versions) { $0.drop(version, at: $1) }
+            removal.remove(\.versions) { $0.drop(version, at: $1, by: self.clock.authority) }
         }
         if due.needsPages { self.removeArchived(&removal, pages: &pages) }
         if let id = due.current, let current = record.current, current.id == id {
             removal.remove(\.objects) { record, ballot in
                 guard let marker = self.marker else {
-                    return record.delete(current, at: ballot, &pages)
+                    return record.delete(current, at: ballot, by: self.clock.authority, &pages)
                 }
                 let dropping = record.makeRoom(for: marker, at: ballot)
                 if case .dropped = dropping { _ = record.add(marker, at: ballot) }
@@ -125,7 +125,11 @@ package struct ExpireChange: PagedChange {
             at: self.clock,
             &pages
         )
-        for version in due { removal.remove(\.versions) { $0.delete(version, at: $1, &pages) } }
+        for version in due {
+            removal.remove(\.versions) {
+                $0.delete(version, at: $1, by: self.clock.authority, &pages)
+            }
+        }
         guard let next, removal.outcome.versions == due.count else { return }
         (removal.outcome.next, removal.outcome.isMoreDue) = (next, true)
     }

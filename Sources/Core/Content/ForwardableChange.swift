@@ -69,6 +69,8 @@ extension WriteRefusal: BinaryRecord {
         case 2: self = .targetMissing
         case 3: self = .garbageFull
         case 4: self = .tooManyVersions
+        case 5: self = .locked
+        case 6: self = .timeUnconfirmed
         case let tag: throw .unknownTag(tag)
         }
     }
@@ -79,6 +81,8 @@ extension WriteRefusal: BinaryRecord {
         case .targetMissing: writer.write(UInt8(2))
         case .garbageFull: writer.write(UInt8(3))
         case .tooManyVersions: writer.write(UInt8(4))
+        case .locked: writer.write(UInt8(5))
+        case .timeUnconfirmed: writer.write(UInt8(6))
         }
     }
 }
@@ -168,16 +172,30 @@ extension Deletion: BinaryRecord {
 }
 
 extension DeleteChange: ForwardableChange {
+    /// Precedes the authority of a deletion in a bucket with object lock; no ``Deletion`` has it.
+    private static let authorityTag: UInt8 = 3
+
     package init(from reader: inout ByteReader) throws(RecordError) {
         let condition = try WriteCondition(from: &reader)
+        var (ahead, authority) = (reader, LockAuthority.none)
+        if try ahead.read(UInt8.self) == Self.authorityTag {
+            authority = try LockAuthority(from: &ahead)
+            guard authority != .none else { throw .invalid("empty authority") }
+            reader = ahead
+        }
         let deletion = try Deletion(from: &reader)
         let now = try HybridTime(from: &reader)
         let attempt = try reader.readOptional(RequestTry.init(from:))
         self.init(deletion, condition: condition, now: now, attempt: attempt)
+        self.authority = authority
     }
 
     package func encode(into writer: inout ByteWriter) {
         self.condition.encode(into: &writer)
+        if self.authority != .none {
+            writer.write(Self.authorityTag)
+            self.authority.encode(into: &writer)
+        }
         self.deletion.encode(into: &writer)
         self.now.encode(into: &writer)
         writer.writeOptional(self.attempt) { $1.encode(into: &$0) }

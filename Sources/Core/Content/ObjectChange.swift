@@ -142,8 +142,11 @@ extension ObjectRecord {
     /// fence.
     ///
     /// The fence must lie above the ceiling of the reference, or the release would not remove it.
-    /// Other versions do not matter.
-    mutating func drop(_ version: Version, at ballot: Ballot) -> Dropping {
+    /// Other versions do not matter. Every destruction of a version passes here, and so its lock.
+    mutating func drop(_ version: Version, at ballot: Ballot, by authority: LockAuthority = .none)
+        -> Dropping
+    {
+        if let refusal = version.lock.refusalOfDeletion(by: authority) { return .refused(refusal) }
         let dropping = self.addGarbage(of: version, at: ballot)
         guard case .dropped = dropping else { return dropping }
         self.versions.removeAll { $0.id == version.id }

@@ -97,7 +97,7 @@ extension ObjectRecord {
             )
             assert(
                 place.map { older[$0].isSameContent(as: version) } ?? true,
-                "Only tags and grants of a version can change."
+                "Only tags, grants and lock of a version can change."
             )
             older = older[((place ?? older.startIndex) + 1)...]
         }
@@ -141,11 +141,12 @@ extension ObjectRecord {
 }
 
 extension Version {
-    /// Whether both are the same version, apart from tags and grants.
+    /// Whether both are the same version, apart from tags, grants and lock.
     fileprivate func isSameContent(as other: Version) -> Bool {
         var version = self
         version.tags = other.tags
         version.access = other.access
+        version.lock = other.lock
         return version == other
     }
 }

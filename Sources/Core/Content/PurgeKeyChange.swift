@@ -21,7 +21,9 @@ package struct PurgeKeyChange: RegisterChange {
         case .above(let ceiling): return .retry(above: ceiling)
         case .refused: return .keep(())
         }
-        for version in record.holders {
+        for var version in record.holders {
+            // Only an empty bucket is deleted, so the write of this version was never acknowledged.
+            version.lock = ObjectLock()
             switch record.drop(version, at: ballot) {
             case .dropped:
                 // Dropped only once, even if another entry finds no room.

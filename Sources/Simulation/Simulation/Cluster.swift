@@ -48,15 +48,16 @@ final class Cluster: Sendable {
         }
         self.settings = settings
         self.injectedBug = scenario.injectedBug
-        self.runsJobs = scenario.hasJobs
+        self.runsJobs = scenario.hasJobs || scenario.hasLocks
         self.log = log
         for member in self.all {
             scenario.injectedBug?.nodeBugs.inject(into: member.machine)
-            guard scenario.skewsFromStart else { continue }
+            let lead = scenario.faults.lead(of: member)
+            guard scenario.skewsFromStart || lead > 0 else { continue }
             let most = min(3_000_000, scenario.faults.skewMicroseconds)
             let skew = simulator.draw { $0.number(in: -most...most) }
             member.machine.crash()
-            member.machine.restart(skewMicroseconds: Int64(skew))
+            member.machine.restart(skewMicroseconds: lead > 0 ? lead : Int64(skew))
         }
     }
 

@@ -30,6 +30,7 @@ package struct World: Sendable {
     private let versions = VersionModel()
     private let expiry: ExpiryClient?
     private let jobs: JobClient?
+    private let locks: LockClient?
 
     private init(_ scenario: Scenario, _ simulator: Simulator, _ log: EventLog) {
         let cluster = Cluster(
@@ -57,6 +58,8 @@ package struct World: Sendable {
         if scenario.faults.has(.resettingClocks) { simulator.clockTick = 100_000 }
         self.jobs =
             scenario.hasJobs ? JobClient(cluster, history: history, scenario: scenario) : nil
+        self.locks =
+            scenario.hasLocks ? LockClient(cluster, history: history, scenario: scenario) : nil
         self.expiry =
             scenario.expiresObjects
             ? ExpiryClient(
@@ -109,7 +112,9 @@ package struct World: Sendable {
             settings.metadata.tombstoneAge = .seconds(60)
         }
         settings.maintenance.antiEntropyInterval = .seconds(4)
-        if scenario.expiresObjects { settings.maintenance.lifecycleDay = ExpiryClient.day }
+        if scenario.expiresObjects || scenario.hasLocks {
+            settings.maintenance.lifecycleDay = ExpiryClient.day
+        }
         settings.jobs.pageEntries = 5
         settings.jobs.interval = .milliseconds(200)
         // In half of the runs nodes take jobs from runners that are merely slow.
@@ -226,12 +231,14 @@ package struct World: Sendable {
         await self.readEverything()
         await self.writeEverywhere()
         await self.jobs?.check()
+        await self.locks?.check()
         guard self.scenario.checksCleanup else { return await self.finishLayoutChanges() }
         await self.abortUploads()
         // Replicas collect garbage in turn; this is the delay of the last one.
         await self.simulator.sleep(nanoseconds: 65_000_000_000)
         await self.readEverything()
         await self.expiry?.check()
+        await self.locks?.check()
         let inspection = self.inspection
         await inspection.checkReferences(keys: self.scenario.workload.allKeys)
         await inspection.checkContent(keys: self.scenario.workload.allKeys)
@@ -284,6 +291,7 @@ package struct World: Sendable {
                 }
                 if await self.expiry?.createBucket() == false { continue }
                 if await self.jobs?.createBuckets() == false { continue }
+                if await self.locks?.createBucket() == false { continue }
                 if await self.finalClient.createBucket(at: member) { return true }
             }
             await self.simulator.sleep(nanoseconds: 1_000_000_000)
@@ -322,6 +330,13 @@ package struct World: Sendable {
             for writer in 1...ExpiryClient.writers {
                 environment.background.run {
                     await expiry.run(writer: writer, until: start + 3 * phase)
+                }
+            }
+        }
+        if let locks = self.locks {
+            for writer in 1...LockClient.writers {
+                environment.background.run {
+                    await locks.run(writer: writer, until: start + 3 * phase)
                 }
             }
         }
@@ -488,6 +503,7 @@ package struct World: Sendable {
 
     private var isSkewed: Bool {
         self.scenario.faults.has(.skew) || self.scenario.faults.has(.resettingClocks)
+            || self.scenario.faults.hasFastClock
     }
 
     /// - Returns: Whether a put and a copy succeeded or were correctly refused.

@@ -55,6 +55,9 @@ struct TrioletSim: AsyncParsableCommand {
     @Flag(help: "Jobs on folders in every run.")
     var folderJobs = false
 
+    @Flag(help: "Attacks on object lock in every run.")
+    var locks = false
+
     @Flag(help: "Mostly renames in every run.")
     var renames = false
 
@@ -132,6 +135,7 @@ struct TrioletSim: AsyncParsableCommand {
         if self.renames { scenario.rename() }
         if self.retries { scenario.retryWrites() }
         if self.folderJobs { scenario.hasJobs = true }
+        if self.locks { scenario.lockVersions() }
         if let bug = self.inject { scenario.inject(bug) }
         return self.kept ? scenario.withoutInjectedBug : scenario
     }

@@ -289,10 +289,9 @@ struct VersionChangeTests {
             id: UploadID(high: 0, low: 1),
             manifest: manifestID(9),
             ceiling: ballot(100),
-            storageClass: .standard,
             initiated: HybridTime(microseconds: 1),
             checksum: nil,
-            metadata: ObjectMetadata()
+            attributes: ObjectAttributes(metadata: ObjectMetadata(), storageClass: .standard)
         )
         let before = Self.record([Self.versioned(2, upTo: 900), version(1)])
         for isNull in [false, true] {

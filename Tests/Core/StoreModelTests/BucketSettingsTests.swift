@@ -61,10 +61,10 @@ struct BucketSettingsTests {
         #expect(settings.access.owner == "o")
     }
 
-    @Test("Only versioning and lifecycle rules fence the writes of a bucket's objects")
+    @Test("Only versioning, lifecycle rules and object lock fence the writes of a bucket's objects")
     func fencing() {
         for kind in BucketDocument.Kind.allCases {
-            let isFenced = kind == .lifecycle
+            let isFenced = kind == .lifecycle || kind == .objectLock
             #expect(BucketSetting.document(kind, nil).bindsWrites == isFenced)
             #expect(BucketSetting.replacement(kind, of: nil, by: []).bindsWrites == isFenced)
         }

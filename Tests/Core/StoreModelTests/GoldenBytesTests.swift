@@ -196,10 +196,9 @@ struct GoldenBytesTests {
                 id: Self.upload,
                 manifest: Self.manifest,
                 ceiling: Self.ceiling,
-                storageClass: .standard,
                 initiated: Self.time,
                 checksum: ChecksumKind(.crc32c, isComposite: true),
-                metadata: Self.metadata
+                attributes: ObjectAttributes(metadata: Self.metadata, storageClass: .standard)
             ),
             "part": PartRecord(
                 of: Self.manifest,

@@ -296,12 +296,14 @@ extension SplitMix64 {
             id: self.uploadID(),
             manifest: self.manifestID(),
             ceiling: self.ballot(),
-            storageClass: self.storageClass(),
             initiated: self.time(),
             checksum: self.optional { $0.checksumKind() },
-            metadata: self.metadata(),
-            tags: self.list(0...3) { $0.tag() },
-            access: self.accessList()
+            attributes: ObjectAttributes(
+                metadata: self.metadata(),
+                storageClass: self.storageClass(),
+                tags: self.list(0...3) { $0.tag() },
+                access: self.accessList()
+            )
         )
     }
 

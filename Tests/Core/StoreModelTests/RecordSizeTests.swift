@@ -93,10 +93,9 @@ struct RecordSizeTests {
             id: UploadID(high: 1, low: 1),
             manifest: Self.manifest,
             ceiling: .zero,
-            storageClass: .standard,
             initiated: HybridTime(microseconds: 1),
             checksum: ChecksumKind(.sha256, isComposite: true),
-            metadata: metadata
+            attributes: ObjectAttributes(metadata: metadata, storageClass: .standard)
         )
         let runs = Self.runs(Limit.inlineRuns, length: 1)
         let version = Version(

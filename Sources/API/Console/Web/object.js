@@ -5,6 +5,7 @@ import {
     badge, button, card, copyable, dialog, facts, failure, field, h, heading, href, muted, name, notice, path, row, stack, table,
 } from "./dom.js";
 import { bytes, count, time } from "./format.js";
+import { versionLock } from "./lock.js";
 import { transfer } from "./transfer.js";
 
 const IMAGE_BYTES_MAX = 16 << 20;
@@ -155,6 +156,6 @@ export async function object(page) {
         heading(path(bucket, key), !version && ["Copy", "Move", "Delete"].map(operation),
             button("Share", () => share(place)), button("Download", () => download(bucket, key, version), { style: "primary" })),
         version && notice("plain", "This is version ", h("code", null, version), ". ", h("a", { href: href("object", { bucket, key }) }, "Show the current one"), "."),
-        h("div.columns", null, card("Preview", content), stack(details(head, size), tagList, nodes)),
+        h("div.columns", null, card("Preview", content), stack(details(head, size), versionLock(page, place, head), tagList, nodes)),
         history);
 }

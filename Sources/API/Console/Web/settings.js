@@ -1,4 +1,4 @@
-// The settings of a bucket: versioning, quota, lifecycle rules, CORS rules and policy.
+// The settings of a bucket: versioning, object lock, quota, lifecycle rules, CORS rules and policy.
 
 import { call, children, findBucket, s3, session, text, xml } from "./api.js";
 import { setVersioning, usedBytes } from "./buckets.js";
@@ -6,6 +6,7 @@ import {
     badge, button, card, checkbox, dialog, facts, failure, field, form, h, heading, href, muted, name, notice, path, show, table,
 } from "./dom.js";
 import { bytes, count, parseBytes, time } from "./format.js";
+import { bucketLock } from "./lock.js";
 
 /** The response with a document of the bucket; null if it has none. */
 async function read(bucket, kind) {
@@ -38,7 +39,7 @@ async function versioning(page, bucket) {
         const submit = () => setVersioning(bucket.name, isOn ? "Suspended" : "Enabled");
         if (await dialog(`${action} versioning`, h("p", null, effect), { action, submit, isDangerous: isOn })) page.reload();
     }
-    return card(["Versioning", button(isOn ? "Suspend" : "Enable", toggle)],
+    return card(["Versioning", !bucket.documents?.includes("objectLock") && button(isOn ? "Suspend" : "Enable", toggle)],
         h("p", null, isOn ? "Enabled: replaced and deleted objects can be restored."
             : `${status ? "Suspended" : "Off"}: a replaced or deleted object is gone.`));
 }
@@ -188,7 +189,8 @@ export async function settings(page) {
     // A key may have the right to read some of the settings only.
     const section = (title, content) => content.catch((error) => card(title, failure(error)));
     const [versions, ...documents] = await Promise.all([
-        section("Versioning", versioning(page, bucket)), section("Lifecycle", rules(page, bucket, LIFECYCLE)),
+        section("Versioning", versioning(page, bucket)), section("Object lock", bucketLock(page, bucket)),
+        section("Lifecycle", rules(page, bucket, LIFECYCLE)),
         section("CORS", rules(page, bucket, CORS)), section("Policy", policy(page, bucket)),
     ]);
     show(page.element,

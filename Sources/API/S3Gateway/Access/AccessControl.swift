@@ -41,8 +41,9 @@ final class AccessControl: StoreClient {
         let access = await self.access(of: request.sender, to: try await self.bucket(request))
         // The keys of a DeleteObjects are authorized one by one, a part together with its upload.
         guard !operation.traits.contains(.authorizedByHandler) else {
-            if operation == .deleteObjects, request.sender.user == nil, !access.hasPolicy {
-                // No key can be allowed without this: the body need not be waited for.
+            let isAnonymousDeletion = operation == .deleteObjects && request.sender.user == nil
+            if isAnonymousDeletion || authority == .bucketOwner, !access.hasPolicy {
+                // Without a policy the body changes no decision, so it need not be waited for.
                 _ = try access.authorization(
                     action,
                     authority: authority,
@@ -175,6 +176,17 @@ final class AccessControl: StoreClient {
     }
 
     // MARK: - ACLs of new objects
+
+    /// What the headers say about the object that the request creates.
+    func newObjectAttributes(_ request: GatewayRequest) async throws(S3Error) -> ObjectAttributes {
+        ObjectAttributes(
+            metadata: try MetadataHeaders.read(request.headers),
+            storageClass: try StorageClass(headers: request.headers),
+            tags: try TagSet.read(request.headers),
+            access: try await self.newObjectAccess(request),
+            lock: try request.newLock()
+        )
+    }
 
     /// The ACL of the object that the request creates.
     func newObjectAccess(_ request: GatewayRequest) async throws(S3Error) -> AccessList {

@@ -57,6 +57,12 @@ extension GatewayRequest {
     ) throws(S3Error) -> PolicyContext {
         var context = try self.policyContext(version: version)
         context.pending = self.inheritance(of: operation)
+        // An invalid lock fails the operation later.
+        if operation.traits.contains(.setsAccessAndTags),
+            let lock = try? LockHeaders.read(self.headers, at: self.received)
+        {
+            context.set(lock, at: self.received)
+        }
         // A header that the operation ignores satisfies no condition.
         if operation == .renameObject || self.isForm {
             context[PolicyConditionKey.copySource] = nil

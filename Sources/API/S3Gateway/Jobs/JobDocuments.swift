@@ -168,6 +168,7 @@ extension JobProblem {
         case .storageFull: ("StorageFull", "Too few nodes have free disk space.")
         case .noSuchBucket: ("NoSuchBucket", "A bucket of the job was deleted.")
         case .accessKeyDeleted: ("AccessKeyDeleted", "The access key of the job was deleted.")
+        case .locked: ("ObjectLocked", "A retention or a legal hold protects a version.")
         case .targetNotVersioned:
             ("TargetNotVersioned", "Old versions need a target with versioning enabled.")
         }

@@ -28,14 +28,10 @@ final class MultipartOperations: StoreClient {
     }
 
     func createUpload(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
-        let headers = request.headers
         var create = CreateUploadRequest(
             name: request.object,
-            metadata: try MetadataHeaders.read(headers),
-            storageClass: try StorageClass(headers: headers),
-            checksum: try ChecksumKind(headers),
-            tags: try TagSet.read(headers),
-            access: try await self.accessControl.newObjectAccess(request)
+            attributes: try await self.accessControl.newObjectAttributes(request),
+            checksum: try ChecksumKind(request.headers)
         )
         create.token = request.invocationID
         let upload = try await self.withS3Errors(request.subject) { () throws(ClusterError) in

@@ -57,8 +57,9 @@ final class BucketOperations: StoreClient {
     /// Creating one's own bucket again succeeds, as in us-east-1 of S3: clients do so before
     /// uploads.
     ///
-    /// With tags it fails, since the bucket may have others. Settings and tags are in the bucket's
-    /// first record, so that it is never visible without them.
+    /// With tags it fails, since the bucket may have others; so it does with object lock unless the
+    /// bucket has that. Settings and tags are in the bucket's first record, so that it is never
+    /// visible without them.
     func createBucket(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
         let document = try NewBucketDocument(
             parsing: try await request.wholeBody(bytesMax: Limit.bucketDocumentBytes)
@@ -71,11 +72,13 @@ final class BucketOperations: StoreClient {
                 try await self.store.createBucket(request.bucket, settings: settings)
             }
         } catch  where error.code == .bucketAlreadyOwnedByYou {
-            let owner = try await self.bucket(request).settings.access.owner
-            guard owner == request.sender.recordID else {
+            let existing = try await self.bucket(request).settings
+            guard existing.access.owner == request.sender.recordID else {
                 throw S3Error(.bucketAlreadyExists, nil, error.elements)
             }
-            guard document.tags.isEmpty else { throw error }
+            guard document.tags.isEmpty, existing.hasObjectLock || !settings.hasObjectLock else {
+                throw error
+            }
         }
         return .empty(
             .ok,
@@ -94,6 +97,12 @@ final class BucketOperations: StoreClient {
         var settings = BucketSettings(
             access: try await self.accessControl.list(headers, owner: owner, bucketOwner: nil)
         )
+        let lockHeader = "x-amz-bucket-object-lock-enabled"
+        switch request.headers.first(lockHeader)?.lowercased() {
+        case nil, "false": break
+        case "true": settings.enableObjectLock()
+        case let text?: throw .invalidArgument("The value must be true or false.", lockHeader, text)
+        }
         guard let text = request.headers.first("x-amz-object-ownership") else { return settings }
         guard let ownership = ObjectOwnership(rawValue: text) else {
             throw .invalidArgument(

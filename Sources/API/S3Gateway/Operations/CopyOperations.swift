@@ -37,6 +37,7 @@ final class CopyOperations: StoreClient {
         )
         var copy = self.copyRequest(directives, request: request, authorization: authorization)
         copy.access = try await self.accessControl.newObjectAccess(request)
+        copy.lock = try request.newLock()
         let keepAlive = KeepAliveResponse(self.store, self.settings, request, identity)
         return try await keepAlive.respond(root: "CopyObjectResult", stopping: .withClient) {
             [subject, copy] () async throws(S3Error) in

@@ -18,6 +18,9 @@ extension ObjectOperations {
             owner: request.sender.recordID
         )
         deletion.token = request.invocationID
+        deletion.bypassesGovernance = request.bypassesGovernance(at: request.object.key) {
+            () throws(S3Error) in try request.policyContext(setting: ObjectLock())
+        }
         let deleted = try await self.withS3Errors(subject) { () throws(ClusterError) in
             try await self.store.delete(deletion)
         }
@@ -130,12 +133,14 @@ extension ObjectOperations {
                 context: context
             )
         }
-        return DeleteRequest(
+        var deletion = DeleteRequest(
             name: name,
             version: version,
             condition: WriteCondition(entry.condition),
             owner: request.sender.recordID
         )
+        deletion.bypassesGovernance = request.bypassesGovernance(at: name.key) { context }
+        return deletion
     }
 
     /// The list must have a checksum, or its hash must be signed.

@@ -59,6 +59,9 @@ extension ObjectOperations {
         if case .notModified = response.status {
             return .empty(.notModified, headers: response.headers)
         }
+        LockHeaders.write(request.visiblePart(of: object.summary.lock)) {
+            response.headers.add(name: $0, value: $1)
+        }
         if request.method.isHead || response.range.isEmpty {
             response.headers.contentLength = response.bytes
             return .empty(response.status, headers: response.headers)

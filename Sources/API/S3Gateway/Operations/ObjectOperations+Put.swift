@@ -25,16 +25,12 @@ extension ObjectOperations {
         _ condition: TargetCondition,
         _ request: GatewayRequest
     ) async throws(S3Error) -> ObjectSummary {
-        let headers = request.headers
         var put = PutRequest(
             name: request.object,
-            metadata: try MetadataHeaders.read(headers),
-            storageClass: try StorageClass(headers: headers),
+            attributes: try await self.accessControl.newObjectAttributes(request),
             condition: WriteCondition(condition),
             announcedBytes: body.announcedBytes,
-            checksums: body.checks.checksum.map { [$0] } ?? [],
-            tags: try TagSet.read(headers),
-            access: try await self.accessControl.newObjectAccess(request)
+            checksums: body.checks.checksum.map { [$0] } ?? []
         )
         put.token = request.invocationID
         var subject = request.subject

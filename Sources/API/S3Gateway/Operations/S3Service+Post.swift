@@ -85,6 +85,7 @@ extension S3Service {
         let headers = request.headers
         try RefusedHeaders.check(
             headers,
+            of: .putObject,
             hasEncryptedDisks: self.settings.hasEncryptedDisks
         )
         let condition = try TargetCondition(headers)

@@ -77,6 +77,21 @@ extension S3Error {
                 .notImplemented,
                 "RenameObject is not implemented for buckets that have or had versioning enabled."
             )
+        case .locked: (.accessDenied, "Access Denied because object protected by object lock.")
+        case .lockNotEnabled: (.invalidRequest, "Bucket is missing Object Lock Configuration")
+        case .lockNeedsVersioning:
+            (
+                .invalidBucketState,
+                "Versioning must be 'Enabled' on a bucket with an Object Lock configuration."
+            )
+        case .timeUnconfirmed:
+            (
+                .serviceUnavailable,
+                "No majority of the nodes agrees on the time, which retention needs; nothing was "
+                    + "changed. Please try again."
+            )
+        case .olderRelease:
+            (.serviceUnavailable, "This works once all nodes have run release 0.3.0 or later.")
         case .tokenReused: (.idempotencyParameterMismatch, nil)
         case .busy: (.slowDown, nil)
         case .uploadNotFound: (.noSuchUpload, nil)

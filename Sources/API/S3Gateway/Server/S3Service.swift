@@ -274,6 +274,7 @@ package final class S3Service: HTTPResponder {
         let request = try await self.accessControl.authorize(request, operation: operation)
         try RefusedHeaders.check(
             request.headers,
+            of: operation,
             hasEncryptedDisks: self.settings.hasEncryptedDisks
         )
         if self.settings.hasEncryptedDisks {

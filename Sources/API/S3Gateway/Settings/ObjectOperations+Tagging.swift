@@ -42,7 +42,7 @@ extension ObjectOperations {
     }
 
     /// The version that was read or changed.
-    private static func headers(_ summary: ObjectSummary) -> ResponseHeaders {
+    static func headers(_ summary: ObjectSummary) -> ResponseHeaders {
         var headers = ResponseHeaders()
         headers.addVersion(summary.name)
         return headers

@@ -157,11 +157,7 @@ extension S3Operation {
         ) { gateway, _ in
             gateway.settings.hasEncryptedDisks ? .xml(DiskEncryption.document) : nil
         },
-        .reading(
-            "object-lock",
-            as: "BucketObjectLockConfiguration",
-            missing: .objectLockConfigurationNotFound
-        ),
+
         .reading(
             "replication",
             as: "ReplicationConfiguration",

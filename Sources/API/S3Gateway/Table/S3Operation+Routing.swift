@@ -6,7 +6,7 @@ extension S3Operation {
     /// All operations but ``preflight``, which answers on every path.
     static let all: [S3Operation] =
         S3Operation.ofObjects + S3Operation.ofUploads + S3Operation.ofBuckets + S3Operation.ofJobs
-        + BucketDocumentType.all.flatMap(\.operations)
+        + S3Operation.ofLocks + BucketDocumentType.all.flatMap(\.operations)
 
     /// The operations without a subresource, by ``Route/slot``: most requests need no search.
     private static let bySlot: [S3Operation?] = (0..<Route.slots).map { slot in

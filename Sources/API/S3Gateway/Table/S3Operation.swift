@@ -85,7 +85,7 @@ final class S3Operation: Hashable, Sendable {
         static let reportsEncryption = Traits(rawValue: 1 << 1)
         /// A request must not ask for encryption, because the object or the upload exists already.
         static let refusesEncryption = Traits(rawValue: 1 << 2)
-        /// Headers give the new object its ACL and its tags.
+        /// Headers give the new object its ACL, its tags and its lock.
         static let setsAccessAndTags = Traits(rawValue: 1 << 3)
         /// The handler authorizes the request, because that needs its body or its upload.
         static let authorizedByHandler = Traits(rawValue: 1 << 4)

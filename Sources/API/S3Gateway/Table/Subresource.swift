@@ -57,10 +57,6 @@ enum Subresource {
             case (.PUT, "encryption"): return "UpdateObjectEncryption"
             case (.POST, "restore"): return "RestoreObject"
             case (.POST, "select"): return "SelectObjectContent"
-            case (.GET, "legal-hold"), (.PUT, "legal-hold"):
-                return Self.verb(method).map { "\($0)ObjectLegalHold" }
-            case (.GET, "retention"), (.PUT, "retention"):
-                return Self.verb(method).map { "\($0)ObjectRetention" }
             default: return nil
             }
         }

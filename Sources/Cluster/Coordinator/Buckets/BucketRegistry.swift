@@ -1,4 +1,5 @@
 import Content
+import Membership
 import MetadataClient
 import ObjectStore
 import Register
@@ -8,11 +9,15 @@ import StoreModel
 /// Creates, configures and deletes buckets.
 final class BucketRegistry: Sendable {
     let metadata: MetadataClient
+    private let membership: Membership
 
     /// Serializes the creations that count buckets, so that those of one node keep the limit.
     private let creations = AsyncMutex()
 
-    init(metadata: MetadataClient) { self.metadata = metadata }
+    init(metadata: MetadataClient, membership: Membership) {
+        self.metadata = metadata
+        self.membership = membership
+    }
 
     func buckets(keeping kinds: [BucketDocument.Kind]) async throws(ClusterError) -> [BucketSummary]
     {
@@ -42,6 +47,10 @@ final class BucketRegistry: Sendable {
 
     /// Creates a bucket whatever its owner's quota of buckets is.
     func create(_ name: BucketName, settings: BucketSettings) async throws(ClusterError) {
+        guard settings.keepsObjectLock(of: BucketSettings()) else {
+            throw ClusterError(.lockNeedsVersioning)
+        }
+        if settings.hasObjectLock { try await self.checkFormatOfLocks() }
         do throws(ClusterError) { try self.metadata.checkRoom(in: .system) } catch {
             // Many tools create their bucket before each command, also before they delete.
             guard try await self.metadata.read(.bucket(name)).body != nil else { throw error }
@@ -66,6 +75,13 @@ final class BucketRegistry: Sendable {
         return BucketSummary(name: name, created: record.created, settings: record.settings)
     }
 
+    /// Throws `olderRelease` unless all members read locks.
+    private func checkFormatOfLocks() async throws(ClusterError) {
+        // A new cluster learns its format in the background, shortly after it has formed.
+        if self.metadata.clusterFormat < .second { await self.membership.raiseFormat() }
+        guard self.metadata.clusterFormat >= .second else { throw ClusterError(.olderRelease) }
+    }
+
     /// Changes a setting of a bucket.
     ///
     /// A setting that binds writes starts a new generation of the bucket. Once this returns, a
@@ -77,11 +93,13 @@ final class BucketRegistry: Sendable {
     ///   the old one.
     func set(_ setting: BucketSetting, of name: BucketName) async throws(ClusterError) {
         let active = try await self.metadata.writableBucket(name)
+        if case .document(.objectLock, _) = setting { try await self.checkFormatOfLocks() }
         let began = self.metadata.environment.time.now
         let changed = try await self.metadata.writer.change(
             .bucket(name),
             BucketChange.set(active.id, setting)
         )
+        guard changed.outcome != .refused else { throw ClusterError(.lockNeedsVersioning) }
         guard case .set(let record) = changed.outcome else { throw ClusterError(.bucketNotFound) }
         self.metadata.buckets.remember(name, record: record, since: began)
         // Also if the setting had this value: the request that set it may have failed to fence.

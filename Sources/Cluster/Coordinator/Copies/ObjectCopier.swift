@@ -99,7 +99,9 @@ final class ObjectCopier: Sendable {
     /// As with a short put, a successful accept proves that the bucket exists; otherwise the
     /// reference is discarded. A copy that moves content calls ``revalidateBucket(_:)`` first.
     private func cachedBucket(for request: CopyRequest) -> BucketRecord? {
-        guard request.condition == .none, request.mode != .independent else { return nil }
+        guard request.condition == .none, request.mode != .independent, request.lock.isEmpty else {
+            return nil
+        }
         return self.metadata.freshCachedBucket(of: request.target.bucket)
     }
 
@@ -136,6 +138,7 @@ final class ObjectCopier: Sendable {
     ) async throws(ClusterError) -> CopyResult {
         let (bucket, found) = try await self.findBucketAndSource(of: request, cached: cached)
         let target = ObjectLocation(name: request.target, bucket: bucket)
+        try bucket.checkAccepts(request.lock)
         var (source, version) = found
         var versionID = self.metadata.newVersion()
         for attempt in 1...Self.sourceAttempts {
@@ -244,14 +247,17 @@ final class ObjectCopier: Sendable {
             id: plan.versionID,
             etag: plan.version.etag,
             size: plan.version.size,
-            storageClass: plan.request.storageClass,
             modified: max(plan.began, self.metadata.ballots.now()),
-            metadata: metadata,
             checksums: plan.checksums,
             content: content,
             parts: plan.version.parts,
-            tags: plan.request.tags ?? plan.version.tags,
-            access: plan.request.access
+            attributes: ObjectAttributes(
+                metadata: metadata,
+                storageClass: plan.request.storageClass,
+                tags: plan.request.tags ?? plan.version.tags,
+                access: plan.request.access,
+                lock: plan.request.lock
+            )
         )
         let request = plan.attempt.map {
             PutChange.Request(.copy(source: plan.sourceName), $0, began: plan.began)

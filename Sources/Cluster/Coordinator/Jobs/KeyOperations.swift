@@ -328,6 +328,9 @@ final class KeyOperations: Sendable {
         )
         request.condition = .unchanged(version.comparable)
         #if INJECTED_BUGS
+        if self.metadata.settings.injects(.jobBypassesGovernance) {
+            request.bypassesGovernance = true
+        }
         if self.metadata.settings.injects(.moveIgnoresSourceChange) { request.condition = .none }
         #endif
         do throws(ClusterError) {

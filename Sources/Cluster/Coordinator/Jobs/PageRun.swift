@@ -111,9 +111,10 @@ extension JobProblem {
         case .storageFull: self = .storageFull
         case .bucketNotFound, .sourceBucketNotFound: self = .noSuchBucket
         case .dataUnavailable: self = .dataUnavailable
+        case .locked: self = .locked
         // After a conflict the next try reads both keys again.
         case .preconditionFailed, .versionGone, .tooManyVersions, .busy, .quorumUnavailable,
-            .cancelled, .outcomeUnknown, .notReady:
+            .cancelled, .outcomeUnknown, .notReady, .timeUnconfirmed:
             self = .unavailable
         default: self = .internalError
         }

@@ -30,8 +30,9 @@ extension ManifestStore {
     ///   - promised: A ballot that a majority has promised for the key.
     /// - Returns: the version as it was committed, by this try or by an earlier one.
     /// - Throws: `preconditionFailed`, `objectNotFound` (a condition on an absent target),
-    ///   `tooManyVersions`, `bucketNotFound`, `busy`, `quorumUnavailable`: nothing was written.
-    ///   `outcomeUnknown`: the version may be committed, now or later.
+    ///   `tooManyVersions`, `bucketNotFound`, `busy`, `quorumUnavailable`, `lockNotEnabled`,
+    ///   `timeUnconfirmed`: nothing was written. `outcomeUnknown`: the version may be committed,
+    ///   now or later.
     func commit(
         _ put: PutChange,
         at target: ObjectLocation,
@@ -44,7 +45,7 @@ extension ManifestStore {
                 () throws(ClusterError) in
                 try await self.metadata.change(target, as: .put, terms) { bucket in
                     var put = put
-                    put.version.isNull = !bucket.keepsVersions
+                    try await self.metadata.applySettings(of: bucket, to: &put.version)
                     return put
                 }
             } refusal: {
@@ -73,7 +74,7 @@ extension ManifestStore {
         reference: ManifestReference?,
         from promised: SharedBallot?,
         entry: ReferenceGuard? = nil,
-        making make: (BucketRecord) -> Change
+        making make: (BucketRecord) async throws -> Change
     ) async throws(ClusterError) -> Change.Outcome {
         var terms = self.terms(reference, promised: promised)
         if let entry {

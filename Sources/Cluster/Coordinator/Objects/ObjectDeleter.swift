@@ -51,7 +51,7 @@ final class ObjectDeleter: Sendable {
                 after: error
             )
             self.idempotency.countRepetition(.delete)
-            return try Self.result(
+            return try self.result(
                 .repeated(first.request),
                 of: request,
                 in: target.bucket,
@@ -60,13 +60,16 @@ final class ObjectDeleter: Sendable {
         }
         defer { room?.end(isStored: false) }
         let terms = WriteTerms(promised: promised)
+        let authority = await self.authority(of: request, in: target.bucket)
         func change(in bucket: BucketRecord) -> DeleteChange {
-            DeleteChange(
+            var change = DeleteChange(
                 Self.deletion(of: request.version, in: bucket, marker),
                 condition: request.condition,
                 now: marker.modified,
                 attempt: attempt
             )
+            change.authority = authority
+            return change
         }
         let outcome = try await self.metadata.makingRoom(at: target) {
             () throws(ClusterError) -> DeleteChange.Outcome in
@@ -78,7 +81,23 @@ final class ObjectDeleter: Sendable {
         }
         if case .hidden = outcome { room?.end(isStored: true) }
         if case .repeated = outcome { self.idempotency.countRepetition(.delete) }
-        return try Self.result(outcome, of: request, in: target.bucket, marker: marker.id)
+        return try self.result(outcome, of: request, in: target.bucket, marker: marker.id)
+    }
+
+    /// What a deletion may do despite a retention; one without a version id only adds a marker.
+    private func authority(of request: DeleteRequest, in bucket: BucketRecord) async
+        -> LockAuthority
+    {
+        guard request.version != nil else { return .none }
+        #if INJECTED_BUGS
+        if self.metadata.settings.injects(.deletionIgnoresRetention) {
+            return LockAuthority(now: .max)
+        }
+        #endif
+        return await self.metadata.lockAuthority(
+            in: bucket,
+            bypassingGovernance: request.bypassesGovernance
+        )
     }
 
     /// Checks disk space and quota for the delete marker, if the deletion adds one.
@@ -163,13 +182,20 @@ final class ObjectDeleter: Sendable {
         retries: inout Int
     ) async -> [Result<DeleteResult, ClusterError>] {
         let now = self.metadata.ballots.now()
-        let deletions = requests.map { request in
-            let deletion: Deletion =
-                if case .id(let id)? = request.version { .version(id) } else { .null }
-            return DeleteChange(deletion, condition: request.condition, now: now)
-        }
         do throws(ClusterError) {
             let (target, promised) = try await self.metadata.prepare(requests[0].name)
+            var authority = await self.metadata.lockAuthority(in: target.bucket)
+            #if INJECTED_BUGS
+            if self.metadata.settings.injects(.batchIgnoresRetention) { authority.now = .max }
+            #endif
+            let deletions = requests.map { request in
+                let deletion: Deletion =
+                    if case .id(let id)? = request.version { .version(id) } else { .null }
+                var change = DeleteChange(deletion, condition: request.condition, now: now)
+                change.authority = authority
+                change.authority.bypassesGovernance = request.bypassesGovernance
+                return change
+            }
             let outcomes = try await self.change(
                 target,
                 deletions: deletions,
@@ -179,7 +205,7 @@ final class ObjectDeleter: Sendable {
             return zip(requests, outcomes).map { request, outcome in
                 Result { () throws(ClusterError) in
                     let outcome = try outcome.get()
-                    return try Self.result(outcome, of: request, in: target.bucket, marker: nil)
+                    return try self.result(outcome, of: request, in: target.bucket, marker: nil)
                 }
             }
         } catch { return requests.map { _ in .failure(error) } }
@@ -221,7 +247,7 @@ final class ObjectDeleter: Sendable {
     }
 
     /// The result that the client gets; `marker` is the delete marker that may have been created.
-    private static func result(
+    private func result(
         _ outcome: DeleteChange.Outcome,
         of request: DeleteRequest,
         in bucket: BucketRecord,
@@ -241,9 +267,9 @@ final class ObjectDeleter: Sendable {
                 case .markerDeleted: .markerDeleted
                 default: .deleted
                 }
-            return try Self.result(outcome, of: request, in: bucket, marker: first.version)
+            return try self.result(outcome, of: request, in: bucket, marker: first.version)
         case .needsPages: throw ClusterError(.internalError, "a deletion lacks its pages")
-        case .refused(let refusal): throw ClusterError(refusal)
+        case .refused(let refusal): throw self.metadata.error(of: refusal)
         }
     }
 

@@ -5,9 +5,10 @@ import MetadataClient
 import ObjectStore
 import Placement
 import Register
+import Runtime
 import StoreModel
 
-/// Puts objects, and edits the tags and access lists of their versions.
+/// Puts objects, and edits the tags, access lists and locks of their versions.
 ///
 ///     put ─► store(body) ─► ManifestStore.commit ─► MetadataClient.change
 final class ObjectWriter: Sendable {
@@ -33,6 +34,7 @@ final class ObjectWriter: Sendable {
             } else {
                 try await self.metadata.prepare(request.name)
             }
+        try target.bucket.checkAccepts(request.attributes.lock)
         let attempt = self.idempotency.attempt(request.token, operation: .put, name: request.name) {
             request.condition.encode(into: &$0)
         }
@@ -52,7 +54,7 @@ final class ObjectWriter: Sendable {
         async let promise = self.metadata.promise(target.key, unless: promised)
         let writer = self.manifests.manifestWriter(
             of: self.metadata.newVersion(),
-            as: request.storageClass,
+            as: request.attributes.storageClass,
             at: target,
             ceiling: self.metadata.ceiling(for: target.key)
         )
@@ -68,15 +70,13 @@ final class ObjectWriter: Sendable {
             id: writer.versionID,
             etag: stored.etag,
             size: stored.bytes,
-            storageClass: request.storageClass,
             modified: self.metadata.ballots.now(),
-            metadata: request.metadata,
+
             checksums: (request.checksums + (await body.checksumsAtEnd())).stored(
                 under: self.metadata.clusterFormat
             ),
             content: content,
-            tags: request.tags,
-            access: request.access
+            attributes: request.attributes
         )
         let put = PutChange(version, condition: request.condition, request: repeatable)
         do throws(ClusterError) {
@@ -131,7 +131,7 @@ final class ObjectWriter: Sendable {
     /// condition could be evaluated in the wrong bucket. So do bodies that may exceed one chunk,
     /// because they would be sent in vain if the bucket is gone.
     private func cachedLocation(for request: PutRequest) -> ObjectLocation? {
-        guard request.condition == .none,
+        guard request.condition == .none, request.attributes.lock.isEmpty,
             let announced = request.announcedBytes, announced <= UInt64(Limit.chunkBytes),
             let bucket = self.metadata.freshCachedBucket(of: request.name.bucket)
         else { return nil }
@@ -229,7 +229,7 @@ final class ObjectWriter: Sendable {
         }
     }
 
-    /// Changes the tags or the access list of a version.
+    /// Changes tags, access list or lock of a version.
     func edit(
         _ name: ObjectName,
         _ version: VersionName?,
@@ -237,10 +237,11 @@ final class ObjectWriter: Sendable {
         ifStill expected: VersionID?
     ) async throws(ClusterError) -> ObjectSummary {
         let (target, promised) = try await self.metadata.prepare(name)
-        if edit != .tags([]) { try self.metadata.checkRoom(in: target.key.partition) }
+        var change = EditChange(version, edit, ifStill: expected)
+        change.authority = try await self.admit(edit, at: target)
         let outcome = try await self.metadata.makingRoom(at: target) { () throws(ClusterError) in
             try await self.manifests.archive.change(target, WriteTerms(promised: promised)) { _ in
-                EditChange(version, edit, ifStill: expected)
+                change
             }
         } refusal: {
             $0 == .full ? .tooManyVersions : nil
@@ -251,7 +252,27 @@ final class ObjectWriter: Sendable {
         case .full: throw ClusterError(.tooManyVersions)
         case .absent: throw ClusterError(version == nil ? .objectNotFound : .versionNotFound)
         case .marker(let marker): throw ClusterError(found: marker, isNamed: version != nil)
+        case .refused(let refusal): throw self.metadata.error(of: refusal)
         }
+    }
+
+    /// Checks that the bucket and the disks allow an edit, and returns its authority over locks.
+    ///
+    /// Full disks refuse no change of a lock: lifting one may be the only way to free space.
+    private func admit(_ edit: VersionEdit, at target: ObjectLocation) async throws(ClusterError)
+        -> LockAuthority
+    {
+        switch edit {
+        case .tags, .access:
+            if edit != .tags([]) { try self.metadata.checkRoom(in: target.key.partition) }
+        case .retention, .legalHold:
+            guard target.bucket.settings.hasObjectLock else { throw ClusterError(.lockNotEnabled) }
+        }
+        guard case .retention(_, let bypasses) = edit else { return .none }
+        #if INJECTED_BUGS
+        if self.metadata.settings.injects(.editIgnoresRetention) { return LockAuthority(now: .max) }
+        #endif
+        return await self.metadata.lockAuthority(in: target.bucket, bypassingGovernance: bypasses)
     }
 }
 

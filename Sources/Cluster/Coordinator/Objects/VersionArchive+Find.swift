@@ -97,7 +97,8 @@ extension Version {
             parts: self.parts,
             tags: self.tags,
             access: self.access,
-            expiry: expiry
+            expiry: expiry,
+            lock: self.lock
         )
     }
 

@@ -55,7 +55,7 @@ extension UploadSummary {
             storageClass: upload.storageClass,
             initiated: upload.initiated,
             checksum: upload.checksum,
-            owner: upload.access.owner
+            owner: upload.attributes.access.owner
         )
     }
 }

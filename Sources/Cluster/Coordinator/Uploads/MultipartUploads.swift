@@ -38,6 +38,7 @@ final class MultipartUploads: Sendable {
         )
         let (target, id, room) = try await self.choose(drawn, for: attempt, name: request.name)
         defer { room?.end(isStored: false) }
+        try target.bucket.checkAccepts(request.attributes.lock)
         if id != drawn { self.idempotency.countRepetition(.createUpload) }
 
         // Each try creates the register, unless another one has.
@@ -125,12 +126,10 @@ final class MultipartUploads: Sendable {
             id: id,
             manifest: self.metadata.ballots.manifest(in: target.key.partition),
             ceiling: self.metadata.ceiling(for: target.key),
-            storageClass: request.storageClass,
+
             initiated: id.time,
             checksum: request.checksum,
-            metadata: request.metadata,
-            tags: request.tags,
-            access: request.access,
+            attributes: request.attributes,
             idempotencyKey: key
         )
     }

@@ -148,15 +148,13 @@ final class UploadCompleter: Sendable {
             id: self.metadata.newVersion(),
             etag: UploadAssembly.etag(of: assembly.parts.map(\.etag)) ?? "",
             size: assembly.size,
-            storageClass: upload.storageClass,
             modified: self.metadata.ballots.now(),
-            metadata: upload.metadata,
+
             checksums: checksums.stored(under: self.metadata.clusterFormat),
             content: .inline([]),
             upload: upload.id,
             parts: [PartRun](sizes: assembly.parts.map(\.size)),
-            tags: upload.tags,
-            access: upload.access
+            attributes: upload.attributes
         )
         self.manifests.begin([.version(version.id)])
         defer { self.manifests.end([.version(version.id)]) }
@@ -293,7 +291,7 @@ final class UploadCompleter: Sendable {
             ) { bucket in
                 var change = change
                 change.version = version
-                change.version.isNull = !bucket.keepsVersions
+                try await self.metadata.applySettings(of: bucket, to: &change.version)
                 return change
             }
         } refusal: {

@@ -159,7 +159,7 @@ extension LifecycleExpiration {
                 pass.summary.failures += 1
                 return
             }
-            let due = await self.dueKeys(in: page, by: rules, &pass)
+            let due = await self.dueKeys(in: page, of: bucket, by: rules, &pass)
             await self.expireKeys(due, in: name, as: bucket, into: &pass)
             after = page.next
             if after != nil { await self.environment.time.sleep(for: self.settings.lifecyclePause) }
@@ -169,12 +169,15 @@ extension LifecycleExpiration {
     /// The keys of a page that this node is responsible for and that have something to expire.
     private func dueKeys(
         in page: ScanPage,
+        of bucket: BucketRecord,
         by rules: LifecycleRules,
         _ pass: inout Pass
     ) async -> [RegisterKey] {
         guard !page.rows.isEmpty, let layout = self.metadata.layouts.layout else { return [] }
         let up = await self.nodesUp(&pass)
-        let clock = self.lifecycleClock
+        let clock = await self.lifecycleClock(in: bucket)
+        // The next pass, an hour later, judges the versions that have a retention.
+        if bucket.settings.hasObjectLock, clock.authority.now == nil { pass.summary.failures += 1 }
         var due: [RegisterKey] = []
         for row in page.rows {
             let replicas = layout.replicaSet(of: row.key.partition)
@@ -202,6 +205,16 @@ extension LifecycleExpiration {
         let up = await self.metadata.nodesUp()
         pass.probe = (up, now)
         return up
+    }
+
+    /// The local time for the rules, with the confirmed time for retentions.
+    private func lifecycleClock(in bucket: BucketRecord) async -> LifecycleClock {
+        var clock = self.lifecycleClock
+        clock.authority = await self.metadata.lockAuthority(in: bucket)
+        #if INJECTED_BUGS
+        if self.settings.injects(.expiryIgnoresRetention) { clock.authority.now = .max }
+        #endif
+        return clock
     }
 
     private var lifecycleClock: LifecycleClock {
@@ -309,7 +322,7 @@ extension LifecycleExpiration {
     private func expireOnce(_ target: ObjectLocation, promised: SharedBallot?, from start: UInt64)
         async throws(ClusterError) -> ExpireChange.Outcome
     {
-        let (id, clock) = (self.metadata.newVersion(), self.lifecycleClock)
+        let (id, clock) = (self.metadata.newVersion(), await self.lifecycleClock(in: target.bucket))
         return try await self.manifests.archive.change(target, WriteTerms(promised: promised)) {
             bucket in
             let marker = Version(

@@ -72,12 +72,12 @@ extension MetadataClient {
     package func change<Change: RegisterChange>(
         _ target: ObjectLocation,
         _ terms: WriteTerms,
-        making make: (BucketRecord) -> Change
+        making make: (BucketRecord) async throws -> Change
     ) async throws(ClusterError) -> Change.Outcome {
         var retries = ChangeRetries(target, terms, at: self.environment.time.now)
         while true {
             do {
-                let change = make(retries.bucket)
+                let change = try await make(retries.bucket)
                 guard case .object = target.key else {
                     return try await self.writer.change(target.key, change, retries.terms).outcome
                 }
@@ -95,12 +95,12 @@ extension MetadataClient {
         _ target: ObjectLocation,
         as kind: ChangeRequest.Kind,
         _ terms: WriteTerms,
-        making make: (BucketRecord) -> Change
+        making make: (BucketRecord) async throws -> Change
     ) async throws(ClusterError) -> Change.Outcome {
         var retries = ChangeRetries(target, terms, at: self.environment.time.now)
         while true {
             do {
-                let change = RenameAwareChange(make(retries.bucket))
+                let change = RenameAwareChange(try await make(retries.bucket))
                 var outcome = try await self.forwardIfContended(change, as: kind, retries: retries)
                 if outcome == nil {
                     retries.propose(

@@ -8,9 +8,13 @@ extension ObjectRecord {
     private static let returnedVersions = 4
 
     /// Deletes a version, in the record or archived; changes nothing unless that succeeds.
-    mutating func delete(_ version: Version, at ballot: Ballot, _ pages: inout PageSet) -> Dropping
-    {
-        guard var root = self.archive else { return self.drop(version, at: ballot) }
+    mutating func delete(
+        _ version: Version,
+        at ballot: Ballot,
+        by authority: LockAuthority,
+        _ pages: inout PageSet
+    ) -> Dropping {
+        guard var root = self.archive else { return self.drop(version, at: ballot, by: authority) }
         assert(version.sequence > 0, "Each version has a number.")
         // Also if it is in the record: its copy in a page would count again (rule V8).
         if !version.isNull, version.sequence <= root.highestArchived {
@@ -19,7 +23,7 @@ extension ObjectRecord {
         guard root.masks.ranges.count <= Limit.masks else { return .refused(.garbageFull) }
         var record = self
         record.archive = root
-        var dropping = record.drop(version, at: ballot)
+        var dropping = record.drop(version, at: ballot, by: authority)
         if case .dropped = dropping, version.id == self.newest?.id {
             dropping = record.restoreNewest(at: ballot, &pages)
         }

@@ -4,8 +4,8 @@
 ///     | settings
 ///
 /// The generation grows with each attempt to delete the bucket and with each change of its
-/// versioning or lifecycle rules. Every accept of an object carries the generation that its
-/// coordinator has read; replicas refuse it if they know a newer one (fencing). Source:
+/// versioning, lifecycle rules or object lock. Every accept of an object carries the generation
+/// that its coordinator has read; replicas refuse it if they know a newer one (fencing). Source:
 /// docs/protocol/registers.md, "Deleting a bucket".
 package struct BucketRecord: Hashable, Sendable, BinaryRecord {
     package enum State: UInt8, Hashable, Sendable {

@@ -18,6 +18,8 @@ package struct BucketDocument: Hashable, Sendable, BinaryRecord {
         case tagging = 4
         case publicAccessBlock = 5
         case ownershipControls = 6
+        /// A ``LockConfiguration``; only under ``ClusterFormat/second``.
+        case objectLock = 7
     }
 
     package let kind: Kind
@@ -115,6 +117,7 @@ extension BucketSetting {
     package var bindsWrites: Bool {
         switch self {
         case .versioning, .document(.lifecycle, _), .replacement(.lifecycle, _, _): true
+        case .document(.objectLock, _), .replacement(.objectLock, _, _): true
         case .access, .document, .replacement: false
         }
     }

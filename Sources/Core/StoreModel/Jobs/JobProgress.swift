@@ -56,6 +56,8 @@ package enum JobProblem: UInt8, Error, Hashable, Sendable, BinaryRecord, CaseIte
     case accessKeyDeleted = 15
     /// Old versions are to be copied, and the target's bucket does not keep versions.
     case targetNotVersioned = 16
+    /// A retention or a legal hold protects a version of the source.
+    case locked = 17
 
     /// Whether the request has asked for this outcome, so that it is no failure.
     package var isSkip: Bool {

@@ -77,6 +77,7 @@ package struct Version: Hashable, Sendable, BinaryRecord {
     /// At most ``Limit/objectTags``.
     package var tags: [Tag]
     package var access: AccessList
+    package var lock = ObjectLock()
     /// Sequence number: the position among the versions of a key with archive pages; otherwise 0.
     ///
     /// Not part of the binary form: records and pages store it before the version.
@@ -138,7 +139,7 @@ package struct Version: Hashable, Sendable, BinaryRecord {
     package init(from reader: inout ByteReader) throws(RecordError) {
         let id = try VersionID(from: &reader)
         let flags: UInt8 = try reader.read()
-        guard flags < 4 else { throw .unknownTag(flags) }
+        guard flags < 8 else { throw .unknownTag(flags) }
         let etag = try reader.readString(limit: Self.etagBytes)
         let size: UInt64 = try reader.read()
         guard size <= Limit.assembledBytes else { throw .invalid("size of a version") }
@@ -172,6 +173,7 @@ package struct Version: Hashable, Sendable, BinaryRecord {
             isNull: flags & 1 != 0
         )
         self.isMarker = isMarker
+        if flags & 4 != 0 { self.lock = try ObjectLock(from: &reader) }
     }
 
     package func encode(into writer: inout ByteWriter) {
@@ -181,7 +183,8 @@ package struct Version: Hashable, Sendable, BinaryRecord {
         assert(self.tags.count <= Limit.objectTags, "Tags are bounded.")
         assert(!self.isMarker || self.content == .inline([]), "A delete marker has no content.")
         self.id.encode(into: &writer)
-        writer.write(UInt8(self.isNull ? 1 : 0) | UInt8(self.isMarker ? 2 : 0))
+        let lockFlag: UInt8 = self.lock.isEmpty ? 0 : 4
+        writer.write(UInt8(self.isNull ? 1 : 0) | UInt8(self.isMarker ? 2 : 0) | lockFlag)
         writer.writeString(self.etag)
         writer.write(self.size)
         self.storageClass.encode(into: &writer)
@@ -193,6 +196,7 @@ package struct Version: Hashable, Sendable, BinaryRecord {
         writer.writeList(self.parts) { $1.encode(into: &$0) }
         writer.writeList(self.tags) { $1.encode(into: &$0) }
         self.access.encode(into: &writer)
+        if !self.lock.isEmpty { self.lock.encode(into: &writer) }
     }
 
     /// The checksum that clients see; empty if there is none.
@@ -205,7 +209,7 @@ package struct Version: Hashable, Sendable, BinaryRecord {
 
     /// The version without its content and sequence number, for comparisons.
     ///
-    /// The content of a version id never changes, but its tags and grants do.
+    /// The content of a version id never changes, but its tags, grants and lock do.
     package var comparable: Version {
         var version = self
         version.content = .inline([])

@@ -2,4 +2,7 @@
 package enum VersionEdit: Hashable, Sendable {
     case tags([Tag])
     case access(AccessList)
+    /// Nil removes the retention.
+    case retention(Retention?, bypassesGovernance: Bool)
+    case legalHold(Bool)
 }

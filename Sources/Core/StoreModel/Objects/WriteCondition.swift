@@ -92,6 +92,10 @@ package enum WriteRefusal: Hashable, Sendable {
     case garbageFull
     /// The record has ``Limit/objectVersions``, or ``Limit/objectRecordBytes``.
     case tooManyVersions
+    /// A retention or a legal hold protects the version.
+    case locked
+    /// The version has a retention, and no majority of members has confirmed the time.
+    case timeUnconfirmed
 
     /// Whether the change may succeed after garbage collection or a compaction.
     package var isForRoom: Bool { self == .garbageFull || self == .tooManyVersions }

@@ -27,7 +27,7 @@ package struct ChecksumKind: Hashable, Sendable, BinaryRecord {
 ///     upload id | manifest id | ceiling ballot | storage class u8 | initiated u64
 ///     | flags u8 | checksum kind, if bit 0 | idempotency key, if bit 1
 ///     | version id?, if bit 2 | metadata
-///     | tags: u32 count, each | access list
+///     | tags: u32 count, each | access list | object lock, if bit 3
 ///
 /// Its manifest is open, too, and owns the chunks of all parts until the upload is completed or
 /// aborted. Source: docs/protocol/content.md, "Multipart uploads".
@@ -36,16 +36,10 @@ package struct Upload: Hashable, Sendable, BinaryRecord {
     package let manifest: ManifestID
     /// The ceiling of the upload's reference to the manifest.
     package var ceiling: Ballot
-    /// Storage class of the future object.
-    package let storageClass: StorageClass
     package let initiated: HybridTime
     package let checksum: ChecksumKind?
-    /// Metadata of the future object.
-    package let metadata: ObjectMetadata
-    /// Tags of the future object.
-    package let tags: [Tag]
-    /// Access control list of the future object; its owner is the initiator of the upload.
-    package let access: AccessList
+    /// Those of the future object, whose owner is the initiator of the upload.
+    package let attributes: ObjectAttributes
     /// Names the request that has opened it.
     package let idempotencyKey: IdempotencyKey?
     /// The key's current version when the upload was opened, or that it had none.
@@ -69,23 +63,17 @@ package struct Upload: Hashable, Sendable, BinaryRecord {
         id: UploadID,
         manifest: ManifestID,
         ceiling: Ballot,
-        storageClass: StorageClass,
         initiated: HybridTime,
         checksum: ChecksumKind?,
-        metadata: ObjectMetadata,
-        tags: [Tag] = [],
-        access: AccessList = AccessList(),
+        attributes: ObjectAttributes,
         idempotencyKey: IdempotencyKey? = nil
     ) {
         self.id = id
         self.manifest = manifest
         self.ceiling = ceiling
-        self.storageClass = storageClass
         self.initiated = initiated
         self.checksum = checksum
-        self.metadata = metadata
-        self.tags = tags
-        self.access = access
+        self.attributes = attributes
         self.idempotencyKey = idempotencyKey
     }
 
@@ -93,35 +81,43 @@ package struct Upload: Hashable, Sendable, BinaryRecord {
         self.id = try UploadID(from: &reader)
         self.manifest = try ManifestID(from: &reader)
         self.ceiling = try Ballot(from: &reader)
-        self.storageClass = try StorageClass(from: &reader)
+        let storageClass = try StorageClass(from: &reader)
         self.initiated = try HybridTime(from: &reader)
         let flags: UInt8 = try reader.read()
-        guard flags < 8 else { throw .unknownTag(flags) }
+        guard flags < 16 else { throw .unknownTag(flags) }
         self.checksum = flags & 1 != 0 ? try ChecksumKind(from: &reader) : nil
         self.idempotencyKey = flags & 2 != 0 ? try IdempotencyKey(from: &reader) : nil
         if flags & 4 != 0 { self.base = .version(try reader.readOptional(VersionID.init(from:))) }
-        self.metadata = try ObjectMetadata(from: &reader)
-        self.tags = try reader.readList(limit: Limit.objectTags, Tag.init(from:))
-        self.access = try AccessList(from: &reader)
+        self.attributes = ObjectAttributes(
+            metadata: try ObjectMetadata(from: &reader),
+            storageClass: storageClass,
+            tags: try reader.readList(limit: Limit.objectTags, Tag.init(from:)),
+            access: try AccessList(from: &reader),
+            lock: flags & 8 != 0 ? try ObjectLock(from: &reader) : ObjectLock()
+        )
     }
 
+    package var storageClass: StorageClass { self.attributes.storageClass }
+
     package func encode(into writer: inout ByteWriter) {
-        assert(self.tags.count <= Limit.objectTags, "Tags are bounded.")
+        assert(self.attributes.tags.count <= Limit.objectTags, "Tags are bounded.")
         self.id.encode(into: &writer)
         self.manifest.encode(into: &writer)
         self.ceiling.encode(into: &writer)
         self.storageClass.encode(into: &writer)
         self.initiated.encode(into: &writer)
-        let hasChecksum: UInt8 = self.checksum == nil ? 0 : 1
+        let lock = self.attributes.lock
+        let flags: UInt8 = (self.checksum == nil ? 0 : 1) | (lock.isEmpty ? 0 : 8)
         writer.write(
-            hasChecksum | (self.idempotencyKey == nil ? 0 : 2) | (self.base == .unknown ? 0 : 4)
+            flags | (self.idempotencyKey == nil ? 0 : 2) | (self.base == .unknown ? 0 : 4)
         )
         self.checksum?.encode(into: &writer)
         self.idempotencyKey?.encode(into: &writer)
         if case .version(let id) = self.base { writer.writeOptional(id) { $1.encode(into: &$0) } }
-        self.metadata.encode(into: &writer)
-        writer.writeList(self.tags) { $1.encode(into: &$0) }
-        self.access.encode(into: &writer)
+        self.attributes.metadata.encode(into: &writer)
+        writer.writeList(self.attributes.tags) { $1.encode(into: &$0) }
+        self.attributes.access.encode(into: &writer)
+        if !lock.isEmpty { lock.encode(into: &writer) }
     }
 
     package var withoutMetadata: Upload {
@@ -129,11 +125,13 @@ package struct Upload: Hashable, Sendable, BinaryRecord {
             id: self.id,
             manifest: self.manifest,
             ceiling: self.ceiling,
-            storageClass: self.storageClass,
             initiated: self.initiated,
             checksum: self.checksum,
-            metadata: ObjectMetadata(),
-            access: AccessList(owner: self.access.owner),
+            attributes: ObjectAttributes(
+                metadata: ObjectMetadata(),
+                storageClass: self.storageClass,
+                access: AccessList(owner: self.attributes.access.owner)
+            ),
             idempotencyKey: self.idempotencyKey
         )
     }

@@ -37,7 +37,8 @@ extension NodeAccess {
             let found = try await self.roster().key(key)
             owner = found.source == .root ? "" : found.user.id
         }
-        let settings = BucketSettings(access: AccessList(owner: owner))
+        var settings = BucketSettings(access: AccessList(owner: owner))
+        if request.objectLock == true { settings.enableObjectLock() }
         try await self.store.createBucket(name, settings: settings)
         return try await self.bucket(request.name)
     }
@@ -117,6 +118,7 @@ extension BucketReport {
             versioning: "\(bucket.settings.versioning)",
             settings: kinds.map { "\($0)" }
         )
+        self.defaultRetention = bucket.settings.objectLock?.defaultRetention?.description
     }
 }
 

@@ -24,7 +24,8 @@ extension NodeAccess {
         let keys = try document.keys.map(AccessKey.init)
         let buckets = try document.buckets.map { bucket throws(AdminError) in
             guard let bytes = Data(base64Encoded: bucket.settings),
-                let settings = try? BucketSettings(decoding: Array(bytes))
+                let settings = try? BucketSettings(decoding: Array(bytes)),
+                settings.keepsObjectLock(of: BucketSettings())
             else {
                 throw AdminError(.invalid, "invalid settings of the bucket \(bucket.name)")
             }
@@ -62,6 +63,11 @@ extension NodeAccess {
             guard error.code == .bucketAlreadyOwned else { throw error }
         }
         let present = try await self.store.bucket(name).settings
+        var settings = settings
+        if present.hasObjectLock, !settings.hasObjectLock {
+            // A bucket never loses its object lock.
+            (settings.versioning, settings[.objectLock]) = (.enabled, present[.objectLock])
+        }
         var changes: [BucketSetting] =
             present.access == settings.access ? [] : [.access(settings.access)]
         // A bucket never returns to the time before versioning.

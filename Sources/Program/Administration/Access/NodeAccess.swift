@@ -82,6 +82,7 @@ extension AdminError {
         case .objectNotFound, .versionNotFound, .versionIsMarker:
             self.init(.unknown, "no such object or version")
         case .bucketAlreadyOwned: self.init(.conflict, "the bucket already exists")
+        case .lockNeedsVersioning: self.init(.conflict, "\(error)")
         case .bucketNotEmpty:
             self.init(
                 .conflict,

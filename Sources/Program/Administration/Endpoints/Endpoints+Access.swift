@@ -10,7 +10,7 @@ extension Endpoints {
     static let ofAccess: [any AnyEndpoint] = [
         Self.keys, Self.createKey, Self.key, Self.deleteKey, Self.grant, Self.revoke, Self.buckets,
         Self.createBucket, Self.bucket, Self.deleteBucket, Self.usage, Self.setQuota,
-        Self.exportSettings, Self.importSettings, Self.placement,
+        Self.exportSettings, Self.importSettings, Self.placement, Self.locks,
     ]
 
     package static let keys = Endpoint<EmptyBody, KeyList>(
@@ -92,6 +92,14 @@ extension Endpoints {
             of: call.query["key"], in: call.names[0], version: call.query["version"]
         )
     }
+
+    package static let locks = Endpoint<EmptyBody, LockReport>(
+        .GET, "/v1/buckets/{bucket}/locks", access: .token,
+        .init(
+            "getLocks", "Count the locked ones among the next 20,000 versions of a bucket.",
+            query: [.init("after", "The next of the last response; by default the beginning.")]
+        )
+    ) { admin, call in try await admin.access.locks(in: call.names[0], after: call.query["after"]) }
 
     package static let usage = Endpoint<EmptyBody, AccountList>(
         .GET, "/v1/usage", access: .token,

@@ -8,7 +8,7 @@ struct BucketCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "bucket",
         abstract: "List, create and delete buckets of any user; show their grants.",
-        subcommands: [List.self, Create.self, Info.self, Delete.self]
+        subcommands: [List.self, Create.self, Info.self, Locks.self, Delete.self]
     )
 
     struct List: AsyncParsableCommand {
@@ -33,10 +33,16 @@ struct BucketCommand: AsyncParsableCommand {
         var bucket: String
         @Option(help: "An access key of the owner. Default: the root user.")
         var owner: String?
+        @Flag(help: "Enable object lock and versioning; neither can be switched off again.")
+        var objectLock = false
         @OptionGroup var port: AdminOption
 
         func run() async throws {
-            let request = BucketRequest(name: self.bucket, owner: self.owner)
+            let request = BucketRequest(
+                name: self.bucket,
+                owner: self.owner,
+                objectLock: self.objectLock
+            )
             let report = try await self.port.send(request, to: Endpoints.createBucket).response
             try self.port.print(report, ["created \(report.name), owned by \(report.owner.name)"])
         }
@@ -53,6 +59,28 @@ struct BucketCommand: AsyncParsableCommand {
 
         func run() async throws {
             let report = try await self.port.call(Endpoints.bucket, of: self.bucket)
+            try self.port.print(report, BucketText.lines(report))
+        }
+    }
+
+    struct Locks: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract:
+                "Count the versions and bytes that object lock protects; lists the whole bucket."
+        )
+
+        @Argument(help: "The bucket.")
+        var bucket: String
+        @OptionGroup var port: AdminOption
+
+        func run() async throws {
+            var report = LockReport()
+            repeat {
+                let query = report.next.map { "?after=\($0)" } ?? ""
+                report.append(
+                    try await self.port.call(Endpoints.locks, of: self.bucket, query: query)
+                )
+            } while report.next != nil
             try self.port.print(report, BucketText.lines(report))
         }
     }
@@ -106,15 +134,28 @@ enum BucketText {
         ].flatMap { ["\($0)", StatusText.size($1)] }
     }
 
+    static func lines(_ report: LockReport) -> [String] {
+        let sizes = [
+            ("locked:      ", report.locked), ("COMPLIANCE:  ", report.compliance),
+            ("GOVERNANCE:  ", report.governance), ("legal hold:  ", report.legalHold),
+        ]
+        return sizes.map {
+            "\($0)\($1.versions) versions, \(StatusText.size(Int64(clamping: $1.bytes)))"
+        }
+            + (report.retainedUntil.map { ["last ends:   \(KeyText.time(Double($0)))"] } ?? [])
+    }
+
     static func lines(_ bucket: BucketReport) -> [String] {
-        [
+        let settings = bucket.settings.isEmpty ? "none" : bucket.settings.joined(separator: ", ")
+        var lines = [
             "bucket:      \(bucket.name)",
             "owner:       \(bucket.owner.shown)",
             "created:     \(KeyText.time(bucket.created))",
             "versioning:  \(bucket.versioning)",
-            "settings:    "
-                + (bucket.settings.isEmpty ? "none" : bucket.settings.joined(separator: ", ")),
-        ] + (bucket.usage.map { ["size:        \(StatusText.sizes($0))"] } ?? [])
-            + (bucket.grants ?? []).map { "grant:       \(KeyText.line($0))" }
+            "settings:    \(settings)",
+        ]
+        if let retention = bucket.defaultRetention { lines.append("retention:   \(retention)") }
+        if let usage = bucket.usage { lines.append("size:        \(StatusText.sizes(usage))") }
+        return lines + (bucket.grants ?? []).map { "grant:       \(KeyText.line($0))" }
     }
 }

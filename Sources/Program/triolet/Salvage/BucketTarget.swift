@@ -1,4 +1,5 @@
 import Configuration
+import Glibc
 import NIOCore
 import ObjectStore
 import S3Client
@@ -6,7 +7,7 @@ import S3Protocol
 import Salvage
 import StoreModel
 
-/// Writes salvaged objects to an S3 bucket, each as `PREFIX/BUCKET/KEY` with its headers and tags.
+/// Writes salvaged objects to an S3 bucket as `PREFIX/BUCKET/KEY`, with headers, tags and locks.
 ///
 /// Versions are written oldest first, so a bucket with versioning keeps them all.
 struct BucketTarget: SalvageTarget {
@@ -49,6 +50,12 @@ struct BucketTarget: SalvageTarget {
         if !tags.isEmpty {
             headers.append(HeaderField("x-amz-tagging", tags.joined(separator: "&")))
         }
+        // A store refuses a retention that has ended, and any lock in a bucket without object lock.
+        var lock = version.lock
+        if lock.legalHold == false { lock.legalHold = nil }
+        let now = time(nil)
+        if let until = lock.retention?.until, until <= now + 1 { lock.retention = nil }
+        LockHeaders.write(lock) { headers.append(HeaderField($0, $1)) }
         guard version.size > self.partBytes else {
             try await self.client.put(name, in: self.bucket, count: version.size, headers: headers)
             { try await body.next() }

@@ -125,6 +125,7 @@ final class FolderTarget: SalvageTarget {
     {
         var headers: [String: String] = [:]
         if file != nil { MetadataHeaders.write(version.metadata) { headers[$0] = $1 } }
+        LockHeaders.write(version.lock) { headers[$0] = $1 }
         let entry = Entry(
             bucket: name.bucket.text,
             key: "\(name.key)",

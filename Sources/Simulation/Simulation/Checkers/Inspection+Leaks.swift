@@ -60,7 +60,9 @@ extension Inspection {
             nil, bucket, await self.bucket(VersionWorkload.copies.bucket),
             await self.bucket(ExpiryClient.name("-").bucket),
         ]
-        for name in JobClient.buckets { existing.append(await self.bucket(name)) }
+        for name in JobClient.buckets + [LockClient.bucket] {
+            existing.append(await self.bucket(name))
+        }
         for key in self.keys(where: { !existing.contains($0.bucket) }) {
             guard await self.chosen(key)?.body != nil else { continue }
             problems.append("\(key) still exists, its bucket does not")

@@ -17,6 +17,12 @@ extension Inspection {
             let names = VersionWorkload.keys + [VersionWorkload.copies]
             registers += names.enumerated().map { (keys + $0, .object(bucket, $1.key)) }
         }
+        if let bucket = await self.bucket(LockClient.bucket) {
+            let first = keys + VersionWorkload.keys.count
+            registers += (1...LockClient.writers).map {
+                (first + $0, .object(bucket, LockClient.key(of: $0).key))
+            }
+        }
         return registers
     }
 

@@ -29,6 +29,8 @@ package struct Violation: Hashable, Sendable, CustomStringConvertible {
         case wronglyExpired
         /// A job has lost or replaced a write, or has left a key undone without a reason.
         case wrongJob
+        /// A version was destroyed, or its retention shortened, while its lock was in force.
+        case lockBroken
         /// A live version has too few replicas, or no reference that protects its chunks.
         case contentAtRisk
         /// After repair, a chunk is not on exactly its primary replicas.
@@ -71,6 +73,7 @@ extension Violation.Kind {
         case .forgottenAccept: "an object loses its content if another node misses it, too"
         case .wronglyExpired: "an object that no lifecycle rule expires is deleted"
         case .wrongJob: "a job loses or replaces a write of a client"
+        case .lockBroken: "a locked version is destroyed"
         case .wrongBytes: "a client reads wrong bytes"
         case .contentAtRisk: "an object loses its content, at once or with the next disk"
         case .notRepaired: "an object stays on too few nodes"

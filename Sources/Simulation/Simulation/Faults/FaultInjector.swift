@@ -189,7 +189,9 @@ final class FaultInjector: Sendable {
             let elapsed = Int64(self.simulator.nanoseconds / 1_000)
             member.machine.restart(skewMicroseconds: Int64(skew % 100_000) - elapsed)
         } else {
-            member.machine.restart(skewMicroseconds: self.plan.has(.skew) ? Int64(skew) : 0)
+            member.machine.restart(
+                skewMicroseconds: self.plan.has(.skew) ? Int64(skew) : self.plan.lead(of: member)
+            )
         }
         self.log.record("\(member.name) restarts")
         self.start(member)

@@ -50,6 +50,8 @@ package struct FaultPlan: Hashable, Sendable {
     package var downMilliseconds = 50...3_000
     /// Maximum clock skew after a restart, in microseconds; from the start at most 3 s.
     package var skewMicroseconds = 5_000_000
+    /// Whether the wall clock of the first machine is ahead, in runs without ``Kind/skew``.
+    package var hasFastClock = false
     /// Lost messages per 1,000, in runs with ``Kind/loss``.
     package var lossPermille = 5...150
     /// Delayed messages per 1,000, in runs with ``Kind/lateness``.
@@ -97,6 +99,11 @@ package struct FaultPlan: Hashable, Sendable {
     }
 
     package func has(_ kind: Kind) -> Bool { self.kinds.contains(kind) }
+
+    /// How far the clock of a machine is ahead by ``hasFastClock``, in microseconds.
+    func lead(of member: Member) -> Int64 {
+        self.hasFastClock && member.name == "n1" ? 3_000_000 : 0
+    }
 
     /// Whether one replica of each chunk may be corrupt or missing.
     var damagesReplicas: Bool { self.has(.bitFlips) || self.has(.lostDisks) }

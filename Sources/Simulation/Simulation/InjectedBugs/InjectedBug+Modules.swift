@@ -69,6 +69,12 @@ extension InjectedBug {
         case .firstTryCountsAsRetry: .firstTryCountsAsRetry
         case .expiryTrustsScan: .expiryTrustsScan
         case .moveIgnoresSourceChange: .moveIgnoresSourceChange
+        case .deletionIgnoresRetention: .deletionIgnoresRetention
+        case .batchIgnoresRetention: .batchIgnoresRetention
+        case .expiryIgnoresRetention: .expiryIgnoresRetention
+        case .jobBypassesGovernance: .jobBypassesGovernance
+        case .editIgnoresRetention: .editIgnoresRetention
+        case .lockTrustsOwnClock: .lockTrustsOwnClock
         case .jobReplacesLaterWrite: .jobReplacesLaterWrite
         case .sealIgnoresFreedParts: .sealIgnoresFreedParts
         case .creationNotRepeated: .creationNotRepeated

@@ -31,6 +31,13 @@ extension InjectedBug {
         case .moveIgnoresSourceChange:
             "a move deletes a source that has changed since its copy (J4)"
         case .jobReplacesLaterWrite: "a resumed job replaces a client's write to the target (J2)"
+        case .deletionIgnoresRetention:
+            "the deletion of a version takes every retention for ended (K1)"
+        case .batchIgnoresRetention: "a batch of deletions takes every retention for ended (K1)"
+        case .expiryIgnoresRetention: "lifecycle expiry takes every retention for ended (K1)"
+        case .jobBypassesGovernance: "a job bypasses GOVERNANCE retentions (K1)"
+        case .editIgnoresRetention: "a retention in force is shortened (K2)"
+        case .lockTrustsOwnClock: "a retention ends by the coordinator's own clock (K3)"
         case .sealIgnoresFreedParts:
             "a completion seals a replaced part whose chunks are freed (H6)"
         case .creationNotRepeated:

@@ -32,6 +32,9 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
     case expiryTrustsScan
     // Jobs.
     case moveIgnoresSourceChange, jobReplacesLaterWrite
+    // Object lock.
+    case deletionIgnoresRetention, batchIgnoresRetention, expiryIgnoresRetention
+    case jobBypassesGovernance, editIgnoresRetention, lockTrustsOwnClock
     // Layout changes.
     case fenceIgnored, migrationBeforeSwitch, noRowMigration, jointQuorumOfNewSet
     case migrationIgnoresPromises, noContentMigration, contentNotReplicated, creationNotRepeated
@@ -91,7 +94,9 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
             .renameWithoutSecondRead, .writeBeforeRenameFinishes, .idempotencyKeyWithoutUser,
             .idempotencyKeyPerNode, .refusalIgnoresFirstTry, .firstTryCountsAsRetry,
             .progressNotCompared, .rowsIgnoreReserve, .creationNotRepeated, .sealIgnoresFreedParts,
-            .expiryTrustsScan, .moveIgnoresSourceChange, .jobReplacesLaterWrite:
+            .expiryTrustsScan, .moveIgnoresSourceChange, .jobReplacesLaterWrite,
+            .deletionIgnoresRetention, .batchIgnoresRetention, .expiryIgnoresRetention,
+            .jobBypassesGovernance, .editIgnoresRetention, .lockTrustsOwnClock:
             true
         default: false
         }

@@ -15,13 +15,14 @@ extension Scenario {
         self.workload.versions.clients = 0
         self.expiresObjects = false
         self.hasJobs = false
+        (self.hasLocks, self.faults.hasFastClock) = (false, false)
         let isExposed =
             self.exposeRegisterBug(bug) || self.exposeDiskBug(bug) || self.exposeReferenceBug(bug)
             || self.exposeManifestBug(bug) || self.exposeUploadBug(bug)
             || self.exposeLayoutBug(bug) || self.exposeForwardingBug(bug)
             || self.exposeRetryBug(bug) || self.exposeArchiveBug(bug)
             || self.exposeRegisterRangeBug(bug) || self.exposeExpiryBug(bug)
-            || self.exposeJobBug(bug)
+            || self.exposeJobBug(bug) || self.exposeLockBug(bug)
         precondition(isExposed, "\(bug) has no scenario.")
     }
 

@@ -50,6 +50,8 @@ package struct Scenario: Sendable {
     package var expiresObjects = false
     /// Whether jobs run on further buckets: see ``JobClient``.
     package var hasJobs = false
+    /// Whether a further bucket has object lock: see ``LockClient``.
+    package var hasLocks = false
     /// Whether every operation must succeed, or be refused for a reason of its own.
     package var expectsNoFailure = false
     /// Length of each of the three phases, in virtual time.
@@ -91,11 +93,13 @@ package struct Scenario: Sendable {
         if jobs.chance(permille: 600) {
             self.delay(at: .job, 100, 1_000...300_000, crashPermille: 100)
         }
+        if jobs.chance(permille: 120) { self.lockVersions() }
     }
 
     /// Whether the wall clocks of all nodes agree at all times.
     var hasExactClocks: Bool {
         !self.faults.has(.skew) && !self.faults.has(.resettingClocks) && !self.skewsFromStart
+            && !self.faults.hasFastClock
     }
 
     // Each of these draws from a generator of its own: new parameters do not change the others.

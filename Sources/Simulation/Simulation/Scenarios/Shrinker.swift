@@ -201,6 +201,8 @@ extension Scenario {
             "scenario.workload.versions.clients = \(workload.versions.clients)",
             "scenario.expiresObjects = \(self.expiresObjects)",
             "scenario.hasJobs = \(self.hasJobs)",
+            "scenario.hasLocks = \(self.hasLocks)",
+            "scenario.faults.hasFastClock = \(self.faults.hasFastClock)",
             "scenario.workload.abortPercent = \(workload.abortPercent)",
             "scenario.workload.weights = [\(weights)]",
         ]

@@ -42,7 +42,7 @@ struct PresignedHeadersTests {
     @Test("Unsupported headers in the query are rejected, and checksums ignored")
     func others() async throws {
         try await TestServer.run { server async throws in
-            let lock = "x-amz-object-lock-mode=COMPLIANCE"
+            let lock = "x-amz-object-lock-event-hold=ON"
             #expect(try await self.send(server, "PUT", "/src/p?\(lock)").status == 501)
             let sum = "x-amz-checksum-crc32=AAAAAA%3D%3D&x-amz-sdk-checksum-algorithm=CRC32"
             #expect(try await self.send(server, "PUT", "/src/p?\(sum)", body: [1]).status == 200)

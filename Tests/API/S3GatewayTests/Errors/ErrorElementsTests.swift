@@ -86,7 +86,7 @@ struct ErrorElementsTests {
                 ),
                 ("InvalidStorageClass", ["StorageClassRequested"], "x-amz-storage-class", "NONE"),
                 ("PreconditionFailed", ["Condition"], "If-None-Match", "*"),
-                ("NotImplemented", ["Header"], "x-amz-object-lock-mode", "COMPLIANCE"),
+                ("NotImplemented", ["Header"], "x-amz-object-lock-event-hold", "ON"),
                 ("NotImplemented", ["Header", "additionalMessage"], "If-None-Match", "x"),
             ] {
                 let headers = [name: value] as Headers

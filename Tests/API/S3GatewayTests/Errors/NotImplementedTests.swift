@@ -8,15 +8,12 @@ struct NotImplementedTests {
         "An operation that is not implemented returns 501 and its name",
         arguments: [
             ("PUT", "/src?replication", "PutBucketReplication"),
-            ("PUT", "/src?object-lock", "PutObjectLockConfiguration"),
             ("PUT", "/src?notification", "PutBucketNotificationConfiguration"),
             ("PUT", "/src?website", "PutBucketWebsite"),
             ("GET", "/src?inventory&id=1", "GetBucketInventoryConfiguration"),
             ("POST", "/src?metadataTable", "CreateBucketMetadataTableConfiguration"),
             ("GET", "/src?session", "CreateSession"),
             ("POST", "/src?website", "POST ?website"),
-            ("PUT", "/src/o?retention", "PutObjectRetention"),
-            ("GET", "/src/o?legal-hold", "GetObjectLegalHold"),
             ("GET", "/src/o?torrent", "GetObjectTorrent"),
             ("POST", "/src/o?restore", "RestoreObject"),
             ("POST", "/src/o?select&select-type=2", "SelectObjectContent"),
@@ -63,9 +60,7 @@ struct NotImplementedTests {
                     "x-amz-copy-source-server-side-encryption-customer-key", "k",
                     "Encryption by the server with a key of the client, SSE-C"
                 ),
-                ("x-amz-object-lock-mode", "COMPLIANCE", "Object lock"),
-                ("x-amz-object-lock-legal-hold", "ON", "Object lock"),
-                ("x-amz-bucket-object-lock-enabled", "true", "Object lock"),
+                ("x-amz-object-lock-event-hold", "ON", "This feature of object lock"),
                 ("x-amz-write-offset-bytes", "5", "Appending to an object"),
             ] {
                 let response = try await server.send(method, target, [(name): value])

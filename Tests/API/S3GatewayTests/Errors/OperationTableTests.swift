@@ -13,10 +13,10 @@ struct OperationTableTests {
         #expect(Set(routes).count == routes.count)
     }
 
-    @Test("Each kind of document that a bucket stores has one type")
+    @Test("Each kind of document that a bucket stores has one type, but the undeletable lock")
     func documents() {
         #expect(
-            BucketDocumentType.all.map(\.kind.rawValue).sorted()
+            (BucketDocumentType.all.map(\.kind) + [.objectLock]).map(\.rawValue).sorted()
                 == BucketDocument.Kind.allCases.map(\.rawValue).sorted()
         )
     }

@@ -9,16 +9,16 @@ extension MemoryStore {
         _ = try self.objects(request.name.bucket)
         let summary = UploadSummary(
             id: UploadID(high: 7, low: self.nextNumber()),
-            storageClass: request.storageClass,
+            storageClass: request.attributes.storageClass,
             initiated: self.time,
             checksum: request.checksum,
-            owner: request.access.owner
+            owner: request.attributes.access.owner
         )
         self.uploads[summary.id] = OpenUpload(
             object: request.name,
             summary: summary,
-            metadata: request.metadata,
-            access: request.access
+            metadata: request.attributes.metadata,
+            access: request.attributes.access
         )
         return summary
     }

@@ -169,11 +169,11 @@ actor MemoryStore: ObjectStore {
             content,
             at: request.name,
             etag: Hexadecimal.text(Digest.md5(of: content)),
-            request.storageClass,
-            request.metadata,
+            request.attributes.storageClass,
+            request.attributes.metadata,
             request.checksums + (await body.checksumsAtEnd()),
-            tags: request.tags,
-            access: request.access
+            tags: request.attributes.tags,
+            access: request.attributes.access
         )
     }
 
@@ -188,6 +188,7 @@ actor MemoryStore: ObjectStore {
         switch edit {
         case .tags(let tags): object.summary = object.summary.having(tags: tags)
         case .access(let access): object.summary = object.summary.having(access: access)
+        case .retention, .legalHold: throw ClusterError(.lockNotEnabled)
         }
         let edited = object
         self.change(name) { versions in

@@ -72,9 +72,8 @@ struct LifecycleTests {
         try await cluster[0].put(
             PutRequest(
                 name: object(name),
-                metadata: ObjectMetadata(),
-                announcedBytes: UInt64(content.readableBytes),
-                tags: tags
+                attributes: ObjectAttributes(metadata: ObjectMetadata(), tags: tags),
+                announcedBytes: UInt64(content.readableBytes)
             ),
             body: TestBody(content)
         )

@@ -65,8 +65,8 @@ struct UploadTests {
             metadata.contentType = "text/plain"
             let described = metadata
             let upload = try await cluster[0].createUpload(object("a")) {
-                $0.metadata = described
-                $0.storageClass = .reducedRedundancy
+                $0.attributes.metadata = described
+                $0.attributes.storageClass = .reducedRedundancy
             }
             let sizes = [100, Limit.chunkBytes + 7, 0, 70_000]
             let bodies = sizes.enumerated().map { content($1, seed: UInt64($0)) }

@@ -1,0 +1,109 @@
+package import StoreModel
+
+/// The headers that carry the lock of a version, in requests and in responses.
+///
+/// Source: S3 API Reference, "PutObject" and "GetObject".
+package enum LockHeaders {
+    package static let prefix = "x-amz-object-lock-"
+    package static let mode = prefix + "mode"
+    package static let date = prefix + "retain-until-date"
+    package static let hold = prefix + "legal-hold"
+
+    /// - Throws: `InvalidArgument`, also for a date that is not after `now`.
+    package static func read(_ headers: [HeaderField], at now: CalendarTime) throws(S3Error)
+        -> ObjectLock
+    {
+        var lock = ObjectLock()
+        if let text = headers.first(Self.hold) {
+            guard let isOn = Self.legalHold(text) else {
+                throw .invalidArgument(
+                    "Legal Hold must be either of 'ON' or 'OFF'",
+                    Self.hold,
+                    text
+                )
+            }
+            lock.legalHold = isOn
+        }
+        let (name, date) = (headers.first(Self.mode), headers.first(Self.date))
+        if name == nil, date == nil { return lock }
+        guard let name, let date else {
+            throw S3Error(
+                .invalidArgument,
+                "\(Self.date) and \(Self.mode) must both be supplied",
+                [.init("ArgumentName", name == nil ? Self.mode : Self.date)]
+            )
+        }
+        guard let mode = Retention.Mode(name: name) else {
+            throw .invalidArgument("Unknown wormMode directive.", Self.mode, name)
+        }
+        lock.retention = try Retention(mode, until: date, named: Self.date, at: now)
+        return lock
+    }
+
+    /// Calls `add` with the name and the value of each header.
+    package static func write(_ lock: ObjectLock, _ add: (String, String) -> Void) {
+        if let retention = lock.retention {
+            add(Self.mode, retention.mode.name)
+            add(Self.date, retention.date)
+        }
+        if let isOn = lock.legalHold { add(Self.hold, Self.status(isOn)) }
+    }
+
+    /// Parses the status of a legal hold; nil unless it is `ON` or `OFF`.
+    package static func legalHold(_ status: String?) -> Bool? {
+        [true, false].first { Self.status($0) == status }
+    }
+
+    package static func status(_ isOn: Bool) -> String { isOn ? "ON" : "OFF" }
+}
+
+extension Retention {
+    /// A retention as a request gives it; `name` is the header or element that has the date.
+    ///
+    /// - Throws: `InvalidArgument` unless the date is valid and after `now`.
+    package init(_ mode: Mode, until text: String, named name: String, at now: CalendarTime)
+        throws(S3Error)
+    {
+        guard let date = CalendarTime(retainUntil: text) else {
+            throw .invalidArgument(
+                "The retain until date must be provided in ISO 8601 format",
+                name,
+                text
+            )
+        }
+        guard date > now, date.seconds > 0 else {
+            throw .invalidArgument("The retain until date must be in the future!", name, text)
+        }
+        self.init(mode, until: UInt64(date.seconds))
+    }
+
+    /// The end, as `2027-01-05T00:00:00.000Z`: minio-py reads neither an offset nor more decimals.
+    package var date: String { CalendarTime(seconds: Int64(self.until)).iso8601 }
+}
+
+extension Retention.Mode {
+    package init?(name: String?) {
+        guard let mode = Self.allCases.first(where: { $0.name == name }) else { return nil }
+        self = mode
+    }
+}
+
+extension CalendarTime {
+    /// Parses a time of RFC 3339, in UTC or with an offset.
+    ///
+    /// The fraction is dropped: boto3 sends it in XML and not in headers, and the same date must
+    /// never count as a shorter retention.
+    package init?(retainUntil text: String) {
+        let bytes = Array(text.utf8)
+        var (utc, offset) = (text, Int64(0))
+        let isAhead = bytes.dropLast(5).last == UInt8(ascii: "+")
+        if bytes.count > 19, isAhead || bytes.dropLast(5).last == UInt8(ascii: "-") {
+            let clock = String(decoding: bytes.suffix(5), as: UTF8.self)
+            guard let zone = CalendarTime(iso8601: "1970-01-01T\(clock):00Z") else { return nil }
+            utc = String(decoding: bytes.dropLast(6), as: UTF8.self) + "Z"
+            offset = isAhead ? zone.seconds : -zone.seconds
+        }
+        guard utc.contains("T"), let time = CalendarTime(iso8601: utc) else { return nil }
+        self.init(seconds: time.seconds - offset)
+    }
+}
