@@ -150,6 +150,11 @@ let base = layer(
         module("Platform", on: ["CPlatform", "Runtime"], using: [nioCore, nioPosix]),
         module("Wire", on: ["CChecksum", "CLibdeflate", "CZstd", "StoreModel"], using: [nioCore]),
         module("Cryptography", on: ["CLibcrypto", "CXxhash"]),
+        module(
+            "Encryption",
+            on: ["Cryptography", "Runtime", "StoreModel", "Wire"],
+            using: [nioCore]
+        ),
         tests("RuntimeTests", on: ["Runtime"], using: [logging]),
         tests(
             "PlatformTests",
@@ -157,7 +162,7 @@ let base = layer(
             using: [nioCore, nioPosix]
         ),
         tests("WireTests", on: ["CZlib", "StoreModel", "TestSupport", "Wire"], using: [nioCore]),
-        tests("CryptographyTests", on: ["Cryptography"]),
+        tests("CryptographyTests", on: ["Cryptography", "StoreModel"]),
     ]
 )
 
@@ -240,20 +245,20 @@ let storage = layer(
 let cluster = layer(
     "Cluster",
     [
-        module("ObjectStore", on: ["Content", "StoreModel"], using: [nioCore]),
+        module("ObjectStore", on: ["Content", "Encryption", "StoreModel"], using: [nioCore]),
         module(
             "MetadataClient",
             on: [
-                "Content", "ObjectStore", "PeerProtocol", "Placement", "Register", "Runtime",
-                "StoreModel",
+                "Content", "Encryption", "ObjectStore", "PeerProtocol", "Placement", "Register",
+                "Runtime", "StoreModel",
             ],
             using: [logging, metrics]
         ),
         module(
             "ChunkClient",
             on: [
-                "Cryptography", "ObjectStore", "PeerProtocol", "Placement", "Runtime", "StoreModel",
-                "Wire",
+                "Cryptography", "Encryption", "ObjectStore", "PeerProtocol", "Placement",
+                "Runtime", "StoreModel", "Wire",
             ],
             using: [nioCore, logging, metrics]
         ),
@@ -268,8 +273,8 @@ let cluster = layer(
         module(
             "Maintenance",
             on: [
-                "ChunkClient", "Content", "Manifests", "MetadataClient", "ObjectStore",
-                "PeerProtocol", "Placement", "Register", "Runtime", "StoreModel",
+                "ChunkClient", "Content", "Encryption", "Manifests", "MetadataClient",
+                "ObjectStore", "PeerProtocol", "Placement", "Register", "Runtime", "StoreModel",
             ],
             using: [logging, metrics]
         ),
@@ -284,17 +289,18 @@ let cluster = layer(
         module(
             "Coordinator",
             on: [
-                "ChunkClient", "Content", "Cryptography", "Maintenance", "Manifests", "Membership",
-                "MetadataClient", "ObjectStore", "PeerProtocol", "Placement", "Register", "Runtime",
-                "StoreModel",
+                "ChunkClient", "Content", "Cryptography", "Encryption", "Maintenance", "Manifests",
+                "Membership", "MetadataClient", "ObjectStore", "PeerProtocol", "Placement",
+                "Register", "Runtime", "StoreModel", "Wire",
             ],
             using: [nioCore, logging, metrics]
         ),
         module(
             "Salvage",
             on: [
-                "ChunkStore", "Content", "Coordinator", "MetadataClient", "MetadataStore",
-                "ObjectStore", "Placement", "Runtime", "StoreModel",
+                "ChunkClient", "ChunkStore", "Content", "Coordinator", "Encryption",
+                "MetadataClient", "MetadataStore", "ObjectStore", "Placement", "Runtime",
+                "StoreModel", "Wire",
             ],
             using: [nioCore]
         ),
@@ -302,9 +308,10 @@ let cluster = layer(
             "CoordinatorTests",
             on: [
                 "ChunkClient", "ChunkStore", "Content", "Coordinator", "Cryptography",
-                "Maintenance", "Manifests", "Membership", "MetadataClient", "MetadataStore", "Node",
-                "ObjectStore", "PeerProtocol", "Placement", "Register", "Runtime", "Salvage",
-                "SimulatedRuntime", "StorageNode", "StoreModel", "TestSupport", "Wire",
+                "Encryption", "Maintenance", "Manifests", "Membership", "MetadataClient",
+                "MetadataStore", "Node", "ObjectStore", "PeerProtocol", "Placement", "Register",
+                "Runtime", "Salvage", "SimulatedRuntime", "StorageNode", "StoreModel",
+                "TestSupport", "Wire",
             ],
             using: [nioCore, logging]
         ),
@@ -324,8 +331,8 @@ let api = layer(
         module(
             "S3Gateway",
             on: [
-                "CChecksum", "Cryptography", "HTTPServer", "ObjectStore", "Runtime", "S3Protocol",
-                "StoreModel",
+                "CChecksum", "Cryptography", "Encryption", "HTTPServer", "ObjectStore", "Runtime",
+                "S3Protocol", "StoreModel",
             ],
             using: [nioCore, nioHTTP1, logging, metrics, lifecycle]
         ),
@@ -348,8 +355,8 @@ let api = layer(
         tests(
             "S3GatewayTests",
             on: [
-                "CChecksum", "Cryptography", "HTTPServer", "ObjectStore", "Runtime", "S3Gateway",
-                "S3Protocol", "StoreModel",
+                "CChecksum", "Cryptography", "Encryption", "HTTPServer", "ObjectStore", "Runtime",
+                "S3Gateway", "S3Protocol", "StoreModel",
             ],
             using: [nioCore, nioPosix, nioHTTP1, nioSSL, nioEmbedded, logging, lifecycle]
         ),
@@ -370,16 +377,17 @@ let program = layer(
             "Configuration",
             on: [
                 "CYAML", "ChunkClient", "ChunkStore", "Console", "Content", "Coordinator",
-                "Cryptography", "HTTPServer", "Maintenance", "Membership", "MetadataClient",
-                "MetadataStore", "Platform", "S3Client", "S3Gateway", "StoreModel", "Wire",
+                "Cryptography", "Encryption", "HTTPServer", "Maintenance", "Membership",
+                "MetadataClient", "MetadataStore", "Platform", "S3Client", "S3Gateway",
+                "StoreModel", "Wire",
             ],
             using: [nioCore, nioPosix, logging]
         ),
         module(
             "Node",
             on: [
-                "Coordinator", "Maintenance", "Membership", "MetadataClient", "ObjectStore",
-                "PeerProtocol", "Placement", "Runtime", "StorageNode", "StoreModel",
+                "Coordinator", "Encryption", "Maintenance", "Membership", "MetadataClient",
+                "ObjectStore", "PeerProtocol", "Placement", "Runtime", "StorageNode", "StoreModel",
             ],
             using: [logging]
         ),
@@ -387,9 +395,9 @@ let program = layer(
             "Administration",
             on: [
                 "AdminAPI", "ChunkStore", "Configuration", "Console", "Content", "Coordinator",
-                "Cryptography", "HTTPServer", "Maintenance", "Membership", "MetadataClient", "Node",
-                "ObjectStore", "PeerProtocol", "Placement", "Platform", "Runtime", "S3Gateway",
-                "S3Protocol", "StorageNode", "StoreModel",
+                "Cryptography", "Encryption", "HTTPServer", "Maintenance", "Membership",
+                "MetadataClient", "Node", "ObjectStore", "PeerProtocol", "Placement", "Platform",
+                "Runtime", "S3Gateway", "S3Protocol", "StorageNode", "StoreModel",
             ],
             using: [nioHTTP1, logging, metrics]
         ),
@@ -397,10 +405,9 @@ let program = layer(
             "NodeProcess",
             on: [
                 "AdminAPI", "Administration", "ChunkStore", "Configuration", "Console",
-                "Coordinator", "HTTPServer", "MetadataClient", "MetadataStore", "Node",
-                "ObjectStore", "PeerCertificates", "PeerProtocol", "Peering", "Placement",
-                "Platform", "Runtime",
-                "S3Gateway", "S3Protocol", "StorageNode", "StoreModel",
+                "Coordinator", "Encryption", "HTTPServer", "MetadataClient", "MetadataStore",
+                "Node", "ObjectStore", "PeerCertificates", "PeerProtocol", "Peering", "Placement",
+                "Platform", "Runtime", "S3Gateway", "S3Protocol", "StorageNode", "StoreModel",
             ],
             using: [nioCore, nioPosix, nioSSL, logging, metrics, lifecycle, unixSignals]
         ),
@@ -413,9 +420,10 @@ let program = layer(
             "triolet",
             on: [
                 "AdminAPI", "Administration", "ChunkStore", "Configuration", "Console",
-                "Coordinator", "Cryptography", "LoadGenerator", "MetadataStore", "Node",
-                "NodeProcess", "ObjectStore", "Platform", "Runtime", "S3Client", "S3Gateway",
-                "S3Protocol", "Salvage", "StorageNode", "StoreModel",
+                "Coordinator", "Cryptography", "Encryption", "LoadGenerator", "MetadataClient",
+                "MetadataStore",
+                "Node", "NodeProcess", "ObjectStore", "Platform", "Runtime", "S3Client",
+                "S3Gateway", "S3Protocol", "Salvage", "StorageNode", "StoreModel",
             ],
             using: [nioCore, nioPosix, nioHTTP1, nioSSL, logging, unixSignals, arguments] + pinned,
             linked: staticRuntime
@@ -446,9 +454,9 @@ let simulation = layer(
             "Simulation",
             on: [
                 "ChunkClient", "ChunkStore", "Content", "Coordinator", "Cryptography",
-                "Maintenance", "Manifests", "Membership", "MetadataClient", "MetadataStore", "Node",
-                "ObjectStore", "PeerProtocol", "Placement", "Register", "Runtime",
-                "SimulatedRuntime", "StorageNode", "StoreModel", "Wire",
+                "Encryption", "Maintenance", "Manifests", "Membership", "MetadataClient",
+                "MetadataStore", "Node", "ObjectStore", "PeerProtocol", "Placement", "Register",
+                "Runtime", "SimulatedRuntime", "StorageNode", "StoreModel", "Wire",
             ],
             using: [nioCore, logging]
         ),

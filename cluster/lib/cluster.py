@@ -313,6 +313,12 @@ def started(directory, keep_data=False, **options):
                 shutil.rmtree(data, ignore_errors=True)
 
 
+def new_key(file, name="default"):
+    """Adds a cluster key to a file; returns its path."""
+    subprocess.run([BINARY, "encryption", "new-key", file, "--name", name], check=True, capture_output=True)
+    return str(file)
+
+
 def wait_until(condition, what, within=60):
     """Polls until `condition` is true, and returns its result."""
     deadline = time.monotonic() + within

@@ -12,7 +12,7 @@ import pytest
 from lib.cluster import QUIET, content, started, wait_until
 from lib.fast import FastClient
 
-# Measured: 74 and 501.
+# Measured: 74 and 507.
 ALLOCATIONS_MAX, RELEASES_MAX = 80, 510
 CLIENTS, REQUESTS = 16, 800
 ROUNDS = 10

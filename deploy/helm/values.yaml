@@ -83,6 +83,11 @@ console:
   # Public address of S3 in share links. Default: that of the Ingress.
   s3Url: ""
 
+encryption:
+  # A Secret whose entry `keys` is a key file (triolet encryption new-key). The chart never creates or deletes it: without it encrypted
+  # objects are lost. A changed one is read without a restart.
+  existingSecret: ""
+
 tls:
   # A Secret of the type kubernetes.io/tls: S3 and the console then use TLS. A renewed one is read without a restart.
   existingSecret: ""

@@ -46,6 +46,8 @@ package struct BucketRequest: Hashable, Sendable, Codable {
     package var owner: String?
     /// Whether the bucket gets object lock, and with it versioning.
     package var objectLock: Bool?
+    /// Whether the bucket encrypts new objects by default, with SSE-S3.
+    package var encrypt: Bool?
 
     package init(name: String, owner: String? = nil, objectLock: Bool? = nil) {
         self.objectLock = objectLock

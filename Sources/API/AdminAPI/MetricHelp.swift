@@ -25,6 +25,7 @@ enum MetricHelp {
         "task_remaining_seconds": "Estimated time until a task ends.",
         "task_blocked": "1 while a task waits for nodes or space.",
         "secrets_valid": "Valid values of a secret: 2 during a rotation.",
+        "encryption_keys_rewrapped_total": "Versions and uploads moved to a newer cluster key.",
         "object_lock_refusals_total": "Deletions and changes of retention that a lock refused.",
         "object_lock_unconfirmed_time_total": "Times that no majority of clocks agreed.",
         "peer_connections_total": "Connections opened to other nodes, with and without TLS.",

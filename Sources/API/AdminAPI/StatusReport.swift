@@ -41,8 +41,36 @@ package struct StatusReport: Hashable, Sendable, Codable {
     package var usage: UsageReport?
     /// Logical bytes that take no space of their own, because they are copies by reference.
     package var savedBytes: Int64?
+    /// The cluster keys; null if the cluster has none.
+    package var encryptionKeys: [EncryptionKeyReport]?
 
     package init() {}
+}
+
+/// One version of a cluster key.
+package struct EncryptionKeyReport: Hashable, Sendable, Codable {
+    package enum State: String, Hashable, Sendable, Codable, CaseIterable {
+        /// Some nodes lack it, so it is not used yet.
+        case waiting
+        case current
+        /// Some objects may still need it; they are being rewrapped.
+        case old
+        /// No object in the cluster needs it; older backups do.
+        case retired
+    }
+
+    package var name: String
+    package var version: Int
+    package var state: State
+    /// The nodes that lack a waiting version, or that still search for uses of an old one.
+    package var waitsFor: [String]
+
+    package init(name: String, version: Int, state: State, waitsFor: [String]) {
+        self.name = name
+        self.version = version
+        self.state = state
+        self.waitsFor = waitsFor
+    }
 }
 
 /// The failures that leave all data available.

@@ -203,6 +203,8 @@ package struct CoordinatorBugs: OptionSet, Hashable, Sendable {
     package static let editIgnoresRetention = CoordinatorBugs(rawValue: 1 << 101)
     /// A retention ends by the coordinator's own clock (K3).
     package static let lockTrustsOwnClock = CoordinatorBugs(rawValue: 1 << 102)
+    /// A rotation of cluster keys does not rewrap archived versions (E3).
+    package static let rotationSkipsPages = CoordinatorBugs(rawValue: 1 << 103)
 }
 
 /// Settings of a part of a coordinator that bugs can be injected into.

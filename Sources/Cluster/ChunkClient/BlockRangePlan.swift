@@ -26,6 +26,11 @@ struct BlockRangePlan: Sendable {
         self.blocksMax = blocks
     }
 
+    /// Continues with another range.
+    ///
+    /// - Precondition: it lies within the segments, and after the steps so far.
+    mutating func skip(to range: Range<UInt64>) { self.rest = range }
+
     /// The next step; nil at the end.
     mutating func next() -> Step? {
         guard !self.rest.isEmpty else { return nil }

@@ -10,6 +10,9 @@ package protocol ChunkedContent: Sendable {
     var storageClass: StorageClass { get }
     /// The chunks of the content.
     func segments() async throws(ClusterError) -> [SegmentRun]
+
+    /// How the segments are encrypted; nil if they are plain.
+    func encryption(of segments: [SegmentRun]) async throws(ClusterError) -> EncryptedContent?
     /// Replaces `dataUnavailable` if the content was deleted meanwhile; returns other errors
     /// unchanged.
     func explain(_ error: ClusterError) async -> ClusterError
@@ -24,7 +27,7 @@ package final class ChunkReader: BodyReader {
 
     private struct State {
         /// Nil until the segments are known.
-        var plan: BlockRangePlan?
+        var plan: ReadPlan?
         /// The steps that were started and not returned yet, in order.
         var ahead = CircularBuffer<Step>()
     }
@@ -54,11 +57,12 @@ package final class ChunkReader: BodyReader {
         }
     }
 
-    private func plan() async throws(ClusterError) -> BlockRangePlan {
+    private func plan() async throws(ClusterError) -> ReadPlan {
         do throws(ClusterError) {
             let segments = try await self.content.segments()
             let blocks = self.content.chunks.settings.readBlocks
-            return BlockRangePlan(segments, self.range, blocks: blocks)
+            let encrypted = try await self.content.encryption(of: segments)
+            return ReadPlan(segments, encrypted, range: self.range, blocks: blocks)
         } catch { throw await self.explain(error) }
     }
 
@@ -84,16 +88,7 @@ package final class ChunkReader: BodyReader {
         chunks.environment.background.run {
             step.fulfil(
                 await outcome { () throws(ClusterError) in
-                    var content = try await chunks.read(
-                        blocks.chunk,
-                        blocks: blocks.blocks,
-                        as: storageClass
-                    )
-                    content.moveReaderIndex(forwardBy: blocks.part.lowerBound)
-                    guard let part = content.readSlice(length: blocks.part.count) else {
-                        throw ClusterError(.dataUnavailable, "read chunk \(blocks.chunk)")
-                    }
-                    return part
+                    try await chunks.read(blocks, as: storageClass)
                 }
             )
         }

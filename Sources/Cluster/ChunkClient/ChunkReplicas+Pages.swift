@@ -25,10 +25,9 @@ extension ChunkReplicas {
 
     /// - Throws: `dataUnavailable` if no node returns the chunk.
     package func readPage(_ segment: SegmentRun) async throws(ClusterError) -> [UInt8] {
-        let blocks = (Int(segment.length) + Limit.blockBytes - 1) / Limit.blockBytes
+        let step = ReadPlan.Step(segment.chunk(0), bytes: segment.bytes(ofChunk: 0))
         return Array(
-            try await self.read(segment.chunk(0), blocks: 0..<blocks, as: .standard)
-                .readableBytesView
+            try await self.read(step, as: .standard).readableBytesView
         )
     }
 }

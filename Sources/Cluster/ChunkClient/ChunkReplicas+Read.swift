@@ -13,27 +13,26 @@ extension ChunkReplicas {
     /// The local node is read first, then the others in turn; a slow one is hedged with the next.
     /// Copies missing on primary replicas are queued for repair; nodes queue their damaged ones.
     ///
-    /// - Returns: the decoded content of the blocks.
+    /// - Returns: the bytes of the step, decoded.
     /// - Throws: `dataUnavailable` if no node returns them.
     func read(
-        _ chunk: ChunkName,
-        blocks: Range<Int>,
+        _ step: ReadPlan.Step,
         as storageClass: StorageClass
     ) async throws(ClusterError) -> ByteBuffer {
+        let chunk = step.chunk
         let holders = try self.holders(of: chunk)
         let own = holders.first { $0 == self.caller.own }
         let (trusted, suspects) = self.health.split(holders.filter { $0 != own }, asking: 1)
         var misses = Misses()
         if let own {
-            let result = await self.content(of: chunk, blocks: blocks, from: own)
+            let result = await self.content(of: step, from: own)
             if case .success(let content) = result { return content }
             misses.record(result, from: own)
         }
         guard
             let content = await self.first(
                 of: trusted + suspects,
-                chunk: chunk,
-                blocks: blocks,
+                step: step,
                 misses: &misses
             )
         else {
@@ -67,8 +66,7 @@ extension ChunkReplicas {
     /// and also from the next after each hedge delay.
     private func first(
         of nodes: [NodeID],
-        chunk: ChunkName,
-        blocks: Range<Int>,
+        step: ReadPlan.Step,
         misses: inout Misses
     ) async -> ByteBuffer? {
         let (events, inbox) = AsyncStream.makeStream(of: Event<ByteBuffer>.self)
@@ -78,7 +76,7 @@ extension ChunkReplicas {
             guard let node = waiting.popFirst() else { return }
             hedging.recordRequest(to: node)
             self.environment.background.run {
-                let result = await self.content(of: chunk, blocks: blocks, from: node)
+                let result = await self.content(of: step, from: node)
                 inbox.yield(.reply(node, result))
             }
         }
@@ -89,7 +87,7 @@ extension ChunkReplicas {
             switch event {
             case .hedgeDelay:
                 if hedging.recordDelay(), let next = waiting.first {
-                    self.logHedge(of: chunk, slow: hedging.pending, next: next)
+                    self.logHedge(of: step.chunk, slow: hedging.pending, next: next)
                     readFromNext()
                 }
                 if !waiting.isEmpty { self.awaitHedgeDelay { inbox.yield(.hedgeDelay) } }
@@ -118,21 +116,26 @@ extension ChunkReplicas {
 
     /// Reads from one node.
     private func content(
-        of chunk: ChunkName,
-        blocks: Range<Int>,
+        of step: ReadPlan.Step,
         from node: NodeID
     ) async -> Result<ByteBuffer, PeerCallError> {
         do throws(PeerCallError) {
             let slice = try await self.request(from: node) {
                 caller,
                 timeout throws(PeerCallError) in
-                try await caller.readChunk(chunk, blocks: blocks, on: node, within: timeout)
+                try await caller.readChunk(
+                    step.chunk,
+                    blocks: step.blocks,
+                    on: node,
+                    within: timeout
+                )
             }
-            guard slice.header.blocks == blocks else { throw .invalid(.invalid("blocks")) }
+            guard slice.header.blocks == step.blocks else { throw .invalid(.invalid("blocks")) }
             self.instruments.received(storedBytes: slice.blocks.readableBytes)
-            // Nodes verify blocks before sending them, so any error here means damage in transit.
-            let content = await self.environment.threads.run { try? slice.content() }
-            guard let content else { throw .invalid(.invalid("blocks damaged in transit")) }
+            // Nodes verify blocks before sending them, so an error here means damage in transit, or
+            // encrypted blocks that were forged or swapped.
+            let content = await self.environment.threads.run { step.bytes(in: slice) }
+            guard let content else { throw .invalid(.invalid("blocks damaged or not authentic")) }
             return .success(content)
         } catch {
             if error == .network(.timedOut) { self.health.suspect(node) }

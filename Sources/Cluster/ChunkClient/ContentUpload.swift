@@ -1,4 +1,5 @@
 import Cryptography
+package import Encryption
 import NIOCore
 package import ObjectStore
 import PeerProtocol
@@ -51,6 +52,8 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
         @Sendable ([SegmentRun], ManifestProgress) async throws(ClusterError) -> Receipt
     /// Records each chunk that nodes are storing.
     private let writes: ChunkWrites?
+    /// Encrypts the chunks; it is used for this body only.
+    private let key: DataKey?
 
     package init(
         replicas: ChunkReplicas,
@@ -58,6 +61,7 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
         inlineBytes: Int?,
         bytesMax: UInt64,
         writes: ChunkWrites? = nil,
+        key: DataKey? = nil,
         open: @escaping @Sendable () async throws(ClusterError) -> Void,
         creation: @escaping @Sendable ([SegmentRun]) -> ManifestCreation? = { _ in nil },
         finish:
@@ -69,6 +73,7 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
         self.inlineBytes = inlineBytes
         self.bytesMax = bytesMax
         self.writes = writes
+        self.key = key
         self.open = open
         self.creation = creation
         self.finish = finish
@@ -131,6 +136,7 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
                 if index >= self.replicas.settings.parallelChunks { try await group.next() }
                 try await self.reserveMemory(for: piece, isFirst: index == 0)
                 let name = self.place.chunk(index)
+                let offset = bytes - UInt64(piece.readableBytes)
                 self.writes?.begin(name)
                 if case .absent = manifest, bytes <= self.replicas.settings.piggybackBytes,
                     let creation = self.creation(self.place.runs(of: bytes))
@@ -138,11 +144,11 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
                     // The body has ended, since the piece is shorter than a chunk.
                     manifest = .proposed(
                         creation,
-                        try await self.store(piece, as: name, creation: creation)
+                        try await self.store(piece, at: offset, as: name, creation: creation)
                     )
                     break
                 }
-                group.addTask { _ = try await self.store(piece, as: name) }
+                group.addTask { _ = try await self.store(piece, at: offset, as: name) }
                 index += 1
             }
             let segments = self.place.runs(of: bytes)
@@ -174,18 +180,17 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
     /// Its memory is released once all writes have ended, those of stragglers included.
     private func store(
         _ content: ByteBuffer,
+        at offset: UInt64,
         as name: ChunkName,
         creation: ManifestCreation? = nil
     ) async throws(ClusterError) -> ChunkReplicas.Stored {
         let (bytes, codec) = (content.readableBytes, self.replicas.codec())
-        let chunk =
-            if bytes <= Self.encodedInlineBytes {
-                StoredChunk.encode(content, with: codec)
-            } else {
-                await self.replicas.environment.threads.run {
-                    StoredChunk.encode(content, with: codec)
-                }
-            }
+        let encode: @Sendable () -> StoredChunk = {
+            let chunk = StoredChunk.encode(content, with: codec)
+            return self.key?.encrypt(chunk, at: offset) ?? chunk
+        }
+        let threads = self.replicas.environment.threads
+        let chunk = bytes <= Self.encodedInlineBytes ? encode() : await threads.run(encode)
         let observer = ChunkObserver(finished: {
             self.replicas.uploads.release(bytes)
             self.writes?.end()

@@ -1,3 +1,4 @@
+package import Encryption
 import MetadataClient
 package import ObjectStore
 package import StoreModel
@@ -49,6 +50,16 @@ extension Coordinator: ObjectStore {
 
     package func deleteBucket(_ name: BucketName) async throws(ClusterError) {
         try await self.operations.buckets.deleteBucket(name)
+    }
+
+    // MARK: - Encryption
+
+    package func checkEncryption(_ request: EncryptionRequest) async throws(ClusterError) {
+        _ = try await self.metadata.keyring.wrapper(for: request)
+    }
+
+    package func keyName(of key: WrappedKey) -> String? {
+        self.metadata.keyring.keys.version(key.keyID)?.name
     }
 
     // MARK: - Objects

@@ -10,6 +10,8 @@ package import StoreModel
 /// The content of a version that is restored.
 package enum RestoredContent: Sendable {
     case body(any BodySource)
+    /// The version's own inline content, plain or encrypted.
+    case inline([UInt8])
     /// That of a version which was restored before, by reference.
     case shared(Version)
     /// Chunks, some of which are restored already or occur several times.
@@ -84,16 +86,17 @@ extension Coordinator {
         )
         self.manifests.begin(writer.inFlightOperations)
         defer { self.manifests.end(writer.inFlightOperations) }
-        guard let (content, reference) = try await self.store(content, of: old, writer: writer)
-        else {
-            return nil
-        }
         var version = old
+        guard let (content, reference) = try await self.store(content, of: &version, writer: writer)
+        else { return nil }
         (version.content, version.upload, version.sequence) = (content, nil, 0)
-        let change = RestoreChange(version, after: previous)
+
         let outcome = try await self.metadata.makingRoom(at: target) { () throws(ClusterError) in
-            try await self.manifests.commit(at: target, reference: reference, from: nil) { _ in
-                change
+            try await self.manifests.commit(at: target, reference: reference, from: nil) {
+                [version] _ in
+                var version = version
+                try await self.metadata.keyring.renew(&version)
+                return RestoreChange(version, after: previous)
             }
         } refusal: {
             if case .refused(let refusal) = $0 { refusal } else { nil }
@@ -104,18 +107,30 @@ extension Coordinator {
         return nil
     }
 
-    private func store(_ content: RestoredContent, of version: Version, writer: ManifestWriter)
+    private func store(
+        _ content: RestoredContent,
+        of version: inout Version,
+        writer: ManifestWriter
+    )
         async throws(ClusterError) -> (VersionContent, ManifestReference?)?
     {
         switch content {
         case .body(let body):
-            return try await self.operations.writer.store(
+            let stored = try await self.operations.writer.store(
                 body,
                 announced: version.size,
                 bytesMax: Limit.assembledBytes,
                 writer: writer
             )
-            .versionContent
+            return (stored.content, stored.reference)
+        case .inline(let bytes):
+            let stored = try await self.operations.writer.store(
+                inline: bytes,
+                version.encryption,
+                writer: writer
+            )
+            version.encryption = stored.encryption
+            return (stored.content, stored.reference)
         case .chunks(let chunks): return try await self.store(chunks, writer)
         case .shared(let other):
             guard case .manifest = other.content,

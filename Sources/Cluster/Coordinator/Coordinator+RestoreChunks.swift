@@ -4,6 +4,7 @@ import MetadataClient
 package import ObjectStore
 import Placement
 package import StoreModel
+package import Wire
 
 /// The content of a version of another cluster, as the chunks that it had there.
 package struct RestoredChunks: Sendable {
@@ -18,6 +19,10 @@ package struct RestoredChunks: Sendable {
     let runs: [SegmentRun]
     let copy: @Sendable (ChunkName) -> Copy?
     let body: @Sendable (SegmentRun) -> any BodySource
+    /// For encrypted content: returns an old chunk as it is stored, and replaces ``body``.
+    package var stored: (@Sendable (ChunkName) async throws -> StoredChunk)?
+    /// The part list of the new manifest, which has the extents of encrypted content.
+    package var parts: PartList?
 
     /// - Parameters:
     ///   - runs: The old segments.
@@ -93,8 +98,8 @@ extension Coordinator {
                     }
                     let missing = run.chunks(index..<(end ?? run.count))
                     let new = try await self.upload(
-                        chunks.body(missing),
-                        bytes: missing.length,
+                        missing,
+                        of: chunks,
                         first: own.count,
                         writer: writer
                     )
@@ -109,16 +114,28 @@ extension Coordinator {
         }
 
         guard let borrows = try await self.borrow(from: lenders, for: writer) else { return nil }
-        let sealed = try await self.manifests.finish(writer, segments, .open, borrows: borrows)
+        let sealed = try await self.manifests.finish(
+            writer,
+            segments,
+            .open,
+            parts: chunks.parts,
+            borrows: borrows
+        )
         try await self.manifests.ensureReplicated(written, as: writer.storageClass, since: epoch)
         reference = sealed
         return (sealed.content(segments), sealed)
     }
 
-    /// Stores a body as the chunks from index `first` of the writer's open manifest.
-    private func upload(_ body: any BodySource, bytes: UInt64, first: Int, writer: ManifestWriter)
+    /// Stores old chunks as those from index `first` of the writer's open manifest.
+    private func upload(
+        _ old: SegmentRun,
+        of chunks: RestoredChunks,
+        first: Int,
+        writer: ManifestWriter
+    )
         async throws(ClusterError) -> SegmentRun
     {
+        let new = SegmentRun(manifest: writer.manifest, first: UInt32(first), length: old.length)
         let upload = ContentUpload<Void>(
             replicas: self.manifests.chunks,
             place: ChunkPlace(
@@ -127,14 +144,25 @@ extension Coordinator {
                 first: UInt32(first)
             ),
             inlineBytes: nil,
-            bytesMax: bytes,
+            bytesMax: old.length,
             open: {},
             finish: { _, _ in }
         )
         do {
-            _ = try await upload.run(body, announced: bytes)
+            guard let stored = chunks.stored else {
+                _ = try await upload.run(chunks.body(old), announced: old.length)
+                return new
+            }
+            for index in 0..<old.count {
+                let transfer = ChunkTransfer.writeChunk(try await stored(old.chunk(index)))
+                _ = try await self.manifests.chunks.store(
+                    new.chunk(index),
+                    as: writer.storageClass,
+                    transfer
+                )
+            }
+            return new
         } catch { throw error as? ClusterError ?? ClusterError(.bodyInvalid, cause: error) }
-        return SegmentRun(manifest: writer.manifest, first: UInt32(first), length: bytes)
     }
 
     /// References manifests, given with their digests, as the parts of an upload do.

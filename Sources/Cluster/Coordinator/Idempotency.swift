@@ -149,6 +149,7 @@ extension Version {
             tags: same?.tags ?? [],
             isNull: first.isNull
         )
+        self.encryption = same?.encryption
     }
 }
 
@@ -159,13 +160,14 @@ extension ClusterError.Code {
         case .objectNotFound, .versionNotFound, .versionIsMarker, .sourceBucketNotFound,
             .sourceNotFound, .sourceIsMarker, .preconditionFailed, .sourcePreconditionFailed,
             .entityTooLarge, .tooManyVersions, .bucketKeepsVersions, .uploadNotFound,
-            .uploadConflict, .keyChanged, .quotaExceeded:
+            .uploadConflict, .keyChanged, .quotaExceeded, .wrongCustomerKey:
             true
         case .bucketNotFound, .bucketAlreadyOwned, .bucketNotEmpty, .tooManyBuckets, .versionGone,
             .tokenReused,
             .tooFragmented, .bodyInvalid, .busy, .quorumUnavailable, .cancelled,
             .outcomeUnknown, .dataUnavailable, .storageFull, .notReady, .internalError,
-            .locked, .lockNotEnabled, .lockNeedsVersioning, .timeUnconfirmed, .olderRelease:
+            .locked, .lockNotEnabled, .lockNeedsVersioning, .timeUnconfirmed, .olderRelease,
+            .noClusterKeys, .unknownKey, .keyUnavailable:
             false
         }
     }

@@ -14,6 +14,7 @@ package import StoreModel
 ///     AntiEntropy          fetches rows that the node has missed, repairs damaged ones
 ///     ChunkRepair          replaces missing and damaged copies of chunks; scrubber
 ///     LifecycleExpiration  deletes what the lifecycle rules of buckets expire
+///     KeyRotation          rewraps content keys with the current cluster keys
 ///
 /// Every part may run on several nodes at once and be repeated. Repair and anti-entropy request
 /// passes of each other (``RepairState``); the other parts share nothing.
@@ -69,7 +70,7 @@ package final class Maintenance: Sendable {
             PeriodicWorker("settle-tombstones", every: settings.settlingInterval) {
                 await self.tombstones.settle()
             },
-        ]
+        ] + KeyRotation(self.context).workers
     }
 }
 

@@ -13,13 +13,31 @@ extension ManifestStore {
     ///   has another length than the version.
     package func segments(of version: Version) async throws(ClusterError) -> [SegmentRun] {
         let segments = try await self.segments(of: version.content)
-        guard segments.bytes == version.size else {
+        // The extents of encrypted content say which bytes of its segments it has.
+        guard segments.bytes == version.size || version.encryption != nil else {
             throw ClusterError(
                 .internalError,
                 facts: ["size": "\(version.size)", "segments": "\(segments.bytes ?? .max)"]
             )
         }
         return segments
+    }
+
+    /// The extents of an encrypted version with these segments; empty for a plain one.
+    ///
+    /// - Throws: as ``segments(of:)``.
+    package func extents(of version: Version, in segments: [SegmentRun]) async throws(ClusterError)
+        -> [Extent]
+    {
+        guard let encryption = version.encryption else { return [] }
+        let extents =
+            if let only = encryption.extent { [only] } else {
+                try await self.parts(of: version)?.extents ?? []
+            }
+        guard extents.fit(segments, size: version.size) else {
+            throw ClusterError(.internalError, "the extents of version \(version.id) are damaged")
+        }
+        return extents
     }
 
     /// The parts that a version was uploaded in; nil if they are unknown.

@@ -32,7 +32,7 @@ final class SegmentListCache: Sendable {
     }
 
     func insert(_ lists: ManifestLists, of manifest: ManifestID, digest: UInt64) {
-        let entries = lists.segments.count + (lists.parts?.count ?? 0)
+        let entries = lists.segments.count + (lists.parts.map { $0.count + $0.extents.count } ?? 0)
         self.cache.withLock {
             $0.insert(lists, for: Name(manifest: manifest, digest: digest), cost: entries)
         }

@@ -22,6 +22,7 @@ package final class MetadataClient: Sendable {
     package let buckets = BucketCache()
     package let quotaLedger = QuotaLedger()
     let clock: MajorityClock
+    let keyringState: KeyringState
     /// Semaphore for the items of ``inBatches(_:_:)``: replicas keep room for other requests.
     let batchedItems = MemoryLimiter(bytes: 2 * RequestBatcher.requestsMax)
     package let instruments: MetadataInstruments
@@ -43,6 +44,7 @@ package final class MetadataClient: Sendable {
         self.layouts = layouts
         self.environment = environment
         self.ballots = ballots
+        self.keyringState = KeyringState(settings.clusterKeys)
         self.clock = MajorityClock(
             caller: caller,
             layouts: layouts,

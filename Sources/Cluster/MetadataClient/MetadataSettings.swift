@@ -1,3 +1,4 @@
+package import Encryption
 import StoreModel
 
 #if INJECTED_BUGS
@@ -36,6 +37,10 @@ package struct MetadataSettings: Sendable {
     /// For half as long, and at most 60 s, a missing row proves that an operation had no effect. An
     /// age below twice ``changeDeadline`` is safe, but makes more outcomes unknown.
     package var tombstoneAge: Duration = .seconds(600)
+    /// The cluster keys at the start of the node; none by default.
+    package var clusterKeys = ClusterKeys()
+    /// Whether objects are encrypted even if neither their request nor their bucket asks for it.
+    package var encryptsAll = false
     #if INJECTED_BUGS
     package var injectedBugs: CoordinatorBugs = []
     #endif

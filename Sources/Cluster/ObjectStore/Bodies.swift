@@ -1,3 +1,4 @@
+package import Encryption
 package import NIOCore
 package import StoreModel
 
@@ -26,12 +27,17 @@ package protocol ObjectHandle: Sendable {
     var summary: ObjectSummary { get }
     /// Starts reading.
     ///
-    /// `range` lies within the object; an empty range gives no bytes.
-    func read(_ range: Range<UInt64>) -> any BodyReader
+    /// `range` lies within the object; an empty range gives no bytes. `key` is that of SSE-C.
+    func read(_ range: Range<UInt64>, key: CustomerKey?) -> any BodyReader
     /// The parts that it was uploaded in; nil if it was not, or if they are not known.
     ///
     /// - Throws: as ``BodyReader/next()``.
     func parts() async throws(ClusterError) -> PartList?
+}
+
+extension ObjectHandle {
+    /// Starts reading an object that needs no key of a customer.
+    package func read(_ range: Range<UInt64>) -> any BodyReader { self.read(range, key: nil) }
 }
 
 /// The bytes of an object, verified before they are returned.

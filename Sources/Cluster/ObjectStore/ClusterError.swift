@@ -57,6 +57,14 @@ package struct ClusterError: Error, Sendable, CustomStringConvertible {
         case lockNeedsVersioning
         /// No majority of members has confirmed the time, which a retention needs. Retry.
         case timeUnconfirmed
+        /// The request needs a cluster key, and the node has no key file.
+        case noClusterKeys
+        /// No cluster key has the name that the request gives.
+        case unknownKey
+        /// A cluster key is not active yet, or this node's file lacks it. Retry.
+        case keyUnavailable
+        /// The content is under SSE-C, and the request has no key or another one.
+        case wrongCustomerKey
         /// The request needs a format that a member does not read yet.
         case olderRelease
         /// The client token was used for a rename with another target or other conditions.
@@ -177,6 +185,10 @@ extension ClusterError.Code {
         case .lockNotEnabled: "the bucket has no object lock"
         case .lockNeedsVersioning: "object lock needs versioning, and neither can be switched off"
         case .timeUnconfirmed: "no majority of the nodes agrees on the time"
+        case .noClusterKeys: "the node has no file of encryption keys"
+        case .unknownKey: "no cluster key has that name"
+        case .keyUnavailable: "a cluster key is not active yet, or this node lacks it"
+        case .wrongCustomerKey: "the customer's key is missing or wrong"
         case .olderRelease: "a node has not run release 0.3.0 or later yet"
         case .tokenReused: "the client token was used with other parameters"
         case .uploadNotFound: "the upload is not open"

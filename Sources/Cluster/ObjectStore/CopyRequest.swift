@@ -1,3 +1,4 @@
+package import Encryption
 package import StoreModel
 
 package struct CopyRequest: Sendable {
@@ -25,6 +26,14 @@ package struct CopyRequest: Sendable {
     package var access = AccessList()
     /// The target's lock; never inherited.
     package var lock = ObjectLock()
+    /// The target's encryption; nil takes the default of the bucket, or that of the cluster.
+    ///
+    /// Without any of them a source under a cluster key stays encrypted.
+    package var encryption: EncryptionRequest?
+    /// The key of a source under SSE-C.
+    package var sourceKey: CustomerKey?
+    /// Whether a source under SSE-C is copied without its key, and stays under that key.
+    package var keepsCustomerKey = false
     package var condition: WriteCondition
     package var token: ClientToken?
     /// Largest source that is copied, in bytes.

@@ -1,3 +1,4 @@
+package import Encryption
 package import StoreModel
 
 /// A part of an open or completed upload.
@@ -35,15 +36,15 @@ package struct ReadablePart: Sendable {
     /// For a part of an object, the time of the object.
     package let modified: HybridTime
     package let checksums: [Checksum]
-    private let reader: @Sendable (Range<UInt64>) -> any BodyReader
+    private let reader: @Sendable (Range<UInt64>, CustomerKey?) -> any BodyReader
 
-    /// `reader` reads a range of the part.
+    /// `reader` reads a range of the part, with the key of SSE-C if it has one.
     package init(
         etag: String,
         size: UInt64,
         modified: HybridTime,
         checksums: [Checksum],
-        reader: @escaping @Sendable (Range<UInt64>) -> any BodyReader
+        reader: @escaping @Sendable (Range<UInt64>, CustomerKey?) -> any BodyReader
     ) {
         self.etag = etag
         self.size = size
@@ -55,8 +56,8 @@ package struct ReadablePart: Sendable {
     /// Starts reading.
     ///
     /// - Precondition: the range lies within the part.
-    package func read(_ range: Range<UInt64>) -> any BodyReader {
+    package func read(_ range: Range<UInt64>, key: CustomerKey? = nil) -> any BodyReader {
         precondition(range.upperBound <= self.size, "The range lies within the part.")
-        return self.reader(range)
+        return self.reader(range, key)
     }
 }

@@ -1,3 +1,4 @@
+package import Encryption
 package import StoreModel
 
 /// The operations of the object store, independent of a client protocol.
@@ -33,6 +34,16 @@ package protocol ObjectStore: Sendable {
     ///
     /// - Throws: `bucketNotEmpty`.
     func deleteBucket(_ name: BucketName) async throws(ClusterError)
+
+    // MARK: - Encryption
+
+    /// Checks that new objects can have this encryption.
+    ///
+    /// - Throws: `noClusterKeys`, `unknownKey`, `keyUnavailable`, `olderRelease`.
+    func checkEncryption(_ request: EncryptionRequest) async throws(ClusterError)
+
+    /// The name of the cluster key that has wrapped a key; nil if this node does not know it.
+    func keyName(of key: WrappedKey) -> String?
 
     // MARK: - Objects
 

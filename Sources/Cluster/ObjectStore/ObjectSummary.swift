@@ -50,6 +50,8 @@ package struct ObjectSummary: Hashable, Sendable {
     /// When the rules of the bucket remove it if it stays the current version; nil in listings.
     package let expiry: LifecycleExpiry?
     package let lock: ObjectLock
+    /// The key that encrypts all of the content; nil if any of it is plain.
+    package let encryption: WrappedKey?
 
     package init(
         version: VersionID,
@@ -64,7 +66,8 @@ package struct ObjectSummary: Hashable, Sendable {
         tags: [Tag] = [],
         access: AccessList = AccessList(),
         expiry: LifecycleExpiry? = nil,
-        lock: ObjectLock = ObjectLock()
+        lock: ObjectLock = ObjectLock(),
+        encryption: WrappedKey? = nil
     ) {
         self.version = version
         self.name = name
@@ -79,5 +82,6 @@ package struct ObjectSummary: Hashable, Sendable {
         self.access = access
         self.expiry = expiry
         self.lock = lock
+        self.encryption = encryption
     }
 }

@@ -1,3 +1,4 @@
+package import Encryption
 package import StoreModel
 
 package struct PutPartRequest: Sendable {
@@ -9,6 +10,8 @@ package struct PutPartRequest: Sendable {
     package var checksums: [Checksum]
     /// The client's Content-Length; nil if it has sent none.
     package var announcedBytes: UInt64?
+    /// The key of an upload under SSE-C.
+    package var key: CustomerKey?
 
     package init(upload: UploadName, number: PartNumber, checksums: [Checksum] = []) {
         self.upload = upload
@@ -55,6 +58,9 @@ package struct CopyPartRequest: Sendable {
     /// Checks the source version before anything is written; its errors fail the copy.
     package var sourceCheck: @Sendable (ObjectSummary) throws(ClusterError) -> Void
     package var checksums = CopyChecksums()
+    /// The keys of an upload and of a source under SSE-C.
+    package var key: CustomerKey?
+    package var sourceKey: CustomerKey?
 
     package init(
         source: ObjectName,

@@ -1,3 +1,4 @@
+package import Encryption
 package import StoreModel
 
 package struct PutRequest: Sendable {
@@ -12,6 +13,8 @@ package struct PutRequest: Sendable {
     package var checksums: [Checksum]
 
     package var token: ClientToken?
+    /// Nil takes the default of the bucket, or that of the cluster.
+    package var encryption: EncryptionRequest?
 
     package init(
         name: ObjectName,

@@ -1,3 +1,4 @@
+package import Encryption
 package import StoreModel
 
 /// An upload as clients name it: an id together with another key is not found.
@@ -20,6 +21,8 @@ package struct CreateUploadRequest: Sendable {
     /// The checksum that each part must have, if any.
     package var checksum: ChecksumKind?
     package var token: ClientToken?
+    /// Nil takes the default of the bucket, or that of the cluster.
+    package var encryption: EncryptionRequest?
 
     package init(name: ObjectName, attributes: ObjectAttributes, checksum: ChecksumKind? = nil) {
         self.name = name
@@ -50,6 +53,8 @@ package struct UploadSummary: Hashable, Sendable {
     package let checksum: ChecksumKind?
     /// The canonical id of the user that created it; empty for the root user.
     package let owner: String
+    /// The key that encrypts all its parts; nil for a plain upload.
+    package var encryption: WrappedKey?
 
     package init(
         id: UploadID,

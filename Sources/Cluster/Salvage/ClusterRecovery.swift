@@ -5,6 +5,7 @@ import ObjectStore
 import Runtime
 import StoreModel
 import Synchronization
+import Wire
 
 /// Disaster recovery: writes what is left of a cluster into a new one.
 ///
@@ -16,6 +17,7 @@ package final class ClusterRecovery: SalvageTarget {
     private static let attemptsMax = 60
     private static let transient: [ClusterError.Code] = [
         .busy, .quorumUnavailable, .outcomeUnknown, .notReady, .tooManyVersions, .olderRelease,
+        .keyUnavailable,
     ]
 
     /// Equal for versions with the same chunks.
@@ -23,6 +25,8 @@ package final class ClusterRecovery: SalvageTarget {
         let first: SegmentRun
         let digest: UInt64
         let storageClass: StorageClass
+        /// Ranges of one encrypted source can have equal chunks and other extents.
+        let extents: UInt64
     }
 
     private let coordinator: Coordinator
@@ -37,6 +41,8 @@ package final class ClusterRecovery: SalvageTarget {
     /// Keys that found no room, perhaps only because of a larger one; nil once they are repeated.
     private let postponed = Mutex<[SalvagedKey]?>([])
     private static let postponedMax = 10_000
+
+    package let keepsCustomerKeys = true
 
     package init(into coordinator: Coordinator) {
         self.coordinator = coordinator
@@ -191,11 +197,9 @@ package final class ClusterRecovery: SalvageTarget {
             )
         }
         if stored == nil, old.sharesChunks {
-            let chunks = RestoredChunks(
-                old.segments,
-                copy: { name in self.copies.withLock { $0.value(for: name) } },
-                body: { salvage.body(of: $0) }
-            )
+            let chunks = self.chunks(of: old, in: salvage) { name in
+                self.copies.withLock { $0.value(for: name) }
+            }
             stored = try await self.sharingChunks.run {
                 let stored = try await self.coordinator.restore(
                     old.version,
@@ -208,15 +212,37 @@ package final class ClusterRecovery: SalvageTarget {
             }
         }
         if stored == nil {
+            let content: RestoredContent =
+                if case .inline(let bytes) = old.version.content {
+                    .inline(bytes)
+                } else if old.version.encryption == nil { .body(salvage.body(of: old)) } else {
+                    .chunks(self.chunks(of: old, in: salvage) { _ in nil })
+                }
             stored = try await self.coordinator.restore(
                 old.version,
                 of: name,
                 after: previous,
-                .body(salvage.body(of: old))
+                content
             )
         }
         guard let stored else { throw ClusterError(.busy, "the key has changed") }
         return stored
+    }
+
+    /// The chunks of a version; those of encrypted content are carried over as they are stored.
+    private func chunks(
+        of old: SalvagedVersion,
+        in salvage: Salvage,
+        copy: @escaping @Sendable (ChunkName) -> RestoredChunks.Copy?
+    ) -> RestoredChunks {
+        var chunks = RestoredChunks(old.segments, copy: copy, body: { salvage.body(of: $0) })
+        guard old.version.encryption != nil else { return chunks }
+        chunks.parts = old.parts
+        chunks.stored = { name in
+            guard let chunk = await salvage.read(name, { $0 }) else { throw MissingContent() }
+            return chunk
+        }
+        return chunks
     }
 
     /// The version whose content this one can share, and whether it is this one; nil if none can.
@@ -224,7 +250,12 @@ package final class ClusterRecovery: SalvageTarget {
         guard old.isShared, let first = old.segments.first,
             case .manifest(_, _, let digest, _) = old.version.content
         else { return (nil, false) }
-        let name = ContentName(first: first, digest: digest, storageClass: old.version.storageClass)
+        let name = ContentName(
+            first: first,
+            digest: digest,
+            storageClass: old.version.storageClass,
+            extents: StableHash.value(ofWords: old.parts?.encoded ?? [])
+        )
         return self.shared.withLock { shared in
             if let known = shared.value(for: name) { return (known, false) }
             let promise = AsyncPromise<Version?>()

@@ -1,7 +1,9 @@
 import Content
+import Encryption
 import NIOCore
 package import ObjectStore
 package import StoreModel
+import Wire
 
 /// A version or delete marker whose chunks are all there.
 package struct SalvagedVersion: Sendable {
@@ -12,6 +14,9 @@ package struct SalvagedVersion: Sendable {
     var isShared = false
     /// Whether other content may have some of its chunks, or it has one several times.
     var sharesChunks = false
+    /// Those of encrypted content in chunks, and the part list that has them if there are several.
+    var extents: [Extent] = []
+    var parts: PartList?
 }
 
 /// A key as the directories have it.
@@ -30,6 +35,8 @@ package struct SalvageLoss: Hashable, Sendable {
         case content(VersionName)
         /// The null version's content is lost, and an earlier null version takes its place.
         case replacedByOlder(HybridTime)
+        /// The version is encrypted, with a cluster key that was not given or with a customer's key.
+        case encrypted(VersionName, isCustomer: Bool)
         /// The record of the key is damaged in all directories.
         case record
         /// No directory has an archive page with up to so many old versions.
@@ -80,6 +87,20 @@ extension Salvage {
         return found
     }
 
+    /// Turns the versions whose cluster key is missing into losses, and unless `keepsCustomerKeys`
+    /// those under a customer's key.
+    func dropUndecryptable(of key: inout SalvagedKey, keepsCustomerKeys: Bool) {
+        var losses: [SalvageLoss] = []
+        key.versions.removeAll { [name = key.name] found in
+            guard let wrapped = found.version.encryption?.key else { return false }
+            let isCustomer = wrapped.kind == .customer
+            if isCustomer ? keepsCustomerKeys : self.keys.unwrap(wrapped) != nil { return false }
+            losses.append(SalvageLoss(name, .encrypted(found.version.name, isCustomer: isCustomer)))
+            return true
+        }
+        key.losses += losses
+    }
+
     /// The record after a pending rename to its key, if the source no longer has the version.
     private func endingRename(of record: ObjectRecord, in bucket: BucketID) async -> ObjectRecord {
         guard let incoming = record.incoming else { return record }
@@ -101,7 +122,7 @@ extension Salvage {
         var pages = root.pages
         while let reference = pages.popLast() {
             guard !root.masks.covers(reference.sequences) else { continue }
-            let content = await self.content(ofChunk: 0, in: reference.segment)
+            let content = await self.read(reference.segment.chunk(0)) { try? $0.content() }
             // Heights decrease, so that the search ends.
             guard let content,
                 let page = try? ArchivePage(decoding: Array(content.readableBytesView)),
@@ -128,7 +149,15 @@ extension Salvage {
         if segments.isEmpty {
             segments = records.first { $0.list.digest == digest }?.segments ?? []
         }
-        guard segments.bytes == version.size, self.hasChunks(of: segments) else { return nil }
+        var (extents, parts) = (version.encryption?.extent.map { [$0] } ?? [], PartList?.none)
+        if version.encryption != nil, extents.isEmpty {
+            parts = records.first { $0.list.digest == digest }?.parts
+            extents = parts?.extents ?? []
+        }
+        let isWhole =
+            version.encryption == nil
+            ? segments.bytes == version.size : extents.fit(segments, size: version.size)
+        guard isWhole, self.hasChunks(of: segments) else { return nil }
         let isShared = records.contains { $0.references.count > 1 || !$0.borrows.isEmpty }
         let isLent = records.contains { $0.references.contains { $0.owner.entry == nil } }
         // Content that an earlier recovery has written can repeat its own chunks.
@@ -139,7 +168,9 @@ extension Salvage {
             version: version,
             segments: segments,
             isShared: isShared,
-            sharesChunks: sharesChunks
+            sharesChunks: sharesChunks,
+            extents: extents,
+            parts: parts
         )
     }
 

@@ -10,6 +10,13 @@ package protocol SalvageTarget: Sendable {
     /// - Returns: the versions that were not written.
     /// - Throws: if the target fails, which ends the salvage.
     func store(_ key: SalvagedKey, from salvage: Salvage) async throws -> [SalvageLoss]
+
+    /// Whether it takes content under SSE-C as it is stored; false by default.
+    var keepsCustomerKeys: Bool { get }
+}
+
+extension SalvageTarget {
+    package var keepsCustomerKeys: Bool { false }
 }
 
 /// What a salvage has read so far.
@@ -21,7 +28,7 @@ package struct SalvageSummary: Hashable, Sendable {
     package var losses = 0
     /// Directories with damaged rows: keys and settings may be missing, or in an older state.
     package var damaged: [String] = []
-    /// Whether ``Salvage/undecodable`` has entries.
+    /// Whether settings are ``Salvage/undecodable``, or access keys stay encrypted.
     package var lacksSettings = false
 }
 
@@ -39,7 +46,7 @@ extension Salvage {
     ) async throws -> SalvageSummary {
         var rows = MergedRegisters(self.sources, from: [0x10], to: [0x11])
         var summary = SalvageSummary()
-        summary.lacksSettings = !self.undecodable.isEmpty
+        summary.lacksSettings = !self.undecodable.isEmpty || self.encryptedAccessKeys > 0
         var isAtEnd = false
         while !isAtEnd {
             var keys: [SalvagedKey] = []
@@ -47,7 +54,8 @@ extension Salvage {
                 let next = await rows.next()
                 isAtEnd = next == nil
                 guard case (.object(let bucket, let name), let values)? = next else { continue }
-                let key = await self.key(name, of: bucket, values: values)
+                var key = await self.key(name, of: bucket, values: values)
+                self.dropUndecryptable(of: &key, keepsCustomerKeys: target.keepsCustomerKeys)
                 if !key.versions.isEmpty || !key.losses.isEmpty { keys.append(key) }
             }
             let results = await background.map(keys, width: Self.parallelKeys) {

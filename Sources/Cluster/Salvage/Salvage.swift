@@ -1,11 +1,14 @@
+import ChunkClient
 package import ChunkStore
 import Content
+package import Encryption
 package import MetadataStore
 import NIOCore
 package import ObjectStore
 import Placement
 package import Runtime
 package import StoreModel
+import Wire
 
 /// The data directory of a node that is not running, or a copy of it.
 package struct SalvageSource: Sendable {
@@ -30,6 +33,8 @@ package struct SalvageSource: Sendable {
 /// Source: docs/operate/backup.md.
 package struct Salvage: Sendable {
     package let sources: [SalvageSource]
+    /// The cluster keys that the operator has given.
+    let keys: ClusterKeys
     /// The newest layout in any directory.
     package let layout: LayoutRecord?
     /// Sorted by name.
@@ -38,10 +43,15 @@ package struct Salvage: Sendable {
     package private(set) var quotas: [Quota] = []
     /// Settings whose newest record cannot be decoded, and which are therefore missing.
     package private(set) var undecodable: [String] = []
+    /// Cluster keys that were in use, and are not among those given.
+    package private(set) var missingKeys: [KeyVersion] = []
+    /// Access keys whose secrets need such a key.
+    package private(set) var encryptedAccessKeys = 0
     private var names: [BucketID: BucketName] = [:]
 
-    package init(_ sources: [SalvageSource]) async {
+    package init(_ sources: [SalvageSource], keys clusterKeys: ClusterKeys = ClusterKeys()) async {
         self.sources = sources
+        self.keys = clusterKeys
         self.layout = sources.compactMap { $0.rows?.layout }.max { $0.epoch < $1.epoch }
         var rows = MergedRegisters(sources, from: [0x40], to: [0x41])
         while let (key, values) = await rows.next() {
@@ -56,7 +66,11 @@ package struct Salvage: Sendable {
             of: "the access keys"
         )
         let quotas: QuotasRecord? = self.decode(await self.values(of: .quotas), of: "the quotas")
-        (self.accessKeys, self.quotas) = (keys?.keys ?? [], quotas?.quotas ?? [])
+        self.quotas = quotas?.quotas ?? []
+        self.accessKeys = keys?.keys.compactMap { $0.decrypted(with: clusterKeys) } ?? []
+        self.encryptedAccessKeys = (keys?.keys.count ?? 0) - self.accessKeys.count
+        let used = await self.values(of: .clusterKeys).first?.record(ClusterKeysRecord.self)
+        self.missingKeys = used?.active.filter { clusterKeys.version($0.id) == nil } ?? []
     }
 
     /// The record of the newest value; nil if there is none, or it is noted as ``undecodable``.
@@ -99,13 +113,21 @@ package struct Salvage: Sendable {
 
     /// The content of a version; it throws ``MissingContent`` at a chunk without an intact copy.
     package func body(of version: SalvagedVersion) -> any BodySource {
-        var inline: [UInt8] = []
-        if case .inline(let bytes) = version.version.content { inline = bytes }
-        return SalvagedBody(version.segments, inline: inline, in: self)
+        let encryption = version.version.encryption
+        let key = encryption.flatMap { self.keys.unwrap($0.key) }
+        guard encryption == nil || key != nil else { return SalvagedBody(inline: nil, in: self) }
+        guard case .inline(let bytes) = version.version.content else {
+            let encrypted = key.map { EncryptedContent(version.extents, key: $0) }
+            return SalvagedBody(version.segments, encrypted, bytes: version.version.size, in: self)
+        }
+        guard let key, let encryption else { return SalvagedBody(inline: bytes, in: self) }
+        return SalvagedBody(inline: key.content(inline: bytes, encryption), in: self)
     }
 
     /// The content of a run of chunks; it throws ``MissingContent`` at a chunk with no intact copy.
-    func body(of run: SegmentRun) -> any BodySource { SalvagedBody([run], inline: [], in: self) }
+    func body(of run: SegmentRun) -> any BodySource {
+        SalvagedBody([run], nil, bytes: run.length, in: self)
+    }
 
     /// The records of a manifest in all directories, newest first.
     func records(of manifest: ManifestID) async -> [ManifestRecord] {
@@ -120,11 +142,10 @@ package struct Salvage: Sendable {
         }
     }
 
-    /// One chunk of a run, from the first directory that has it intact.
-    func content(ofChunk index: Int, in run: SegmentRun) async -> ByteBuffer? {
+    /// What `decode` makes of a chunk, from the first directory with a copy that it accepts.
+    func read<Value>(_ name: ChunkName, _ decode: (StoredChunk) -> Value?) async -> Value? {
         for source in self.sources {
-            let content = await source.volumes.content(of: run.chunk(index))
-            if content?.readableBytes == run.bytes(ofChunk: index) { return content }
+            if let value = await source.volumes.chunk(name).flatMap(decode) { return value }
         }
         return nil
     }
@@ -144,27 +165,30 @@ package struct MissingContent: Error {
 
 private actor SalvagedBody: BodySource {
     private let salvage: Salvage
-    private var inline: [UInt8]
-    private var runs: ArraySlice<SegmentRun>
-    /// The next chunk of the first run.
-    private var index = 0
+    /// What is left of inline content; nil if the content cannot be decrypted.
+    private var inline: [UInt8]? = []
+    private var plan: ReadPlan?
 
-    init(_ runs: [SegmentRun], inline: [UInt8], in salvage: Salvage) {
+    init(inline: [UInt8]?, in salvage: Salvage) {
         self.salvage = salvage
-        self.runs = runs[...]
         self.inline = inline
     }
 
+    init(_ runs: [SegmentRun], _ encrypted: EncryptedContent?, bytes: UInt64, in salvage: Salvage) {
+        self.salvage = salvage
+        self.plan = ReadPlan(runs, encrypted, range: 0..<bytes, blocks: Limit.chunkBlocks)
+    }
+
     func next() async throws -> ByteBuffer? {
-        guard let run = self.runs.first else {
-            defer { self.inline = [] }
-            return self.inline.isEmpty ? nil : ByteBuffer(bytes: self.inline)
+        guard let step = self.plan?.next() else {
+            guard let inline = self.inline else { throw MissingContent() }
+            self.inline = []
+            return inline.isEmpty ? nil : ByteBuffer(bytes: inline)
         }
-        guard let content = await self.salvage.content(ofChunk: self.index, in: run) else {
-            throw MissingContent()
+        let bytes = await self.salvage.read(step.chunk) { @Sendable chunk in
+            (try? chunk.slice(ofBlocks: step.blocks)).flatMap(step.bytes(in:))
         }
-        self.index += 1
-        if self.index == run.count { (self.runs, self.index) = (self.runs.dropFirst(), 0) }
-        return content
+        guard let bytes else { throw MissingContent() }
+        return bytes
     }
 }

@@ -60,3 +60,19 @@ extension KeyUser {
         self.id == other.id || self.name == other.name || self.account == other.account
     }
 }
+
+/// Replaces access keys by the same ones with newly encrypted secrets, unless they have changed.
+package struct ReencryptAccessKeysChange: RegisterChange {
+    private let replacements: [AccessKey: AccessKey]
+
+    /// `replacements` has the new form of each key under the form that was read.
+    package init(_ replacements: [AccessKey: AccessKey]) { self.replacements = replacements }
+
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError)
+        -> ChangeDecision<Void>
+    {
+        guard let body = value?.body else { return .keep(()) }
+        let keys = try AccessKeysRecord(decoding: body).keys.map { self.replacements[$0] ?? $0 }
+        return .write(body: AccessKeysRecord(keys).encoded, hasGarbage: false, ())
+    }
+}

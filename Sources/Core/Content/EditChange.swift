@@ -1,7 +1,7 @@
 package import Register
 package import StoreModel
 
-/// Changes tags, access control list or lock of one version.
+/// Changes tags, access control list, lock or wrapped key of one version.
 package struct EditChange: PagedChange {
     package enum Outcome: Hashable, Sendable {
         case edited(Version)
@@ -52,6 +52,7 @@ package struct EditChange: PagedChange {
         case .tags(let tags): after.tags = tags
         case .access(let access): after.access = access
         case .legalHold(let isOn): after.lock.legalHold = isOn
+        case .key(let key): after.encryption?.key = key
         case .retention(let retention, _):
             if let refusal = before.lock.refusal(ofRetention: retention, by: self.authority) {
                 return .keep(.refused(refusal))

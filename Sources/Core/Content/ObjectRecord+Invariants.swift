@@ -97,7 +97,7 @@ extension ObjectRecord {
             )
             assert(
                 place.map { older[$0].isSameContent(as: version) } ?? true,
-                "Only tags, grants and lock of a version can change."
+                "Only tags, grants, lock and key of a version can change."
             )
             older = older[((place ?? older.startIndex) + 1)...]
         }
@@ -141,12 +141,13 @@ extension ObjectRecord {
 }
 
 extension Version {
-    /// Whether both are the same version, apart from tags, grants and lock.
+    /// Whether both are the same version, apart from tags, grants, lock and wrapped key.
     fileprivate func isSameContent(as other: Version) -> Bool {
         var version = self
         version.tags = other.tags
         version.access = other.access
         version.lock = other.lock
+        if let key = other.encryption?.key { version.encryption?.key = key }
         return version == other
     }
 }

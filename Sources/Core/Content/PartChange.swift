@@ -43,7 +43,9 @@ package struct PartChange: RegisterChange {
             part.modified = max(part.modified, HybridTime(microseconds: next))
             // A concurrent completion may still use the old part (trap H5).
             borrowed.formUnion(before.borrowed)
-            if self.keepsChunks, part.hasBytes(of: before) { part.segments = before.segments }
+            if self.keepsChunks, part.hasBytes(of: before) {
+                (part.segments, part.extents) = (before.segments, before.extents)
+            }
             (part.replaced, part.retainedBytes) = (before.replaced, before.retainedBytes)
             if !part.listLeftovers(of: before) { return .keep(.crowded) }
         }

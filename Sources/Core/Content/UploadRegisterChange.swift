@@ -17,6 +17,8 @@ package enum UploadRegisterChange: RegisterChange {
     case close(at: HybridTime)
     /// Replaces a closed upload by a tombstone, after its parts were removed.
     case remove
+    /// Replaces the wrapped key of an upload that is not closed: same key, newer cluster key.
+    case rewrap(WrappedKey)
     /// Changes nothing.
     case keep
 
@@ -48,6 +50,7 @@ package enum UploadRegisterChange: RegisterChange {
                 return .retry(above: record.upload.ceiling)
             }
             record.state = .closed(fence: ballot, at: time)
+        case (.rewrap(let key), .open), (.rewrap(let key), .completing): record.upload.key = key
         case (.remove, .closed): return Self.write(nil)
         default: return .keep(Outcome(isApplied: false, record: record))
         }

@@ -55,6 +55,15 @@ package enum Limit {
     package static let segmentRuns = 70_000
     /// Segment runs stored in a version; longer lists are stored in its manifest only.
     package static let inlineRuns = 32
+    /// Extents of one encrypted object: 1.3 MB.
+    package static let extents = 20_000
+
+    /// Segment runs of a manifest that lists extents, too: both fit into a register's value.
+    package static let encryptedRuns = 30_000
+
+    /// Versions of all cluster keys, in a file and in use.
+    package static let clusterKeys = 256
+
     /// Manifests from which one manifest borrows chunks: one for each part.
     package static let borrows = parts
     /// Parts of one multipart upload.

@@ -1,7 +1,9 @@
 import AdminAPI
 import Configuration
 import Coordinator
+import Encryption
 import FoundationEssentials
+import MetadataClient
 import Placement
 import StorageNode
 import StoreModel
@@ -32,7 +34,12 @@ struct ClusterOperations: Sendable {
         }
         let hasQuorum = FaultTolerance(of: layout, up: Set(replies.keys)).nodes >= 0
         let sizes = hasQuorum ? try? await self.access.sizes() : nil
-        return StatusReport(layout, replies, sizes, now: Date().timeIntervalSince1970)
+        var report = StatusReport(layout, replies, sizes, now: Date().timeIntervalSince1970)
+        let keyring = self.admin.coordinator.metadata.keyring
+        if let keys = keyring.lastRecord {
+            report.addKeys(keys, own: keyring.keys.versions, layout)
+        }
+        return report
     }
 
     /// The status of each member that responds; nil if this release cannot read its report.

@@ -167,6 +167,11 @@ package final class NodeStartup: Sendable {
         else {
             return .notReady("negotiating the cluster format, creating buckets and reading quotas")
         }
+        do throws(ClusterError) {
+            if let problem = try await coordinator.metadata.keyring.problem() {
+                return .notReady(problem)
+            }
+        } catch { return Self.noQuorum }
         guard let names = self.unconnected.withLock({ $0 }) else {
             return .notReady("checking that the other nodes reach this one")
         }

@@ -35,8 +35,7 @@ package struct NodeConfiguration: Sendable {
         package var requestsMax: Int
         /// Largest source of a copy, in bytes.
         package var copyBytesMax: UInt64
-        /// Declared by the operator, for all nodes.
-        package var hasEncryptedDisks: Bool
+        package var acceptsCustomerKeysWithoutTLS: Bool
         package var recognizesRetries: Bool
         package var acceptsSignatureV2: Bool
         package var corsOrigins: [String]
@@ -98,6 +97,8 @@ package struct NodeConfiguration: Sendable {
     /// file.
     package var secretFiles: (cluster: String?, root: String?)
     package var users: UsersFile
+    /// The file of the cluster keys, which are in the settings of ``coordinator``; nil without one.
+    package var keyFile: String?
     package var buckets: [BucketName]
     package var coordinator: CoordinatorSettings
     /// The codec of new blocks.
@@ -126,6 +127,7 @@ package struct NodeConfiguration: Sendable {
         let sources = SettingSources(flags: flags, environment: environment, file: file)
         var reader = SettingReader(sources)
         var configuration = NodeConfiguration(&reader)
+        configuration?.readEncryption(&reader)
         if let limit = reader.size("node.memory") ?? memoryLimit {
             configuration?.fit(MemoryBudget(limitBytes: limit), except: reader.isGiven)
         }
@@ -210,13 +212,13 @@ package struct NodeConfiguration: Sendable {
         let proxies = Self.proxies(&reader)
         let requests = reader.count("s3.requests")
         let copyLimit = reader.limit("s3.copy_limit")
-        let encryptedDisks = reader.choice("s3.encrypted_disks")
+        let customerKeys = reader.choice("encryption.customer_keys_without_tls")
         let retries = reader.choice("s3.recognize_retries")
         let signatureV2 = reader.choice("s3.signature_v2")
         let drainDelay = reader.duration("s3.drain_delay")
         let stopTimeout = reader.duration("s3.stop_timeout")
         guard let listen, let drainDelay, let stopTimeout, let connections, let requests,
-            let copyLimit, let encryptedDisks,
+            let copyLimit, let customerKeys,
             let retries
         else {
             return nil
@@ -230,7 +232,7 @@ package struct NodeConfiguration: Sendable {
             proxies: proxies,
             requestsMax: requests,
             copyBytesMax: copyLimit,
-            hasEncryptedDisks: encryptedDisks == "true",
+            acceptsCustomerKeysWithoutTLS: customerKeys == "true",
             recognizesRetries: retries == "true",
             acceptsSignatureV2: signatureV2 == "true",
             corsOrigins: reader.list("s3.cors_origins"),

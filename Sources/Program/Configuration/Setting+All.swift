@@ -13,7 +13,7 @@ import StoreModel
 extension Setting {
     /// All settings of a node, by section.
     static let all: [Setting] =
-        identity + ports + console + tls + accounts + lifecycle + bounds + logs
+        identity + ports + console + tls + encryption + accounts + lifecycle + bounds + logs
 
     static let keys = Set(all.map(\.key))
 
@@ -155,8 +155,7 @@ extension Setting {
             "s3.encrypted_disks",
             .choice(["false", "true"]),
             "false",
-            "Declares that the disks of all nodes are encrypted: SSE-S3 (AES256) is then "
-                + "accepted and reported."
+            "Obsolete, and ignored with a warning: SSE-S3 needs encryption.key_file."
         ),
         Setting(
             "admin.listen",
@@ -274,6 +273,29 @@ extension Setting {
             .duration(.seconds(1)...(.seconds(86_400))),
             "60s",
             "Interval at which both files are read again; new connections use the last valid pair."
+        ),
+    ]
+
+    private static let encryption = [
+        Setting(
+            "encryption.key_file",
+            .path,
+            "[none]",
+            "File with the cluster keys, the same on every node, outside node.data. It is read "
+                + "again while the node runs. Without it encrypted objects are lost."
+        ),
+        Setting(
+            "encryption.all",
+            .choice(["false", "true"]),
+            "false",
+            "Whether new objects are encrypted even if neither request nor bucket asks for it. "
+                + "The same on every node."
+        ),
+        Setting(
+            "encryption.customer_keys_without_tls",
+            .choice(["false", "true"]),
+            "false",
+            "Whether keys of SSE-C are accepted without TLS, as behind a proxy that ends it."
         ),
     ]
 

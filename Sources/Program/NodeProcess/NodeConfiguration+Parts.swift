@@ -7,6 +7,7 @@ import Coordinator
 import FoundationEssentials
 import HTTPServer
 import Logging
+import MetadataClient
 import NIOCore
 import ObjectStore
 import PeerCertificates
@@ -100,7 +101,8 @@ extension NodeConfiguration {
         settings.region = self.s3.region
         settings.domains = self.s3.domains
         settings.copyBytesMax = self.s3.copyBytesMax
-        settings.hasEncryptedDisks = self.s3.hasEncryptedDisks
+        settings.encryptsAll = self.coordinator.metadata.encryptsAll
+        settings.acceptsCustomerKeysWithoutTLS = self.s3.acceptsCustomerKeysWithoutTLS
         settings.recognizesRetries = self.s3.recognizesRetries
         settings.acceptsSignatureV2 = self.s3.acceptsSignatureV2
         settings.corsOrigins = self.s3.corsOrigins

@@ -147,6 +147,9 @@ package enum NodeProcess {
             ),
 
             certificate?.worker,
+            configuration.keyFile.map {
+                KeyFileWatcher(path: $0, keyring: coordinator.metadata.keyring, logger: logger)
+            },
         ]
         let retirement = WorkService {
             await clusterNode.runner.run(RetirementWatcher(node: node))

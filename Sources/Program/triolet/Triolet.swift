@@ -36,7 +36,7 @@ struct Triolet: AsyncParsableCommand {
             StatusCommand.self, HealthCommand.self, MayStopCommand.self, RolloutCommand.self,
             KeyCommand.self,
             BucketCommand.self, QuotaCommand.self, SecretCommand.self, SettingsCommand.self,
-            RecoverCommand.self, SalvageCommand.self,
+            EncryptionCommand.self, RecoverCommand.self, SalvageCommand.self,
             CopyCommand.self, MoveCommand.self, RemoveCommand.self, JobCommand.self,
             RepairCommand.self,
             ScrubCommand.self,

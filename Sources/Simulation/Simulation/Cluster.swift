@@ -1,4 +1,6 @@
 import Coordinator
+import Encryption
+import MetadataClient
 import ObjectStore
 import Placement
 import Register
@@ -21,6 +23,10 @@ final class Cluster: Sendable {
     private let delays = Mutex<InjectedDelays?>(nil)
     private let injectedBug: InjectedBug?
     private let runsJobs: Bool
+    /// The file of cluster keys that all machines have; empty in a run without encryption.
+    private let keyFile = Mutex(ClusterKeys())
+    /// Whether only every other node encrypts, so that objects and parts are plain and encrypted.
+    private let mixesEncryption: Bool
 
     init(
         _ simulator: Simulator,
@@ -49,6 +55,7 @@ final class Cluster: Sendable {
         self.settings = settings
         self.injectedBug = scenario.injectedBug
         self.runsJobs = scenario.hasJobs || scenario.hasLocks
+        self.mixesEncryption = !scenario.seed.isMultiple(of: 3)
         self.log = log
         for member in self.all {
             scenario.injectedBug?.nodeBugs.inject(into: member.machine)
@@ -87,12 +94,24 @@ final class Cluster: Sendable {
 
     func name(_ key: Int) -> ObjectName { ObjectName(self.bucket, self.keys[key]) }
 
+    /// Replaces the key file of all machines; each running node reads it at once.
+    func setKeys(_ keys: ClusterKeys) {
+        self.keyFile.withLock { $0 = keys }
+        for member in self.all { member.keyring?.load(keys) }
+    }
+
     func start(_ member: Member) {
+        var settings = self.settings
+        settings.metadata.clusterKeys = self.keyFile.withLock { $0 }
+        let isOdd = !(member.name.utf8.last ?? 0).isMultiple(of: 2)
+        settings.metadata.encryptsAll =
+            !settings.metadata.clusterKeys.isEmpty && (isOdd || !self.mixesEncryption)
         member.start(
             in: self.network,
             seeds: self.all.map(\.address),
             waiting: { self.members.map(\.address) },
-            settings: self.settings,
+            settings: settings,
+            keys: { self.keyFile.withLock { $0 } },
             injectedBug: self.injectedBug,
             runsJobs: self.runsJobs,
             log: self.log

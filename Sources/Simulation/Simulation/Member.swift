@@ -1,5 +1,6 @@
 import ChunkStore
 import Coordinator
+import Encryption
 import Logging
 import Membership
 import MetadataClient
@@ -77,6 +78,9 @@ final class Member: Sendable {
     /// Nil while it is down.
     var node: StorageNode? { self.state.withLock { $0.running?.storage } }
 
+    /// Nil while it is down.
+    var keyring: Keyring? { self.state.withLock { $0.running?.coordinator.metadata.keyring } }
+
     /// Register writes through this node so far.
     var writes: WriteCounts {
         self.state.withLock { state in
@@ -106,6 +110,7 @@ final class Member: Sendable {
         seeds: [String],
         waiting: @escaping @Sendable () -> [String],
         settings: CoordinatorSettings,
+        keys: @escaping @Sendable () -> ClusterKeys,
         injectedBug: InjectedBug?,
         runsJobs: Bool,
         log: EventLog
@@ -139,6 +144,7 @@ final class Member: Sendable {
                     settings: settings,
                     overrides: overrides
                 )
+                running.coordinator.metadata.keyring.load(keys())
                 self.state.withLock { state in
                     state.running = running
                     state.id = node.id

@@ -201,6 +201,10 @@ package struct World: Sendable {
         }
     }
 
+    private var keyOperator: KeyOperator? {
+        self.scenario.encrypts ? KeyOperator(cluster: self.cluster, history: self.history) : nil
+    }
+
     /// The client that checks everything at the end.
     private var finalClient: Client { self.clients[self.clients.count - 1] }
 
@@ -215,12 +219,14 @@ package struct World: Sendable {
                 + "\(self.scenario.workload.keys) keys, faults: "
                 + (plan.kinds.isEmpty ? "none" : plan.kinds.map(\.rawValue).joined(separator: " "))
         )
+        self.keyOperator?.install()
         if self.scenario.formsUnderFaults { self.faults.disturbFormation() }
         for member in self.cluster.members { self.cluster.start(member) }
         guard await self.cluster.waitUntilReady(within: Self.timeout) else {
             self.history.report(Violation(.noProgress, "the cluster does not form"))
             return
         }
+        guard await self.keyOperator?.waitFor(version: 1) != false else { return }
         guard await self.createBucket() else { return }
         await self.runPhases()
         guard await self.waitForNodes() else { return }
@@ -233,6 +239,10 @@ package struct World: Sendable {
         await self.jobs?.check()
         await self.locks?.check()
         guard self.scenario.checksCleanup else { return await self.finishLayoutChanges() }
+        // A member that is lost for good keeps the old key active.
+        if !self.cluster.all.contains(where: \.isRetired) {
+            await self.keyOperator?.finishRotation(self.inspection, keys: self.workload.allKeys)
+        }
         await self.abortUploads()
         // Replicas collect garbage in turn; this is the delay of the last one.
         await self.simulator.sleep(nanoseconds: 65_000_000_000)
@@ -373,9 +383,11 @@ package struct World: Sendable {
             await self.simulator.sleep(nanoseconds: phase)
             let writer = self.clients[self.scenario.workload.clients]
             environment.background.run { await writer.writeIdleKeys(until: start + 2 * phase) }
+            self.keyOperator?.rotate()
             await self.faults.runHeavyPhase(until: start + 2 * phase)
         } else {
             await self.simulator.sleep(nanoseconds: 2 * phase)
+            self.keyOperator?.rotate()
         }
         self.faults.endFaults()
         // All nodes are up, and results of the heavy phase are not overwritten yet.

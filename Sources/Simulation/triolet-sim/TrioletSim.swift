@@ -58,6 +58,9 @@ struct TrioletSim: AsyncParsableCommand {
     @Flag(help: "Attacks on object lock in every run.")
     var locks = false
 
+    @Flag(help: "Encryption, with a rotation of the cluster key, in every run.")
+    var encryption = false
+
     @Flag(help: "Mostly renames in every run.")
     var renames = false
 
@@ -136,6 +139,7 @@ struct TrioletSim: AsyncParsableCommand {
         if self.retries { scenario.retryWrites() }
         if self.folderJobs { scenario.hasJobs = true }
         if self.locks { scenario.lockVersions() }
+        if self.encryption { scenario.encrypts = true }
         if let bug = self.inject { scenario.inject(bug) }
         return self.kept ? scenario.withoutInjectedBug : scenario
     }

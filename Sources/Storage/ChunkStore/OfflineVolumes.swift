@@ -1,7 +1,7 @@
-package import NIOCore
+import NIOCore
 package import Runtime
 package import StoreModel
-import Wire
+package import Wire
 
 /// Reads the chunks in the volumes of a node that is not running; writes nothing.
 ///
@@ -46,18 +46,18 @@ package struct OfflineVolumes: Sendable {
 
     package func contains(_ name: ChunkName) -> Bool { self.places[name] != nil }
 
-    /// The verified content of a chunk; nil if it is missing or damaged.
-    package func content(of name: ChunkName) async -> ByteBuffer? {
+    /// A chunk as it is stored, verified; nil if it is missing or damaged.
+    package func chunk(_ name: ChunkName) async -> StoredChunk? {
         guard let place = self.places[name], let nonce = self.nonces[place.volume],
             let file = try? await self.disk.open(VolumeHeader.fileName(place.volume))
         else { return nil }
-        let content = try? await Self.content(at: place.offset, of: file, nonce: nonce)
+        let chunk = try? await Self.chunk(at: place.offset, of: file, nonce: nonce)
         await file.close()
-        return content
+        return chunk
     }
 
-    private static func content(at offset: UInt64, of file: any DiskFile, nonce: UInt64)
-        async throws -> ByteBuffer?
+    private static func chunk(at offset: UInt64, of file: any DiskFile, nonce: UInt64)
+        async throws -> StoredChunk?
     {
         guard
             let header = try await RecordHeader(
@@ -69,7 +69,9 @@ package struct OfflineVolumes: Sendable {
         else { return nil }
         let start = offset + UInt64(header.shape.headerBytes)
         let blocks = try await file.read(header.chunk.storedBytes, at: start, .passing)
-        return try StoredChunk(header: header.chunk, blocks: blocks).content()
+        let chunk = try StoredChunk(header: header.chunk, blocks: blocks)
+        try chunk.verify()
+        return chunk
     }
 
     private mutating func scan(_ file: any DiskFile, volume: UInt32) async {

@@ -25,7 +25,7 @@ struct RecordShape: Hashable, Sendable {
 
     /// Bytes before the blocks.
     var headerBytes: Int {
-        RecordHeader.fixedBytes + 5 + self.chunk.table.count * BlockEntry.byteCount
+        RecordHeader.fixedBytes + self.chunk.byteCount
             + (self.isPacked ? 2 + self.attachmentBytes : 0)
     }
 

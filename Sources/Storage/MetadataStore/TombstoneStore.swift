@@ -107,7 +107,9 @@ extension RegisterKey {
     var canSettle: Bool {
         switch self {
         case .object, .upload: true
-        case .part, .manifest, .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts: false
+        case .part, .manifest, .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts,
+            .clusterKeys:
+            false
         }
     }
 }

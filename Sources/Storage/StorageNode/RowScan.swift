@@ -192,7 +192,8 @@ struct RowScan: Sendable {
         switch key {
         case .bucket, .part: return .live(body)
         case .upload: return Self.listedUpload(body)
-        case .manifest, .layout, .accessKeys, .quotas, .jobs, .signOuts: return .live([])
+        case .manifest, .layout, .accessKeys, .quotas, .jobs, .signOuts, .clusterKeys:
+            return .live([])
         case .object:
             if case .objects = self.request.subject { return Self.listed(body) }
             guard let record = try? ObjectRecord(decoding: body) else { return .corrupt }

@@ -53,12 +53,12 @@ struct ConfigurationTests {
         #expect(wrong.count == 1 && wrong.first?.contains("or none") == true)
     }
 
-    @Test("Operators declare that the disks are encrypted")
+    @Test("A node with the obsolete s3.encrypted_disks starts, with a warning")
     func encryptedDisks() throws {
         let file = try self.directory.file("t.yaml", "s3: { encrypted_disks: true }\n")
-        for (file, isSet) in [(nil, false), (file, true)] as [(String?, Bool)] {
+        for (file, warnings) in [(nil, 0), (file, 1)] as [(String?, Int)] {
             let configuration = try NodeConfiguration.load(environment: [:], file: file)
-            #expect(configuration.s3.hasEncryptedDisks == isSet)
+            #expect(configuration.startupLog.count == warnings)
         }
         let wrong = self.errors(flags: ["--s3-encrypted-disks", "maybe"])
         #expect(wrong.count == 1 && wrong.first?.contains("false, true") == true)

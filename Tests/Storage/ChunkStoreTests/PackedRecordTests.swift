@@ -159,7 +159,7 @@ struct PackedRecordTests {
             let offline = await OfflineVolumes(machine.disk)
             #expect(offline.count == kept.count)
             for name in kept {
-                #expect(try await offline.content(of: name) == Self.chunk(name).content())
+                #expect(try await offline.chunk(name)?.content() == Self.chunk(name).content())
             }
         }
     }

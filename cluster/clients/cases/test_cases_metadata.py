@@ -208,12 +208,12 @@ def test_049_checksum_is_carried_or_made(world):
 
 
 def test_050_encryption_is_refused_not_ignored(world):
-    """Encryption headers are refused, and nothing is written"""
+    """Encryption is refused without TLS or cluster keys, and nothing is written"""
     digest = base64.b64encode(hashlib.md5(b"k" * 32).digest()).decode()
     for prefix in ("x_amz_server_side_encryption", "x_amz_copy_source_server_side_encryption"):
         world.copy(**{
             f"{prefix}_customer_algorithm": "AES256", f"{prefix}_customer_key": CUSTOMER_KEY,
             f"{prefix}_customer_key_md5": digest,
-        }).fails(501, "NotImplemented")
+        }).fails(400, "InvalidArgument")
     world.copy(x_amz_server_side_encryption="AES256").fails(501, "NotImplemented")
     world.is_untouched()

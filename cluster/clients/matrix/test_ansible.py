@@ -6,7 +6,7 @@ import sys
 from importlib.metadata import version
 
 import pytest
-from lib.cluster import content, started
+from lib.cluster import content, new_key, started
 from store import LARGE, Program
 
 pytest.importorskip("ansible")
@@ -15,7 +15,7 @@ pytest.importorskip("ansible")
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
     """Nodes that accept AES256, which `s3_object` requests by default."""
-    environment = {"TRIOLET_S3_ENCRYPTED_DISKS": "true"}
+    environment = {"TRIOLET_ENCRYPTION_KEY_FILE": new_key(tmp_path_factory.mktemp("keys") / "keys")}
     yield from started(tmp_path_factory.mktemp("encrypted"), environment=environment)
 
 

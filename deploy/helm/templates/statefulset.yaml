@@ -100,6 +100,9 @@ spec:
             {{- if $users }}
             - { name: TRIOLET_USERS_FILE, value: /users/users.yaml }
             {{- end }}
+            {{- if .Values.encryption.existingSecret }}
+            - { name: TRIOLET_ENCRYPTION_KEY_FILE, value: /encryption/keys }
+            {{- end }}
             {{- if .Values.tls.existingSecret }}
             - { name: TRIOLET_TLS_CERT, value: /tls/tls.crt }
             - { name: TRIOLET_TLS_KEY, value: /tls/tls.key }
@@ -135,6 +138,9 @@ spec:
             {{- if $users }}
             - { name: users, mountPath: /users, readOnly: true }
             {{- end }}
+            {{- if .Values.encryption.existingSecret }}
+            - { name: encryption, mountPath: /encryption, readOnly: true }
+            {{- end }}
             {{- if .Values.tls.existingSecret }}
             - { name: tls, mountPath: /tls, readOnly: true }
             {{- end }}
@@ -143,6 +149,9 @@ spec:
         - { name: secrets, secret: { secretName: {{ include "triolet.secret" . }}, defaultMode: 0440 } }
         {{- with $users }}
         - { name: users, secret: { secretName: {{ . }}, defaultMode: 0440 } }
+        {{- end }}
+        {{- with .Values.encryption.existingSecret }}
+        - { name: encryption, secret: { secretName: {{ . }}, defaultMode: 0440 } }
         {{- end }}
         {{- with .Values.tls.existingSecret }}
         - { name: tls, secret: { secretName: {{ . }}, defaultMode: 0440 } }

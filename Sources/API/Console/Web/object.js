@@ -60,6 +60,7 @@ function details(head, size) {
         ["Modified", time(header("last-modified"))], ["Type", header("content-type")], ["ETag", h("code", null, header("etag"))],
         ["Storage class", header("x-amz-storage-class") ?? "STANDARD"], ["Encoding", header("content-encoding")],
         ["Disposition", header("content-disposition")], ["Expiry", header("x-amz-expiration")],
+        ["Encryption", header("x-amz-server-side-encryption-aws-kms-key-id") ?? header("x-amz-server-side-encryption")],
         ...metadata.map(([, key, value]) => [name(key), name(value)]),
     ]));
 }

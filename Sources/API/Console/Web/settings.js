@@ -1,6 +1,6 @@
-// The settings of a bucket: versioning, object lock, quota, lifecycle rules, CORS rules and policy.
+// The settings of a bucket: versioning, object lock, encryption, quota, lifecycle rules, CORS rules and policy.
 
-import { call, children, findBucket, s3, session, text, xml } from "./api.js";
+import { call, children, findBucket, s3, s3Document, session, text, xml } from "./api.js";
 import { setVersioning, usedBytes } from "./buckets.js";
 import {
     badge, button, card, checkbox, dialog, facts, failure, field, form, h, heading, href, muted, name, notice, path, show, table,
@@ -42,6 +42,24 @@ async function versioning(page, bucket) {
     return card(["Versioning", !bucket.documents?.includes("objectLock") && button(isOn ? "Suspend" : "Enable", toggle)],
         h("p", null, isOn ? "Enabled: replaced and deleted objects can be restored."
             : `${status ? "Suspended" : "Off"}: a replaced or deleted object is gone.`));
+}
+
+async function encryption(page, bucket) {
+    const root = await s3Document("GET", bucket.name, "", { encryption: "" }).catch((error) => {
+        if (error.code !== "ServerSideEncryptionConfigurationNotFoundError") throw error;
+    });
+    async function toggle() {
+        const rule = [["ApplyServerSideEncryptionByDefault", [["SSEAlgorithm", "AES256"]]]];
+        const body = root ? undefined : xml([["ServerSideEncryptionConfiguration", [["Rule", rule]]]]);
+        const submit = () => s3(root ? "DELETE" : "PUT", bucket.name, "", { encryption: "" }, { body });
+        const effect = root ? "Objects that are encrypted stay so." : "Objects that exist stay plain. Without the cluster's key file encrypted objects are lost.";
+        if (await dialog("Encryption", h("p", null, effect), { action: root ? "Turn off" : "Turn on", submit, isDangerous: !!root })) page.reload();
+    }
+    // With the setting encryption.all a bucket has a default that is not its own.
+    const isOfCluster = root && bucket.documents?.includes("encryption") === false;
+    const key = root?.querySelector("KMSMasterKeyID")?.textContent ?? "default";
+    return card(["Encryption", !isOfCluster && button(root ? "Turn off" : "Turn on", toggle)],
+        h("p", null, root ? `New objects are encrypted with the key ${key}.` : "Off: new objects are plain, unless a client asks for encryption."));
 }
 
 function size(page, { name, usage, quota }) {
@@ -190,7 +208,7 @@ export async function settings(page) {
     const section = (title, content) => content.catch((error) => card(title, failure(error)));
     const [versions, ...documents] = await Promise.all([
         section("Versioning", versioning(page, bucket)), section("Object lock", bucketLock(page, bucket)),
-        section("Lifecycle", rules(page, bucket, LIFECYCLE)),
+        section("Encryption", encryption(page, bucket)), section("Lifecycle", rules(page, bucket, LIFECYCLE)),
         section("CORS", rules(page, bucket, CORS)), section("Policy", policy(page, bucket)),
     ]);
     show(page.element,

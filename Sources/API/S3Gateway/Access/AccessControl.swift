@@ -53,12 +53,17 @@ final class AccessControl: StoreClient {
             }
             return request.with(.none, access: access)
         }
+        var context = try request.policyContext(version: version, of: operation)
+        if operation.effect != .none, request.target["uploadId"] != nil, access.dependsOnEncryption
+        {
+            try await self.setEncryptionOfUpload(in: &context, request)
+        }
         let authorization = try access.authorization(
             action,
             also: operation.furtherActions(request, hasVersion: version != nil),
             authority: authority,
             key: request.resource.key,
-            context: try request.policyContext(version: version, of: operation)
+            context: context
         )
         let authorized = request.with(authorization, access: access)
         try await self.checkCondition(of: operation, authorized)

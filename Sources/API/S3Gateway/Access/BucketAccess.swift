@@ -49,6 +49,8 @@ final class BucketAccess: Sendable {
 
     var hasPolicy: Bool { self.policy != nil }
 
+    var dependsOnEncryption: Bool { self.policy?.dependsOnEncryption ?? false }
+
     /// The steps of ``PolicyBudget`` that the decisions have taken so far.
     var stepsSpent: Int { PolicyBudget.requestSteps - self.stepsLeft.load(ordering: .relaxed) }
 

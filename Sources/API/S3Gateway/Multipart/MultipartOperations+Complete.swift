@@ -31,7 +31,7 @@ extension MultipartOperations {
             switch outcome {
             case .refused(let refusal):
                 throw S3Error(refusal, upload: upload.id, size: expected.size)
-            case .completed(let summary): return Self.content(summary, request: request)
+            case .completed(let summary): return self.content(summary, request: request)
             }
         }
     }
@@ -71,13 +71,14 @@ extension MultipartOperations {
         )
     }
 
-    private static func content(
+    private func content(
         _ summary: ObjectSummary,
         request: GatewayRequest
     ) -> KeepAliveResponse.Content {
         var headers = ResponseHeaders()
         headers.addNewVersion(summary.name)
         headers.addExpiry(summary.expiry)
+        headers.addEncryption(summary.encryption, in: self.store, for: request)
         return KeepAliveResponse.Content(
             headers: headers,
             write: { writer in

@@ -45,15 +45,22 @@ extension MultipartOperations {
         of whole: FoundPart.Whole,
         request: GatewayRequest
     ) async throws(S3Error) -> GatewayResponse {
+        let encryption =
+            switch whole {
+            case .upload(let upload): upload.encryption
+            case .object(let object): object.encryption
+            }
+        let key = try request.customerKey(toRead: encryption, self.settings)
         let response = try PartResponse(part, of: whole, request.headers, at: request.now)
         var headers = response.headers
+        headers.addEncryption(encryption, in: self.store, for: request)
         guard let range = response.range else { return .empty(.notModified, headers: headers) }
         let bytes = range.upperBound - range.lowerBound
         guard bytes > 0 else {
             headers.contentLength = 0
             return .empty(response.status, headers: headers)
         }
-        let reader = part.read(range)
+        let reader = part.read(range, key: key)
         // Reads the first bytes before the status is sent: a failure still has its own status.
         let first = try await self.withS3Errors(request.uploadSubject) { () throws(ClusterError) in
             try await reader.next()

@@ -22,7 +22,7 @@ extension MultipartOperations {
             directives.source,
             request: request
         )
-        let copy = Self.partCopy(
+        let copy = try self.partCopy(
             directives,
             request: request,
             number: number,
@@ -44,17 +44,21 @@ extension MultipartOperations {
                 $0.bytesMoved = copied.bytesMoved
                 $0.bytesReferenced = copied.mode == .reference ? copied.part.size : 0
             }
-            return Self.content(copied, of: upload)
+            return self.content(copied, of: upload, request: request)
         }
     }
 
-    private static func partCopy(
+    private func partCopy(
         _ directives: PartCopyDirectives,
         request: GatewayRequest,
         number: PartNumber,
         upload: UploadSummary,
         authorization: Authorization
-    ) -> CopyPartRequest {
+    ) throws(S3Error) -> CopyPartRequest {
+        let sourceKey = try request.customerKey(
+            self.settings,
+            prefix: EncryptionHeaders.customerOfSource
+        )
         let source = ObjectName(directives.source.bucket, directives.source.key)
         let now = request.now
         var copy = CopyPartRequest(
@@ -66,6 +70,7 @@ extension MultipartOperations {
             sourceCheck: { summary throws(ClusterError) in
                 do throws(S3Error) {
                     try authorization.check(.read, on: summary)
+                    try sourceKey.check(opens: summary.encryption)
                     try directives.check(summary, now: now)
                 } catch {
                     throw ClusterError(.sourcePreconditionFailed, cause: error)
@@ -73,21 +78,25 @@ extension MultipartOperations {
             }
         )
         copy.sourceVersion = directives.source.versionName
+        copy.key = try request.customerKey(toWrite: upload, self.settings)
+        copy.sourceKey = sourceKey
         copy.checksums = CopyChecksums(
             requiring: directives.computesChecksum ? upload.checksum?.algorithm : nil
         )
         return copy
     }
 
-    private static func content(
+    private func content(
         _ copied: CopyPartResult,
-        of upload: UploadSummary
+        of upload: UploadSummary,
+        request: GatewayRequest
     ) -> KeepAliveResponse.Content {
         var headers: ResponseHeaders = [
             "x-triolet-copy-mode": copied.mode.rawValue,
             "x-triolet-copy-bytes-moved": String(copied.bytesMoved),
         ]
         headers.addSourceVersion(copied.source.name)
+        headers.addEncryption(upload.encryption, in: self.store, for: request)
         return KeepAliveResponse.Content(
             headers: headers,
             write: { writer in

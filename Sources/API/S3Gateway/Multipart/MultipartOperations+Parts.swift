@@ -20,10 +20,12 @@ extension MultipartOperations {
             checksums: checks.checksum.map { [$0] } ?? []
         )
         put.announcedBytes = body.announcedBytes
+        put.key = try request.customerKey(toWrite: upload, self.settings)
         let part = try await self.withS3Errors(request.uploadSubject) { () throws(ClusterError) in
             try await self.store.putPart(put, body: body)
         }
         var headers: ResponseHeaders = ["ETag": "\"\(part.etag)\""]
+        headers.addEncryption(upload.encryption, in: self.store, for: request)
         let shown = checks.promised ?? upload.checksum?.algorithm
         headers.addChecksums(part.checksums.filter { $0.algorithm == shown }, withType: false)
         return .empty(.ok, headers: headers)

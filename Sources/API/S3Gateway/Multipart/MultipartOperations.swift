@@ -34,10 +34,12 @@ final class MultipartOperations: StoreClient {
             checksum: try ChecksumKind(request.headers)
         )
         create.token = request.invocationID
+        create.encryption = try request.newEncryption(self.settings)
         let upload = try await self.withS3Errors(request.subject) { () throws(ClusterError) in
             try await self.store.createUpload(create)
         }
         var responseHeaders: ResponseHeaders = [:]
+        responseHeaders.addEncryption(upload.encryption, in: self.store, for: request)
         if let checksum = upload.checksum {
             responseHeaders.add(name: "x-amz-checksum-algorithm", value: checksum.algorithm.name)
             responseHeaders.add(name: ChecksumType.header, value: checksum.type.rawValue)

@@ -40,7 +40,9 @@ struct CopyDirectives {
         self.changesSomething =
             isReplacing || self.websiteRedirect != nil
             || headers.first("x-amz-storage-class") != nil
-            || headers.first(DiskEncryption.header) != nil
+            || headers.first(EncryptionHeaders.algorithm) != nil
+            || headers.first(EncryptionHeaders.customer + "key") != nil
+            || headers.first(EncryptionHeaders.customerOfSource + "key") != nil
             || self.source.version != nil
     }
 

@@ -35,7 +35,7 @@ final class CopyOperations: StoreClient {
             request,
             self.accessControl
         )
-        var copy = self.copyRequest(directives, request: request, authorization: authorization)
+        var copy = try self.copyRequest(directives, request: request, authorization: authorization)
         copy.access = try await self.accessControl.newObjectAccess(request)
         copy.lock = try request.newLock()
         let keepAlive = KeepAliveResponse(self.store, self.settings, request, identity)
@@ -48,10 +48,9 @@ final class CopyOperations: StoreClient {
                 }
             }
             Self.record(copied, record: request.record)
-            return KeepAliveResponse.Content(
-                headers: Self.headers(copied),
-                write: Self.write(copied)
-            )
+            var headers = Self.headers(copied)
+            headers.addEncryption(copied.summary.encryption, in: self.store, for: request)
+            return KeepAliveResponse.Content(headers: headers, write: Self.write(copied))
         }
     }
 
@@ -59,7 +58,11 @@ final class CopyOperations: StoreClient {
         _ directives: CopyDirectives,
         request: GatewayRequest,
         authorization: SourceAuthorization
-    ) -> CopyRequest {
+    ) throws(S3Error) -> CopyRequest {
+        let sourceKey = try request.customerKey(
+            self.settings,
+            prefix: EncryptionHeaders.customerOfSource
+        )
         let source = ObjectName(directives.source.bucket, directives.source.key)
         let target = request.object
         let isSelfCopy = source == target
@@ -76,6 +79,7 @@ final class CopyOperations: StoreClient {
             sourceCheck: { summary throws(ClusterError) in
                 do throws(S3Error) {
                     try authorization.check(summary)
+                    try sourceKey.check(opens: summary.encryption)
                     try directives.sourceConditions.checkCopy(of: summary, now: now)
                     if isSelfCopy, !directives.changesSomething { throw CopyDirectives.selfCopy }
                     guard summary.size <= sizeMax else {
@@ -92,6 +96,7 @@ final class CopyOperations: StoreClient {
         )
         copy.websiteRedirect = directives.websiteRedirect
         copy.tags = directives.tags
+        (copy.encryption, copy.sourceKey) = (try request.newEncryption(self.settings), sourceKey)
         copy.token = request.invocationID
         copy.sourceVersion = directives.source.versionName
         if let algorithm = directives.algorithm {

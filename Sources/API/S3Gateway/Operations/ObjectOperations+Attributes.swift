@@ -12,6 +12,7 @@ extension ObjectOperations {
         let page = try PartsPage(request.headers)
         let object = try await self.openedObject(request, permission: .read)
         let summary = object.summary
+        _ = try request.customerKey(toRead: summary.encryption, self.settings)
         var parts: PartList?
         // S3 lists the parts only of objects with composite checksums.
         if wanted.contains(.parts),

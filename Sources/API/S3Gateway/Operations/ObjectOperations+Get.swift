@@ -44,13 +44,15 @@ extension ObjectOperations {
     {
         // Authorized before conditions are evaluated, which reveal properties of the object.
         let object = try await self.openedObject(request, permission: .read)
+        let summary = object.summary
+        let key = try request.customerKey(toRead: summary.encryption, self.settings)
         let parts: PartList?
         do throws(ClusterError) { parts = try await object.parts(for: request) } catch {
             if error.code == .versionGone { return nil }
             throw S3Error(error, about: request.subject)
         }
         var response = try ObjectResponse(
-            object.summary,
+            summary,
             request.target,
             request.headers,
             at: request.now,
@@ -59,14 +61,15 @@ extension ObjectOperations {
         if case .notModified = response.status {
             return .empty(.notModified, headers: response.headers)
         }
-        LockHeaders.write(request.visiblePart(of: object.summary.lock)) {
+        response.headers.addEncryption(summary.encryption, in: self.store, for: request)
+        LockHeaders.write(request.visiblePart(of: summary.lock)) {
             response.headers.add(name: $0, value: $1)
         }
         if request.method.isHead || response.range.isEmpty {
             response.headers.contentLength = response.bytes
             return .empty(response.status, headers: response.headers)
         }
-        let reader = object.read(response.range)
+        let reader = object.read(response.range, key: key)
         // Read the first bytes before sending the status, so that a failure gets an error status.
         let first: ByteBuffer?
         do throws(ClusterError) { first = try await reader.next() } catch {

@@ -13,6 +13,7 @@ extension ObjectOperations {
         )
         let summary = try await self.put(body, condition, request)
         var headers = ResponseHeaders(ofNew: summary)
+        headers.addEncryption(summary.encryption, in: self.store, for: request)
         if summary.storageClass != .standard {
             headers.add(name: "x-amz-storage-class", value: summary.storageClass.rawValue)
         }
@@ -33,6 +34,7 @@ extension ObjectOperations {
             checksums: body.checks.checksum.map { [$0] } ?? []
         )
         put.token = request.invocationID
+        put.encryption = try request.newEncryption(self.settings)
         var subject = request.subject
         subject.condition = condition.header
         return try await self.withS3Errors(subject) { () throws(ClusterError) in

@@ -48,7 +48,7 @@ extension S3Service {
             reader,
             request: try await self.accessControl.authorize(posted, operation: .putObject)
         )
-        return Self.response(form.success, request: posted, summary: summary)
+        return self.response(form.success, request: posted, summary: summary)
     }
 
     private static func reader(of request: GatewayRequest) throws(S3Error) -> FormReader {
@@ -83,24 +83,21 @@ extension S3Service {
         request: GatewayRequest
     ) async throws(S3Error) -> ObjectSummary {
         let headers = request.headers
-        try RefusedHeaders.check(
-            headers,
-            of: .putObject,
-            hasEncryptedDisks: self.settings.hasEncryptedDisks
-        )
+        try RefusedHeaders.check(headers, of: .putObject)
         let condition = try TargetCondition(headers)
         let checks = try BodyChecks.ofObject(headers)
         let body = CheckedBody(file: reader, checks, record: request.record)
         return try await self.objects.put(body, condition, request)
     }
 
-    private static func response(
+    private func response(
         _ success: PostForm.Success,
         request: GatewayRequest,
         summary: ObjectSummary
     ) -> GatewayResponse {
         let key = PercentEncoding.encode(request.object.key.bytes)
         var headers = ResponseHeaders(ofNew: summary)
+        headers.addEncryption(summary.encryption, in: self.objects.store, for: request)
         if case .redirect(let url) = success {
             let query = "bucket=\(request.bucket)&key=\(key)&etag=%22\(summary.etag)%22"
             headers.add(name: "Location", value: Self.url(url, adding: query))

@@ -139,6 +139,15 @@ struct BucketPolicy: Hashable, Sendable {
     /// Whether a decision may depend on tags that the object has or that the request gives it.
     var dependsOnTags: Bool { self.statements.contains(where: \.dependsOnTags) }
 
+    /// Whether a condition is on the encryption of a new object.
+    var dependsOnEncryption: Bool {
+        self.statements.contains { statement in
+            statement.conditions.contains {
+                $0.key.name.hasPrefix("s3:" + EncryptionHeaders.algorithm)
+            }
+        }
+    }
+
     /// Whether the request is denied regardless of tags.
     func deniesRegardlessOfTags(_ request: DecisionRequest, budget: inout PolicyBudget) -> Bool {
         Self.denies(request, by: self.statements.filter { !$0.dependsOnTags }, budget: &budget)

@@ -44,7 +44,7 @@ extension HeaderField {
     fileprivate var isEmptyDefault: Bool {
         guard self.value.isEmpty else { return false }
         return switch self.name {
-        case "x-amz-acl", "x-amz-tagging", DiskEncryption.header: true
+        case "x-amz-acl", "x-amz-tagging", EncryptionHeaders.algorithm: true
         default: self.name.hasPrefix("x-amz-grant-")
         }
     }

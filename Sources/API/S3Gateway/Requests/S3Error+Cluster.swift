@@ -90,6 +90,19 @@ extension S3Error {
                 "No majority of the nodes agrees on the time, which retention needs; nothing was "
                     + "changed. Please try again."
             )
+        case .noClusterKeys:
+            (
+                .notImplemented,
+                "Encryption by the server needs keys: set encryption.key_file on all nodes."
+            )
+        case .unknownKey: (.invalidArgument, "The key id names no encryption key of this cluster.")
+        case .keyUnavailable:
+            (
+                .serviceUnavailable,
+                "An encryption key is not on all nodes yet; see triolet status. Please try again."
+            )
+        case .wrongCustomerKey:
+            (.accessDenied, "The provided encryption key is not the one that the object has.")
         case .olderRelease:
             (.serviceUnavailable, "This works once all nodes have run release 0.3.0 or later.")
         case .tokenReused: (.idempotencyParameterMismatch, nil)

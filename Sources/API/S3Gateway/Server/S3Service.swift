@@ -52,7 +52,11 @@ package final class S3Service: HTTPResponder {
         )
         let accessControl = AccessControl(store: store, credentials: credentials)
         self.accessControl = accessControl
-        self.objects = ObjectOperations(store: store, accessControl: accessControl)
+        self.objects = ObjectOperations(
+            store: store,
+            settings: settings,
+            accessControl: accessControl
+        )
         self.buckets = BucketOperations(
             store: store,
             settings: settings,
@@ -272,14 +276,7 @@ package final class S3Service: HTTPResponder {
             $0.isShort = operation.traits.contains(.short)
         }
         let request = try await self.accessControl.authorize(request, operation: operation)
-        try RefusedHeaders.check(
-            request.headers,
-            of: operation,
-            hasEncryptedDisks: self.settings.hasEncryptedDisks
-        )
-        if self.settings.hasEncryptedDisks {
-            try DiskEncryption.check(request.headers, of: operation)
-        }
+        try RefusedHeaders.check(request.headers, of: operation)
         let result: GatewayResponse
         do throws(S3Error) { result = try await operation.handler(self, request, identity) } catch {
             guard error.code == .noSuchKey, operation.traits.contains(.refusesMarker) else {
@@ -297,9 +294,7 @@ package final class S3Service: HTTPResponder {
             }
         case .whole(var response):
             self.complete(&response, identity: identity)
-            if self.settings.hasEncryptedDisks {
-                DiskEncryption.report(in: &response, to: operation)
-            }
+
             response.headers.add(contentsOf: await self.buckets.corsHeaders(request))
             await self.send(response, on: request.exchange, record: request.record)
         }

@@ -14,8 +14,10 @@ package struct S3Settings: Sendable {
     package var domains = ["localhost", "s3.localhost"]
     /// Largest source of a CopyObject, in bytes.
     package var copyBytesMax = Limit.objectBytes
-    /// Whether the disks of all nodes are encrypted: then SSE-S3 is accepted and reported.
-    package var hasEncryptedDisks = false
+    /// Whether the cluster encrypts objects that neither request nor bucket asks it for.
+    package var encryptsAll = false
+    /// Whether keys of SSE-C are accepted on connections without TLS.
+    package var acceptsCustomerKeysWithoutTLS = false
     /// Whether a retry gets the answer of its first try; otherwise every request is executed.
     package var recognizesRetries = true
     /// Whether AWS Signature Version 2 is accepted beside version 4.

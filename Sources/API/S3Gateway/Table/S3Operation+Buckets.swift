@@ -10,9 +10,8 @@ extension S3Operation {
         [
             .listObjectsV2, .listObjects, .listObjectVersions, .listBuckets, .createBucket,
             .headBucket, .deleteBucket, .getBucketLocation, .getBucketVersioning,
-            .putBucketVersioning, .getBucketAcl, .putBucketAcl, .putBucketEncryption,
-            .deleteBucketEncryption,
-        ] + S3Operation.ofFixedSettings
+            .putBucketVersioning, .getBucketAcl, .putBucketAcl,
+        ] + S3Operation.ofFixedSettings + S3Operation.ofEncryption
 
     static let listObjectsV2 = S3Operation(
         "ListObjectsV2", route: .bucket(.GET, as: .listV2),
@@ -107,20 +106,6 @@ extension S3Operation {
         try await gateway.accessControl.setAccessList(request)
     }
 
-    static let putBucketEncryption = S3Operation(
-        "PutBucketEncryption", route: .bucket(.PUT, "encryption"),
-        action: "s3:PutEncryptionConfiguration", authority: .bucketOwner, effect: .none
-    ) { gateway, request, _ throws(S3Error) in
-        try await gateway.buckets.setBucketEncryption(request)
-    }
-
-    static let deleteBucketEncryption = S3Operation(
-        "DeleteBucketEncryption", route: .bucket(.DELETE, "encryption"),
-        action: "s3:PutEncryptionConfiguration", authority: .bucketOwner, effect: .none
-    ) { gateway, request, _ throws(S3Error) in
-        try await gateway.buckets.deleteBucketEncryption(request)
-    }
-
     /// The CORS preflight request of a browser.
     static let preflight = S3Operation(
         "Preflight", route: .bucket(.OPTIONS), action: "s3:Preflight", authority: .allUsers,
@@ -150,14 +135,6 @@ extension S3Operation {
         .reading("policyStatus", as: "BucketPolicyStatus") { gateway, bucket in
             gateway.buckets.policyStatus(bucket)
         },
-        .reading(
-            "encryption",
-            as: "EncryptionConfiguration",
-            missing: .encryptionConfigurationNotFound
-        ) { gateway, _ in
-            gateway.settings.hasEncryptedDisks ? .xml(DiskEncryption.document) : nil
-        },
-
         .reading(
             "replication",
             as: "ReplicationConfiguration",

@@ -14,14 +14,14 @@ extension S3Operation {
     static let getObject = S3Operation(
         "GetObject", route: .object(.GET), parameters: S3Operation.overrides.union(["partNumber"]),
         action: "s3:GetObject", versionAction: "s3:GetObjectVersion", authority: .object(.read),
-        effect: .none, traits: [.short, .reportsEncryption, .refusesEncryption]
+        effect: .none, traits: [.short]
     ) { gateway, request, _ throws(S3Error) in
         try await gateway.objects.getObject(request)
     }
 
     static let putObject = S3Operation(
         "PutObject", route: .object(.PUT), action: "s3:PutObject", authority: .bucket(.write),
-        effect: .createsObject, traits: [.short, .reportsEncryption, .setsAccessAndTags]
+        effect: .createsObject, traits: [.short, .setsAccessAndTags]
     ) { gateway, request, _ throws(S3Error) in
         try await gateway.objects.putObject(request)
     }
@@ -30,7 +30,7 @@ extension S3Operation {
         "HeadObject", route: .object(.HEAD),
         parameters: S3Operation.overrides.union(["partNumber"]), action: "s3:GetObject",
         versionAction: "s3:GetObjectVersion", authority: .object(.read), effect: .none,
-        traits: [.short, .reportsEncryption, .refusesEncryption]
+        traits: [.short]
     ) { gateway, request, _ throws(S3Error) in
         try await gateway.objects.getObject(request)
     }
@@ -38,7 +38,7 @@ extension S3Operation {
     static let copyObject = S3Operation(
         "CopyObject", route: .object(.PUT, as: .copy), action: "s3:PutObject",
         authority: .bucket(.write), effect: .createsObject,
-        traits: [.reportsEncryption, .setsAccessAndTags]
+        traits: [.setsAccessAndTags]
     ) { gateway, request, identity throws(S3Error) in
         try await gateway.copies.copyObject(request, identity: identity)
     }
@@ -64,7 +64,7 @@ extension S3Operation {
     /// The sender is in the fields of the form, so the handler authorizes it as a ``putObject``.
     static let postObject = S3Operation(
         "PostObject", route: .bucket(.POST), action: "s3:PutObject", authority: .allUsers,
-        effect: .none, traits: [.reportsEncryption]
+        effect: .none
     ) { gateway, request, _ throws(S3Error) in
         try await gateway.postObject(request)
     }

@@ -13,7 +13,7 @@ extension S3Operation {
     static let createMultipartUpload = S3Operation(
         "CreateMultipartUpload", route: .object(.POST, "uploads"), action: "s3:PutObject",
         authority: .bucket(.write), effect: .preparesObject,
-        traits: [.reportsEncryption, .setsAccessAndTags]
+        traits: [.setsAccessAndTags]
     ) { gateway, request, _ throws(S3Error) in
         try await gateway.multipart.createUpload(request)
     }
@@ -21,15 +21,14 @@ extension S3Operation {
     static let uploadPart = S3Operation(
         "UploadPart", route: .object(.PUT, "uploadId"), parameters: ["partNumber"],
         action: "s3:PutObject", authority: .bucket(.write), effect: .preparesObject,
-        traits: [.short, .reportsEncryption, .refusesEncryption]
+        traits: [.short]
     ) { gateway, request, _ throws(S3Error) in
         try await gateway.multipart.uploadPart(request)
     }
 
     static let uploadPartCopy = S3Operation(
         "UploadPartCopy", route: .object(.PUT, "uploadId", as: .copy), parameters: ["partNumber"],
-        action: "s3:PutObject", authority: .bucket(.write), effect: .preparesObject,
-        traits: [.reportsEncryption]
+        action: "s3:PutObject", authority: .bucket(.write), effect: .preparesObject
     ) { gateway, request, identity throws(S3Error) in
         try await gateway.multipart.uploadPartCopy(request, identity: identity)
     }
@@ -37,14 +36,14 @@ extension S3Operation {
     static let getPart = S3Operation(
         "GetPart", route: .object(.GET, "part"), parameters: ["uploadId", "partNumber"],
         action: "s3:GetObject", authority: .object(.read), effect: .none,
-        traits: [.reportsEncryption, .authorizedByHandler]
+        traits: [.authorizedByHandler]
     ) { gateway, request, _ throws(S3Error) in
         try await gateway.multipart.getPart(request)
     }
 
     static let completeMultipartUpload = S3Operation(
         "CompleteMultipartUpload", route: .object(.POST, "uploadId"), action: "s3:PutObject",
-        authority: .bucket(.write), effect: .createsObject, traits: [.reportsEncryption]
+        authority: .bucket(.write), effect: .createsObject
     ) { gateway, request, identity throws(S3Error) in
         try await gateway.multipart.completeUpload(request, identity: identity)
     }

@@ -81,10 +81,6 @@ final class S3Operation: Hashable, Sendable {
         /// The response is prompt unless the node is overloaded: the operation reads or writes one
         /// object or part.
         static let short = Traits(rawValue: 1 << 0)
-        /// The response says how the object is encrypted.
-        static let reportsEncryption = Traits(rawValue: 1 << 1)
-        /// A request must not ask for encryption, because the object or the upload exists already.
-        static let refusesEncryption = Traits(rawValue: 1 << 2)
         /// Headers give the new object its ACL, its tags and its lock.
         static let setsAccessAndTags = Traits(rawValue: 1 << 3)
         /// The handler authorizes the request, because that needs its body or its upload.

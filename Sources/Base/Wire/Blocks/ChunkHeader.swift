@@ -2,13 +2,13 @@ package import StoreModel
 
 /// Header of a stored chunk: its length and its block table.
 ///
-///     content bytes u32 | blocks u8 | each: codec u8, stored bytes u32, CRC32C u32
+///     content bytes u32 | blocks u8 | each: codec u8, stored bytes u32, CRC32C u32, tag?
 ///
 /// Messages and volume records use this one encoding. The content of all blocks but the last is
 /// ``Limit/blockBytes`` long. Layout: docs/protocol/blocks.md, "Chunk header".
 package struct ChunkHeader: Hashable, Sendable, BinaryRecord {
     /// Longest binary form, in bytes.
-    package static let byteCountMax = 5 + Limit.chunkBlocks * BlockEntry.byteCount
+    package static let byteCountMax = 5 + Limit.chunkBlocks * BlockEntry.byteCountMax
 
     /// Bytes of content of the chunk: 1 to ``Limit/chunkBytes``.
     package let contentBytes: Int
@@ -37,6 +37,9 @@ package struct ChunkHeader: Hashable, Sendable, BinaryRecord {
         writer.write(UInt8(self.table.count))
         for entry in self.table { entry.encode(into: &writer) }
     }
+
+    /// Bytes of the binary form.
+    package var byteCount: Int { self.table.reduce(5) { $0 + $1.byteCount } }
 
     /// Bytes of all blocks as stored: 1 to ``contentBytes``.
     package var storedBytes: Int { self.table.reduce(0) { $0 + $1.storedBytes } }

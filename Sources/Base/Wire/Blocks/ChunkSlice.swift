@@ -1,5 +1,5 @@
 package import NIOCore
-import StoreModel
+package import StoreModel
 
 /// Adjacent blocks of a chunk as stored: the unit of reads.
 package struct ChunkSlice: Hashable, Sendable {
@@ -53,6 +53,9 @@ package struct ChunkSlice: Hashable, Sendable {
     /// - Throws: ``BlockError/damaged(block:)`` or ``BlockError/undecodable(block:)`` for the
     ///   first block that is damaged; no content is returned then.
     package func content() throws(BlockError) -> ByteBuffer {
+        if let index = self.header.table.firstIndex(where: { $0.tag != nil }) {
+            throw .notAuthentic(block: self.header.firstBlock + index)
+        }
         if self.header.table.allSatisfy({ $0.codec == .raw }) {
             try self.verify()
             return self.blocks.slice()
@@ -67,6 +70,38 @@ package struct ChunkSlice: Hashable, Sendable {
         }
         assert(content.readableBytes == bytes, "The content is as long as its blocks.")
         return content
+    }
+
+    /// The same blocks after a change of their stored bytes that keeps the lengths.
+    ///
+    /// `transform` gets the position of a block in this slice, its entry, the length of its content
+    /// and a copy of its bytes to change. It returns the block's new tag.
+    package func transformed(
+        _ transform: (Int, BlockEntry, _ contentBytes: Int, inout ByteBuffer) throws(BlockError) ->
+            AuthenticationTag?
+    ) throws(BlockError) -> ChunkSlice {
+        var blocks = ByteBufferAllocator().buffer(capacity: self.header.storedBytes)
+        var table: [BlockEntry] = []
+        for (block, entry) in zip(self.header.blocks, self.header.table) {
+            var stored = self.stored(at: blocks.readableBytes, entry.storedBytes)
+            let bytes = ChunkHeader.contentBytes(ofBlock: block, in: self.header.contentBytes)
+            let tag = try transform(table.count, entry, bytes, &stored)
+            table.append(
+                BlockEntry(
+                    codec: entry.codec,
+                    storedBytes: entry.storedBytes,
+                    checksum: CRC32C.checksum(of: stored),
+                    tag: tag
+                )
+            )
+            blocks.writeImmutableBuffer(stored)
+        }
+        let header = ChunkSliceHeader(
+            contentBytes: self.header.contentBytes,
+            firstBlock: self.header.firstBlock,
+            table: table
+        )
+        return ChunkSlice(header: header, verified: blocks)
     }
 
     /// Calls the closure with each block, its checksum verified, and its index in the chunk.

@@ -25,7 +25,7 @@ package struct ChunkSliceHeader: Hashable, Sendable, BinaryRecord {
         )
     }
 
-    private init(contentBytes: Int, firstBlock: Int, table: [BlockEntry]) {
+    init(contentBytes: Int, firstBlock: Int, table: [BlockEntry]) {
         self.contentBytes = contentBytes
         self.firstBlock = firstBlock
         self.table = table

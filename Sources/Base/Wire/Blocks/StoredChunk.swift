@@ -59,6 +59,12 @@ package struct StoredChunk: Hashable, Sendable {
         return StoredChunk(encoded: header, blocks: blocks)
     }
 
+    /// - Precondition: the slice has all blocks of its chunk.
+    package init(_ slice: ChunkSlice) {
+        let header = ChunkHeader(contentBytes: slice.header.contentBytes, table: slice.header.table)
+        self.init(encoded: header, blocks: slice.blocks)
+    }
+
     /// All blocks, to be read.
     package var whole: ChunkSlice {
         ChunkSlice(

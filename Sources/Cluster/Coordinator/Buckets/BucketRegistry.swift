@@ -50,7 +50,7 @@ final class BucketRegistry: Sendable {
         guard settings.keepsObjectLock(of: BucketSettings()) else {
             throw ClusterError(.lockNeedsVersioning)
         }
-        if settings.hasObjectLock { try await self.checkFormatOfLocks() }
+        if settings.hasObjectLock || settings.encryption != nil { try await self.checkFormat() }
         do throws(ClusterError) { try self.metadata.checkRoom(in: .system) } catch {
             // Many tools create their bucket before each command, also before they delete.
             guard try await self.metadata.read(.bucket(name)).body != nil else { throw error }
@@ -75,8 +75,8 @@ final class BucketRegistry: Sendable {
         return BucketSummary(name: name, created: record.created, settings: record.settings)
     }
 
-    /// Throws `olderRelease` unless all members read locks.
-    private func checkFormatOfLocks() async throws(ClusterError) {
+    /// Throws `olderRelease` unless all members read locks and encryption.
+    private func checkFormat() async throws(ClusterError) {
         // A new cluster learns its format in the background, shortly after it has formed.
         if self.metadata.clusterFormat < .second { await self.membership.raiseFormat() }
         guard self.metadata.clusterFormat >= .second else { throw ClusterError(.olderRelease) }
@@ -93,7 +93,10 @@ final class BucketRegistry: Sendable {
     ///   the old one.
     func set(_ setting: BucketSetting, of name: BucketName) async throws(ClusterError) {
         let active = try await self.metadata.writableBucket(name)
-        if case .document(.objectLock, _) = setting { try await self.checkFormatOfLocks() }
+        switch setting {
+        case .document(.objectLock, _), .document(.encryption, .some): try await self.checkFormat()
+        default: break
+        }
         let began = self.metadata.environment.time.now
         let changed = try await self.metadata.writer.change(
             .bucket(name),

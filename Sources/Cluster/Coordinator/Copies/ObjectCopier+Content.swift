@@ -2,7 +2,6 @@ import ChunkClient
 import Content
 import Manifests
 import MetadataClient
-import NIOCore
 import ObjectStore
 import PeerProtocol
 import Placement
@@ -140,36 +139,24 @@ extension ObjectCopier {
         let manifest = self.manifestWriter(plan)
         self.manifests.begin(manifest.inFlightOperations)
         defer { self.manifests.end(manifest.inFlightOperations) }
-        let body = InlineBody(ByteBuffer(bytes: bytes))
-        let uploaded = try await self.writer.store(
-            body,
-            announced: UInt64(bytes.count),
+        let body = try await self.writer.store(
+            inline: bytes,
+            plan.version.encryption,
             writer: manifest
         )
-        let (content, reference) = uploaded.versionContent
-        let stored = try await self.commit(plan, content, reference, from: await promise)
+        var plan = plan
+        plan.version.encryption = body.encryption
+        let stored = try await self.commit(plan, body.content, body.reference, from: await promise)
         return self.result(plan, stored: stored, mode: .independent, bytesMoved: plan.version.size)
     }
 
     /// Creates the writer of a new manifest for the target.
-    private func manifestWriter(_ plan: Plan) -> ManifestWriter {
+    func manifestWriter(_ plan: Plan) -> ManifestWriter {
         self.manifests.manifestWriter(
             of: plan.versionID,
             as: plan.request.storageClass,
             at: plan.target,
             ceiling: self.metadata.ceiling(for: plan.target.key)
         )
-    }
-}
-
-/// Inline content as a body.
-private actor InlineBody: BodySource {
-    private var bytes: ByteBuffer?
-
-    init(_ bytes: ByteBuffer) { self.bytes = bytes }
-
-    func next() -> ByteBuffer? {
-        defer { self.bytes = nil }
-        return self.bytes
     }
 }

@@ -10,7 +10,8 @@ import StoreModel
 ///
 ///     copy ─► find the source ─► copyByReference    (same storage class; no content moves)
 ///                            ├─► copyIndependently  (target's replicas pull the chunks)
-///                            └─► copyInline         (content in the version itself)
+///                            ├─► copyInline         (content in the version itself)
+///                            └─► copyRecoded        (to or from plain; through the coordinator)
 ///
 /// Source: docs/protocol/content.md.
 final class ObjectCopier: Sendable {
@@ -21,8 +22,8 @@ final class ObjectCopier: Sendable {
     struct Plan: Sendable {
         let request: CopyRequest
         let source: ObjectLocation
-        /// The source's version that is copied.
-        let version: Version
+        /// The source's version that is copied; from ``copy(_:)`` on with the target's ETag and key.
+        var version: Version
         /// The checksums of the target.
         var checksums: [Checksum]
         let target: ObjectLocation
@@ -106,7 +107,7 @@ final class ObjectCopier: Sendable {
     }
 
     /// - Throws: `bucketNotFound` if the target's bucket is not the cached one any more.
-    private func revalidateBucket(_ plan: Plan) async throws(ClusterError) {
+    func revalidateBucket(_ plan: Plan) async throws(ClusterError) {
         guard plan.hasCachedBucket else { return }
         let bucket = try await self.metadata.writableBucket(plan.target.name.bucket)
         guard bucket.isSameGeneration(as: plan.target.bucket) else {
@@ -185,8 +186,10 @@ final class ObjectCopier: Sendable {
         throw ClusterError(.busy, facts: ["attempts": "\(Self.sourceAttempts)"])
     }
 
+    /// Gives the target the source's stored bytes, plain or encrypted.
+    ///
     /// - Returns: nil if the source's content is gone: the source has to be found again.
-    func copy(_ plan: Plan) async throws(ClusterError) -> CopyResult? {
+    func copyAsStored(_ plan: Plan) async throws(ClusterError) -> CopyResult? {
         switch plan.version.content {
         case .inline(let bytes):
             plan.progress.plan(.independent, chunks: 0, bytes: plan.version.size)
@@ -224,7 +227,10 @@ final class ObjectCopier: Sendable {
                 target: plan.source,
                 version: plan.version
             )
-            let bytes = ObjectBody(reader: object.read(whole), progress: plan.progress)
+            let bytes = ObjectBody(
+                reader: object.read(whole, key: plan.request.sourceKey),
+                progress: plan.progress
+            )
             known = try await RangeDigests(reading: bytes, by: wanted, needsETag: false)
         }
         guard let known else { return nil }
@@ -243,7 +249,7 @@ final class ObjectCopier: Sendable {
     ) async throws(ClusterError) -> CommittedVersion {
         var metadata = plan.request.metadata ?? plan.version.metadata
         if plan.request.metadata == nil { metadata.websiteRedirect = plan.request.websiteRedirect }
-        let version = Version(
+        var version = Version(
             id: plan.versionID,
             etag: plan.version.etag,
             size: plan.version.size,
@@ -259,6 +265,7 @@ final class ObjectCopier: Sendable {
                 lock: plan.request.lock
             )
         )
+        version.encryption = plan.version.encryption
         let request = plan.attempt.map {
             PutChange.Request(.copy(source: plan.sourceName), $0, began: plan.began)
         }

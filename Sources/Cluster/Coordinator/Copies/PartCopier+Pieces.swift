@@ -79,6 +79,18 @@ extension PartCopier {
         return part
     }
 
+    /// Makes the replicas pull the whole chunks of an encrypted part; they need no key.
+    func pull(_ chunks: CoveringRuns, extents: [Extent], digests: RangeDigests, plan: Plan)
+        async throws(ClusterError) -> CopiedPart
+    {
+        var pulls = self.pulls(for: plan)
+        var part = CopiedPart(etag: digests.etag ?? Self.etag(plan), checksums: digests.checksums)
+        (part.segments, part.extents) = (pulls.pull(chunks.runs), extents)
+        plan.progress.plan(.independent, chunks: pulls.chunkCount, bytes: plan.size)
+        self.record(try await self.run(pulls), of: pulls, in: &part)
+        return part
+    }
+
     /// Executes the pulls of a part; on failure deletes their chunks, since no quota counts them.
     private func run(_ pulls: ChunkPulls) async throws(ClusterError) -> ChunkReplicas.Stored {
         do throws(ClusterError) { return try await pulls.run() } catch {

@@ -1,4 +1,5 @@
 import ChunkClient
+import Encryption
 import Manifests
 import MetadataClient
 import ObjectStore
@@ -11,7 +12,7 @@ import StoreModel
 ///
 /// A part references the source's chunks where possible; otherwise the target's replicas pull the
 /// bytes. The bytes pass through the coordinator if the content is inline, the part is empty or has
-/// too many runs, or a checksum has to be computed.
+/// too many runs, a checksum has to be computed, or it changes between plain and encrypted.
 /// Source: docs/protocol/content.md, "Part copies".
 final class PartCopier: Sendable {
     /// What a copy of a part has decided before it reads content.
@@ -26,6 +27,7 @@ final class PartCopier: Sendable {
         let progress: CopyProgress
         /// The epoch of the layout that was in force before anything was stored.
         let epoch: UInt64
+        let keys: Keys
 
         var size: UInt64 { UInt64(self.range.count) }
 
@@ -40,6 +42,7 @@ final class PartCopier: Sendable {
     struct CopiedPart: Sendable {
         var etag: String
         var segments: [SegmentRun] = []
+        var extents: [Extent] = []
         var checksums: [Checksum] = []
         var source: ManifestID?
         var range: SourceRange?
@@ -94,7 +97,8 @@ final class PartCopier: Sendable {
                 target: target,
                 upload: upload,
                 progress: progress,
-                epoch: self.metadata.layouts.epoch
+                epoch: self.metadata.layouts.epoch,
+                keys: try self.keys(from: version, to: upload, request)
             )
             let lender: ManifestID? =
                 if case .manifest(let manifest, _, _, _) = version.content { manifest } else { nil }
@@ -149,7 +153,7 @@ final class PartCopier: Sendable {
             since: plan.epoch
         )
 
-        let record = PartRecord(
+        var record = PartRecord(
             of: plan.upload.manifest,
             etag: part.etag,
             size: plan.size,
@@ -159,6 +163,7 @@ final class PartCopier: Sendable {
             source: part.source,
             range: part.range
         )
+        record.extents = part.extents
         let stored = try await self.writer.commit(
             record,
             at: place,
@@ -192,10 +197,12 @@ final class PartCopier: Sendable {
             return try await self.stream(plan, known: digests)
         }
         guard let content = try await self.manifests.content(of: plan.version) else { return nil }
-        let covering = CoveringRuns(content.segments, plan.range)
+        let (covering, extents) = try await self.chunks(of: content, plan: plan)
+        digests.etag = digests.etag.map(plan.keys.etag(ofSource:))
         // Completing the upload may add one run at each end of the part.
         let keepsRuns =
-            plan.size > 0 && covering.runs.count <= self.metadata.clusterFormat.partRuns - 2
+            extents != nil && plan.size > 0
+            && covering.runs.count <= self.metadata.clusterFormat.partRuns - 2
         if keepsRuns { try await self.checkRoom(forRuns: covering.runs.count, plan: plan) }
 
         if keepsRuns, plan.request.mode != .independent,
@@ -214,8 +221,11 @@ final class PartCopier: Sendable {
                     )
                 else { return nil }
                 digests = read
+                digests.etag = read.etag.map { plan.keys.target?.etag(forMD5: $0) ?? $0 }
             }
-            return Self.part(sharing: covering, of: lender, digests: digests, plan: plan)
+            var part = Self.part(sharing: covering, of: lender, digests: digests, plan: plan)
+            part.extents = extents ?? []
+            return part
         }
 
         try plan.progress.check()
@@ -227,7 +237,10 @@ final class PartCopier: Sendable {
         guard keepsRuns, !digests.lacks(wanted) else {
             return try await self.stream(plan, known: digests)
         }
-        return try await self.pull(content, digests: digests, plan: plan)
+        guard let extents, !extents.isEmpty else {
+            return try await self.pull(content, digests: digests, plan: plan)
+        }
+        return try await self.pull(covering, extents: extents, digests: digests, plan: plan)
     }
 
     /// Refuses a part with which the upload would have more runs than an object can.
@@ -253,7 +266,10 @@ final class PartCopier: Sendable {
             target: plan.source,
             version: plan.version
         )
-        return ObjectBody(reader: object.read(plan.range), progress: plan.progress)
+        return ObjectBody(
+            reader: object.read(plan.range, key: plan.request.sourceKey),
+            progress: plan.progress
+        )
     }
 
     /// Reads the bytes through the coordinator and stores them again.
@@ -263,12 +279,17 @@ final class PartCopier: Sendable {
         plan.progress.plan(.independent, chunks: Int(chunks), bytes: plan.size)
         let body = plan.request.checksums.observe(self.body(plan))
         do throws(ClusterError) {
-            let stored = try await self.writer.store(body, at: self.place(of: plan))
+            let stored = try await self.writer.store(
+                body,
+                at: self.place(of: plan),
+                key: plan.keys.target
+            )
             plan.progress.completed(chunks: Int(chunks), bytes: stored.size)
             let computed = await body.checksumsAtEnd()
             return CopiedPart(
                 etag: stored.etag,
                 segments: stored.segments,
+                extents: stored.extents,
                 checksums: computed
                     + known.checksums.filter { computed[ofContent: $0.algorithm] == nil },
                 bytesMoved: stored.size

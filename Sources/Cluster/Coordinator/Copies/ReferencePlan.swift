@@ -43,10 +43,12 @@ struct ReferencePlan: Hashable, Sendable {
         let barelyUsed = Self.barelyUsedSources(parts, keptBytes: keptBytes)
         var cut: CutChunk?
         for (place, part) in parts.enumerated() where part.size > 0 {
-            guard let range = part.range, !barelyUsed.contains(range.manifest) else {
+            let isBarelyUsed = part.range.map { barelyUsed.contains($0.manifest) }
+            // A part with extents keeps the chunks at its ends whole.
+            guard isBarelyUsed == false, part.extents.isEmpty else {
                 self.copy(cut)
                 cut = nil
-                if part.range != nil { self.copies[place] = .all }
+                if isBarelyUsed == true { self.copies[place] = .all }
                 continue
             }
             self.add(part, at: place, cut: &cut)

@@ -1,5 +1,6 @@
 import ChunkClient
 import Content
+import Encryption
 import Manifests
 import MetadataClient
 import ObjectStore
@@ -176,6 +177,7 @@ final class KeyOperations: Sendable {
             condition: .unchanged(previous?.comparable)
         )
         request.access = self.control.rights.access
+        request.keepsCustomerKey = true
         let room = try await self.metadata.admitVersion(of: version.size, at: target)
         defer { room?.end(isStored: false) }
 
@@ -186,9 +188,12 @@ final class KeyOperations: Sendable {
             stored = try await self.manifests.commit(put, at: target, reference: nil, from: nil)
                 .version.id
         } else {
+            let isEncrypted = version.encryption?.isPartial == false
+            let wantsEncryption = self.metadata.keyring.encryption(nil, in: target.bucket) != nil
             stored = try await self.withProgress(
                 of: request,
                 movesContent: request.storageClass != version.storageClass
+                    || wantsEncryption && !isEncrypted
             ) { progress throws(ClusterError) in
                 let plan = ObjectCopier.Plan(
                     request: request,

@@ -1,5 +1,6 @@
 import ChunkClient
 import Content
+import Encryption
 import Manifests
 import MetadataClient
 import ObjectStore
@@ -51,23 +52,24 @@ extension ObjectOpener {
         do throws(RecordError) { record = try PartRecord(decoding: body) } catch {
             throw ClusterError(.internalError, cause: error)
         }
-        let start = record.content.lowerBound
+        let start = record.extents.isEmpty ? record.content.lowerBound : 0
         guard start + record.size <= record.segments.bytes ?? 0 else {
             throw ClusterError(.internalError, facts: ["size": "\(record.size)"])
         }
-        let content = OpenUploadPart(
-            manifests: self.manifests,
-            target: target,
-            upload: upload,
-            record: record
-        )
         return ReadablePart(
             etag: record.etag,
             size: record.size,
             modified: record.modified,
             checksums: record.checksums,
-            reader: { range in
-                ChunkReader(content, start + range.lowerBound..<start + range.upperBound)
+            reader: { range, key in
+                let content = OpenUploadPart(
+                    manifests: self.manifests,
+                    target: target,
+                    upload: upload,
+                    record: record,
+                    customerKey: key
+                )
+                return ChunkReader(content, start + range.lowerBound..<start + range.upperBound)
             }
         )
     }
@@ -96,7 +98,7 @@ extension ObjectOpener {
             size: part.size,
             modified: version.modified,
             checksums: part.checksum.map { [$0] } ?? [],
-            reader: { object.read(start + $0.lowerBound..<start + $0.upperBound) }
+            reader: { object.read(start + $0.lowerBound..<start + $0.upperBound, key: $1) }
         )
         return FoundPart(whole, .part(readable))
     }
@@ -108,11 +110,19 @@ private struct OpenUploadPart: ChunkedContent {
     let target: ObjectLocation
     let upload: Upload
     let record: PartRecord
+    let customerKey: CustomerKey?
 
     var chunks: ChunkReplicas { self.manifests.chunks }
     var storageClass: StorageClass { self.upload.storageClass }
 
     func segments() async throws(ClusterError) -> [SegmentRun] { self.record.segments }
+
+    func encryption(of segments: [SegmentRun]) async throws(ClusterError) -> EncryptedContent? {
+        guard !self.record.extents.isEmpty else { return nil }
+        guard let wrapped = self.upload.key else { throw ClusterError(.internalError) }
+        let key = try self.manifests.metadata.keyring.unwrap(wrapped, with: self.customerKey)
+        return EncryptedContent(self.record.extents, key: key)
+    }
 
     /// Replaces `dataUnavailable` with `versionGone` if the upload is known to be closed.
     func explain(_ error: ClusterError) async -> ClusterError {

@@ -1,5 +1,6 @@
 import ChunkClient
 import Content
+import Encryption
 import Manifests
 import MetadataClient
 import NIOCore
@@ -14,17 +15,21 @@ final class ObjectReader: ObjectHandle, ChunkedContent {
     let version: Version
     /// Used to compute the lifecycle expiry in the summary; nil if no expiry is needed.
     private let lifecycleDay: LifecycleDay?
+    /// The key of SSE-C.
+    private let customerKey: CustomerKey?
 
     init(
         manifests: ManifestStore,
         target: ObjectLocation,
         version: consuming Version,
-        lifecycleDay: LifecycleDay? = nil
+        lifecycleDay: LifecycleDay? = nil,
+        customerKey: CustomerKey? = nil
     ) {
         self.manifests = manifests
         self.target = target
         self.version = version
         self.lifecycleDay = lifecycleDay
+        self.customerKey = customerKey
     }
 
     var summary: ObjectSummary {
@@ -34,14 +39,31 @@ final class ObjectReader: ObjectHandle, ChunkedContent {
         return self.version.summary(asCurrentOf: self.target, day)
     }
 
-    func read(_ range: Range<UInt64>) -> any BodyReader {
+    func read(_ range: Range<UInt64>, key: CustomerKey?) -> any BodyReader {
         precondition(range.upperBound <= self.version.size, "The range lies within the object.")
-        switch self.version.content {
-        case .inline(let bytes):
-            let part = bytes[Int(range.lowerBound)..<Int(range.upperBound)]
-            return InlineReader(ByteBuffer(bytes: part))
-        case .manifest: return ChunkReader(self, range)
+        guard case .inline(var bytes) = self.version.content else {
+            guard let key else { return ChunkReader(self, range) }
+            let keyed = ObjectReader(
+                manifests: self.manifests,
+                target: self.target,
+                version: self.version,
+                customerKey: key
+            )
+            return ChunkReader(keyed, range)
         }
+        if let encryption = self.version.encryption {
+            do throws(ClusterError) {
+                let unwrapped = try self.manifests.metadata.keyring.unwrap(
+                    encryption.key,
+                    with: key
+                )
+                guard let content = unwrapped.content(inline: bytes, encryption) else {
+                    throw ClusterError(.dataUnavailable, "inline content is not authentic")
+                }
+                bytes = content
+            } catch { return FailedReader(error: error) }
+        }
+        return InlineReader(ByteBuffer(bytes: bytes[Int(range.lowerBound)..<Int(range.upperBound)]))
     }
 
     func parts() async throws(ClusterError) -> PartList? {
@@ -56,6 +78,14 @@ final class ObjectReader: ObjectHandle, ChunkedContent {
 
     func segments() async throws(ClusterError) -> [SegmentRun] {
         try await self.manifests.segments(of: self.version)
+    }
+
+    func encryption(of segments: [SegmentRun]) async throws(ClusterError) -> EncryptedContent? {
+        guard let wrapped = self.version.encryption?.key else { return nil }
+        return EncryptedContent(
+            try await self.manifests.extents(of: self.version, in: segments),
+            key: try self.manifests.metadata.keyring.unwrap(wrapped, with: self.customerKey)
+        )
     }
 
     /// Returns `versionGone` for missing content of a version that was deleted or overwritten.
@@ -84,4 +114,11 @@ private final class InlineReader: BodyReader {
             return bytes
         }
     }
+}
+
+/// Stands for content that cannot be read.
+private struct FailedReader: BodyReader {
+    let error: ClusterError
+
+    func next() async throws(ClusterError) -> ByteBuffer? { throw self.error }
 }

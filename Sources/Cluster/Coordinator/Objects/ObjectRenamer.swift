@@ -155,6 +155,7 @@ final class ObjectRenamer: Sendable {
         version.id = versionID
         // The upload belongs to the source key, so the renamed version must not name it.
         version.upload = nil
+        try await self.metadata.keyring.renew(&version)
         var reference: ManifestReference?
         if let content = SharedContent(of: plan.version) {
             let wanted = ReferenceRequest(

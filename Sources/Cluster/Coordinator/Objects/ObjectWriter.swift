@@ -1,12 +1,15 @@
 import ChunkClient
 import Content
+import Encryption
 import Manifests
 import MetadataClient
+import NIOCore
 import ObjectStore
 import Placement
 import Register
 import Runtime
 import StoreModel
+import Wire
 
 /// Puts objects, and edits the tags, access lists and locks of their versions.
 ///
@@ -35,6 +38,7 @@ final class ObjectWriter: Sendable {
                 try await self.metadata.prepare(request.name)
             }
         try target.bucket.checkAccepts(request.attributes.lock)
+        let key = try await self.metadata.keyring.newKey(request.encryption, in: target.bucket)
         let attempt = self.idempotency.attempt(request.token, operation: .put, name: request.name) {
             request.condition.encode(into: &$0)
         }
@@ -60,13 +64,17 @@ final class ObjectWriter: Sendable {
         )
         self.manifests.begin(writer.inFlightOperations)
         defer { self.manifests.end(writer.inFlightOperations) }
-        let stored = try await self.store(body, announced: request.announcedBytes, writer: writer)
+        let stored = try await self.store(
+            body,
+            announced: request.announcedBytes,
+            key: key,
+            writer: writer
+        )
         if let retry, stored.etag != retry.etag {
             self.manifests.discard(writer)
             throw retry.refusal
         }
-        let (content, reference) = stored.versionContent
-        let version = Version(
+        var version = Version(
             id: writer.versionID,
             etag: stored.etag,
             size: stored.bytes,
@@ -75,15 +83,16 @@ final class ObjectWriter: Sendable {
             checksums: (request.checksums + (await body.checksumsAtEnd())).stored(
                 under: self.metadata.clusterFormat
             ),
-            content: content,
+            content: stored.content,
             attributes: request.attributes
         )
+        version.encryption = stored.encryption
         let put = PutChange(version, condition: request.condition, request: repeatable)
         do throws(ClusterError) {
             let committed = try await self.manifests.commit(
                 put,
                 at: target,
-                reference: reference,
+                reference: stored.reference,
                 from: await promise
             )
             room?.end(isStored: true)
@@ -140,20 +149,23 @@ final class ObjectWriter: Sendable {
 
     /// Retries a put whose cached bucket was deleted, since a new bucket may have the same name.
     ///
-    /// - Throws: `bucketNotFound`; `busy` if the content was stored in chunks, which are discarded:
+    /// - Throws: `bucketNotFound`; `busy` if the content was stored in chunks, or encrypted:
     ///   the client has to send it again.
     private func putAgain(
         _ put: PutChange,
         request: PutRequest,
         attempt: RequestTry?
     ) async throws(ClusterError) -> ObjectSummary {
-        guard case .inline = put.version.content else {
+        guard case .inline = put.version.content, put.version.encryption == nil else {
             _ = try await self.metadata.writableBucket(request.name.bucket)
             throw ClusterError(.busy, "the bucket was deleted and created again")
         }
         let (target, promised) = try await self.metadata.prepare(request.name)
         let (room, retry) = try await self.reserve(for: request, attempt, at: target)
         defer { room?.end(isStored: false) }
+        guard self.metadata.keyring.encryption(nil, in: target.bucket) == nil else {
+            throw ClusterError(.busy, "the bucket was created again, with encryption")
+        }
         if let retry, put.version.etag != retry.etag { throw retry.refusal }
         let committed = try await self.manifests.commit(
             put,
@@ -193,22 +205,27 @@ final class ObjectWriter: Sendable {
 
     /// Stores a body: inline if it is short, otherwise in chunks of a manifest of its own.
     ///
-    /// What was stored is discarded if this throws.
+    /// `key` encrypts it, and the manifest lists `parts`. What was stored is discarded if this
+    /// throws.
     func store(
         _ body: any BodySource,
         announced: UInt64?,
         bytesMax: UInt64 = Limit.objectBytes,
+        key: ContentKey? = nil,
+        parts: PartList? = nil,
         writer: ManifestWriter
-    ) async throws(ClusterError) -> UploadedContent<ManifestReference> {
+    ) async throws(ClusterError) -> StoredBody {
+        let dataKey = key?.newDataKey(self.metadata.environment.random)
         let upload = ContentUpload(
             replicas: self.manifests.chunks,
             place: ChunkPlace(manifest: writer.manifest, storageClass: writer.storageClass),
-            inlineBytes: writer.target.bucket.inlineBytes,
+            inlineBytes: parts == nil ? writer.target.bucket.inlineBytes : nil,
             bytesMax: bytesMax,
+            key: dataKey,
             open: { () throws(ClusterError) in try await self.manifests.open(writer) },
-            creation: { self.manifests.creation(writer, segments: $0) },
+            creation: { parts == nil ? self.manifests.creation(writer, segments: $0) : nil },
             finish: { segments, progress throws(ClusterError) in
-                try await self.manifests.finish(writer, segments, progress)
+                try await self.manifests.finish(writer, segments, progress, parts: parts)
             }
         )
         let epoch = self.metadata.layouts.epoch
@@ -221,11 +238,47 @@ final class ObjectWriter: Sendable {
                     since: epoch
                 )
             }
-            return stored
+            return StoredBody(stored, key: key, dataKey: dataKey)
         } catch {
             self.manifests.discard(writer)
             if let error = error as? ClusterError { throw error }
             throw ClusterError(.bodyInvalid, cause: error)
+        }
+    }
+
+    /// Stores the inline content of a version for another bucket: as a chunk if it is too long.
+    ///
+    /// Encrypted content stays as it is, so this needs no key.
+    func store(inline bytes: [UInt8], _ encryption: VersionEncryption?, writer: ManifestWriter)
+        async throws(ClusterError) -> StoredBody
+    {
+        let size = UInt64(bytes.count)
+        guard let encryption else {
+            return try await self.store(
+                InlineBody(ByteBuffer(bytes: bytes)),
+                announced: size,
+                writer: writer
+            )
+        }
+        var stored = StoredBody(inline: bytes, encryption)
+        guard bytes.count > writer.target.bucket.inlineBytes else { return stored }
+        let run = SegmentRun(manifest: writer.manifest, length: size)
+        let epoch = self.metadata.layouts.epoch
+        do throws(ClusterError) {
+            let chunk = StoredChunk(inline: bytes, tag: encryption.tag)
+            _ = try await self.manifests.chunks.store(
+                run.chunk(0),
+                as: writer.storageClass,
+                .writeChunk(chunk)
+            )
+            let reference = try await self.manifests.finish(writer, [run], .absent)
+            try await self.manifests.ensureReplicated([run], as: writer.storageClass, since: epoch)
+            (stored.content, stored.reference) = (reference.content([run]), reference)
+            stored.encryption?.tag = nil
+            return stored
+        } catch {
+            self.manifests.discard(writer)
+            throw error
         }
     }
 
@@ -263,6 +316,7 @@ final class ObjectWriter: Sendable {
         -> LockAuthority
     {
         switch edit {
+        case .key: break
         case .tags, .access:
             if edit != .tags([]) { try self.metadata.checkRoom(in: target.key.partition) }
         case .retention, .legalHold:
@@ -273,15 +327,5 @@ final class ObjectWriter: Sendable {
         if self.metadata.settings.injects(.editIgnoresRetention) { return LockAuthority(now: .max) }
         #endif
         return await self.metadata.lockAuthority(in: target.bucket, bypassingGovernance: bypasses)
-    }
-}
-
-extension UploadedContent<ManifestReference> {
-    /// The content field of the new version, and its manifest reference unless it is inline.
-    var versionContent: (VersionContent, ManifestReference?) {
-        switch self.content {
-        case .inline(let bytes): (.inline(bytes), nil)
-        case .chunks(let segments, let reference): (reference.content(segments), reference)
-        }
     }
 }

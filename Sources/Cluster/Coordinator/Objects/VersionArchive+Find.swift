@@ -98,7 +98,8 @@ extension Version {
             tags: self.tags,
             access: self.access,
             expiry: expiry,
-            lock: self.lock
+            lock: self.lock,
+            encryption: self.encryption.flatMap { $0.isPartial ? nil : $0.key }
         )
     }
 

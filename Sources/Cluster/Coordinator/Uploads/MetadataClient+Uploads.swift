@@ -1,4 +1,5 @@
 import Content
+import Encryption
 import MetadataClient
 import ObjectStore
 import StoreModel
@@ -57,5 +58,14 @@ extension UploadSummary {
             checksum: upload.checksum,
             owner: upload.attributes.access.owner
         )
+        self.encryption = upload.isEncrypted ? upload.key : nil
+    }
+}
+
+extension Keyring {
+    /// The key of an upload that encrypts all its parts; nil for a plain one.
+    func key(of upload: Upload, with customer: CustomerKey?) throws(ClusterError) -> ContentKey? {
+        guard upload.isEncrypted, let wrapped = upload.key else { return nil }
+        return try self.unwrap(wrapped, with: customer)
     }
 }

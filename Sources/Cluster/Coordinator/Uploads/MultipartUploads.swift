@@ -1,4 +1,5 @@
 import Content
+import Encryption
 import Manifests
 import MetadataClient
 import ObjectStore
@@ -46,15 +47,27 @@ final class MultipartUploads: Sendable {
         if self.metadata.clusterFormat >= .second {
             upload.base = .version(try await self.metadata.record(target).current?.id)
         }
-        let outcome = try await self.create(
-            upload,
-            of: target
-        )
+        try await self.addKey(to: &upload, for: request, in: target.bucket)
+        let outcome = try await self.create(upload, of: target)
         room?.end(isStored: outcome.isApplied)
         if !outcome.isApplied {
             self.manifests.discard(ManifestReference(upload, of: target), of: target)
         }
         return UploadSummary(outcome.record?.upload ?? upload)
+    }
+
+    /// Gives an upload its content key; a plain one gets a key for parts from encrypted sources.
+    private func addKey(
+        to upload: inout Upload,
+        for request: CreateUploadRequest,
+        in bucket: BucketRecord
+    ) async throws(ClusterError) {
+        let keyring = self.metadata.keyring
+        if let key = try await keyring.newKey(request.encryption, in: bucket) {
+            (upload.key, upload.isEncrypted) = (key.wrapped, true)
+        } else if let wrapper = try await keyring.defaultWrapper() {
+            upload.key = ContentKey(wrappedBy: wrapper, self.metadata.environment.random).wrapped
+        }
     }
 
     /// Reads the bucket and the id that an earlier try has chosen, `drawn` if there is none, and

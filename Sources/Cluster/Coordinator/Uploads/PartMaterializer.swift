@@ -162,6 +162,11 @@ final class PartMaterializer: Sendable {
         pulls: inout ChunkPulls
     ) -> PartRecord {
         var copied = part
+        guard part.extents.isEmpty else {
+            // Encrypted chunks are never cut, so the extents stay as they are.
+            (copied.segments, copied.source, copied.range) = (pulls.pull(part.segments), nil, nil)
+            return copied
+        }
         let ranges = PartPieces(part.segments, part.content)
         if pieces == .all {
             let short = ChunkPiece.ofShortPart(

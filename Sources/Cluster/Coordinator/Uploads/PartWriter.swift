@@ -1,4 +1,5 @@
 import ChunkClient
+import Encryption
 import Maintenance
 import Manifests
 import MetadataClient
@@ -83,7 +84,8 @@ final class PartWriter: Sendable {
         let epoch = self.metadata.layouts.epoch
         let random = self.metadata.environment.random
         let place = ChunkPlace(newAttemptAt: request.number, of: upload, random)
-        let content = try await self.store(body, at: place)
+        let key = try self.metadata.keyring.key(of: upload, with: request.key)
+        let content = try await self.store(body, at: place, key: key)
         do throws(ClusterError) {
             let replicated = try await self.manifests.ensureReplicated(
                 content.segments,
@@ -92,7 +94,7 @@ final class PartWriter: Sendable {
             )
             // The client will send the part again.
             if await body.isAbandoned() { throw ClusterError(.cancelled) }
-            let part = PartRecord(
+            var part = PartRecord(
                 of: upload.manifest,
                 etag: content.etag,
                 size: content.size,
@@ -100,6 +102,7 @@ final class PartWriter: Sendable {
                 checksums: request.checksums + (await body.checksumsAtEnd()),
                 segments: content.segments
             )
+            part.extents = content.extents
             return (part, content.writes, replicated)
         } catch {
             self.drop(content.writes)
@@ -127,16 +130,19 @@ final class PartWriter: Sendable {
         let etag: String
         let size: UInt64
         let segments: [SegmentRun]
+        let extents: [Extent]
         let writes: ChunkWrites
     }
 
     /// Stores a body as chunks of the upload's manifest, however short it is.
     ///
-    /// The chunks are dropped if this throws.
+    /// `key` encrypts them. They are dropped if this throws.
     func store(
         _ body: any BodySource,
-        at place: ChunkPlace
+        at place: ChunkPlace,
+        key: ContentKey? = nil
     ) async throws(ClusterError) -> StoredContent {
+        let dataKey = key?.newDataKey(self.metadata.environment.random)
         let writes = ChunkWrites()
         let upload = ContentUpload<Void>(
             replicas: self.manifests.chunks,
@@ -144,6 +150,7 @@ final class PartWriter: Sendable {
             inlineBytes: nil,
             bytesMax: Limit.partBytesMax,
             writes: writes,
+            key: dataKey,
             open: { () throws(ClusterError) in },
             finish: { _, _ throws(ClusterError) in }
         )
@@ -153,9 +160,10 @@ final class PartWriter: Sendable {
                 throw ClusterError(.internalError)
             }
             return StoredContent(
-                etag: stored.etag,
+                etag: key?.etag(forMD5: stored.etag) ?? stored.etag,
                 size: stored.bytes,
                 segments: segments,
+                extents: dataKey?.extent(of: stored.bytes).map { [$0] } ?? [],
                 writes: writes
             )
         } catch {

@@ -14,6 +14,8 @@ struct UploadAssembly: Hashable, Sendable {
     let plan: ReferencePlan
     /// Empty while ``plan`` is not.
     let segments: [SegmentRun]
+    /// Where the object is in its segments; empty unless some of its bytes are encrypted.
+    let extents: [Extent]
     /// The manifests that keep chunks of other objects among the segments: sorted, each once.
     let borrows: [ManifestID]
     let size: UInt64
@@ -52,24 +54,51 @@ struct UploadAssembly: Hashable, Sendable {
         self.parts = parts
         self.records = records
         self.plan = ReferencePlan(records, keptBytes: keptBytes)
-        self.segments = self.plan.isEmpty ? Self.segments(of: records) : []
+        (self.segments, self.extents) = self.plan.isEmpty ? Self.content(of: records) : ([], [])
         self.borrows = Set(records.compactMap(\.source)).sorted()
         self.size = parts.reduce(0) { $0 + $1.size }
         if let size = request.size, size != self.size { throw .otherSize(self.size) }
     }
 
-    /// The chunks of all parts, in order; a chunk that adjacent parts share is listed once.
-    private static func segments(of parts: [PartRecord]) -> [SegmentRun] {
-        var segments: [SegmentRun] = []
-        for part in parts {
-            guard let range = part.range else {
-                segments += part.segments
-                continue
+    /// The chunks and extents of all parts; a chunk that adjacent parts share is listed once.
+    private static func content(of parts: [PartRecord]) -> ([SegmentRun], [Extent]) {
+        var (segments, extents, stored) = ([SegmentRun](), [Extent](), UInt64(0))
+        for part in parts where part.size > 0 {
+            let own =
+                part.extents.isEmpty
+                ? [Extent(key: nil, storedOffset: part.content.lowerBound, length: part.size)]
+                : part.extents
+            // An encrypted chunk in which the last part has ended is listed, perhaps under another name.
+            let isListed =
+                own[0].storedOffset > 0
+                && (part.extents.isEmpty || extents.last?.isContinued(by: own[0]) == true)
+            let added = isListed ? part.segments.droppingFirstChunk() : part.segments
+            if part.range == nil { segments += added } else { segments.join(added) }
+            stored &+= added.bytes ?? 0
+            let start = stored &- (part.segments.bytes ?? 0)
+            for var extent in own {
+                extent.storedOffset &+= start
+                extents.join(extent)
             }
-            let isCut = range.skippedBytes > 0
-            segments.join(isCut ? part.segments.droppingFirstChunk() : part.segments)
         }
-        return segments
+        return (segments, extents.contains { $0.key != nil } ? extents : [])
+    }
+
+    /// Whether one manifest can list the object.
+    func fits(_ format: ClusterFormat) -> Bool {
+        self.segments.count <= (self.extents.isEmpty ? format.segmentRuns : Limit.encryptedRuns)
+            && self.extents.count <= Limit.extents
+    }
+
+    /// The encryption of the object; nil if all of it is plain.
+    func encryption(of upload: Upload) -> VersionEncryption? {
+        guard let key = upload.key, upload.isEncrypted || !self.extents.isEmpty else { return nil }
+        var encryption = VersionEncryption(
+            key,
+            extent: self.extents.count == 1 ? self.extents[0] : nil
+        )
+        encryption.isPartial = self.extents.contains { $0.key == nil }
+        return encryption
     }
 
     /// The ETag of a multipart object: the MD5 of its parts' MD5s, and their number.
@@ -88,7 +117,7 @@ struct UploadAssembly: Hashable, Sendable {
 extension UploadAssembly {
     /// The parts for the object's manifest, with their checksums by the object's algorithm.
     func list(with algorithm: Checksum.Algorithm?, format: ClusterFormat) -> PartList? {
-        PartList(
+        var list = PartList(
             self.parts.map { part in
                 PartList.Part(
                     number: part.number,
@@ -99,6 +128,8 @@ extension UploadAssembly {
                 )
             }
         )
+        if self.extents.count > 1 { list?.extents = self.extents }
+        return list
     }
 }
 

@@ -125,7 +125,7 @@ final class UploadCompleter: Sendable {
             }
             return .refused(error)
         }
-        guard assembly.segments.count <= self.metadata.clusterFormat.segmentRuns else {
+        guard assembly.fits(self.metadata.clusterFormat) else {
             throw ClusterError(.tooFragmented, facts: ["runs": "\(assembly.segments.count)"])
         }
         // A sealed list is final, so a false condition is found before. It is evaluated again
@@ -144,7 +144,7 @@ final class UploadCompleter: Sendable {
             try await self.materializer.materialize(assembly, of: upload, target: plan.target)
             return nil
         }
-        let version = Version(
+        var version = Version(
             id: self.metadata.newVersion(),
             etag: UploadAssembly.etag(of: assembly.parts.map(\.etag)) ?? "",
             size: assembly.size,
@@ -156,6 +156,7 @@ final class UploadCompleter: Sendable {
             parts: [PartRun](sizes: assembly.parts.map(\.size)),
             attributes: upload.attributes
         )
+        version.encryption = assembly.encryption(of: upload)
         self.manifests.begin([.version(version.id)])
         defer { self.manifests.end([.version(version.id)]) }
         guard

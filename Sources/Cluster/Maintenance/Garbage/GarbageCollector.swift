@@ -158,7 +158,7 @@ package final class GarbageCollector: MaintenancePart {
             case .manifest(let manifest):
                 try await self.collectManifest(manifest, key: key, into: &summary)
             case .part: try await self.collectPart(key, into: &summary)
-            case .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts: return
+            case .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts, .clusterKeys: return
             }
         } catch {
             self.logger.debug(

@@ -140,7 +140,9 @@ extension Membership {
             for part in bodies.compactMap({ try? PartRecord(decoding: $0) }) {
                 guard await self.migrateChunks(of: part, &pass) else { return false }
             }
-        case .object, .upload, .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts: break
+        case .object, .upload, .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts,
+            .clusterKeys:
+            break
         }
         return true
     }

@@ -139,7 +139,7 @@ package struct Listing: Sendable {
         case .upload(_, let key, let upload): UploadRowName.name(key.bytes, upload)
         case .bucket(let name): Array(name.text.utf8)
         case .part(_, let key, _, let number): number.encoded + key.bytes
-        case .manifest, .layout, .accessKeys, .quotas, .jobs, .signOuts:
+        case .manifest, .layout, .accessKeys, .quotas, .jobs, .signOuts, .clusterKeys:
             preconditionFailure("A listing of \(key)")
         }
     }

@@ -37,16 +37,17 @@ extension MetadataClient {
         )
     }
 
-    /// Completes a new version by the settings of its bucket: versioning and default retention.
+    /// Completes a new version by the settings in force: versioning, retention and cluster key.
     ///
     /// Every put, copy and completion calls this with the generation that its accept carries (K4).
     ///
-    /// - Throws: `lockNotEnabled`, `timeUnconfirmed`.
+    /// - Throws: `lockNotEnabled`, `timeUnconfirmed`, `keyUnavailable`.
     package func applySettings(of bucket: BucketRecord, to version: inout Version)
         async throws(ClusterError)
     {
         version.isNull = !bucket.keepsVersions
         try bucket.checkAccepts(version.lock)
+        if version.encryption != nil { try await self.keyring.renew(&version) }
         guard version.lock.retention == nil, !version.isMarker,
             let rule = bucket.settings.objectLock?.defaultRetention
         else { return }

@@ -55,11 +55,14 @@ package struct KeyUser: Hashable, Sendable, BinaryRecord {
 /// An access key created while the cluster runs.
 ///
 ///     id text | secret text | user | label text | created u64
+///     | encrypted secret, if the secret is empty
 package struct AccessKey: Hashable, Sendable, BinaryRecord {
     /// The access key id in requests.
     package let id: String
-    /// The key that signs requests.
-    package let secret: SecretText
+    /// The key that signs requests; empty while it is encrypted.
+    package private(set) var secret: SecretText
+    /// The stored form of the secret in a cluster with keys.
+    package private(set) var encryptedSecret: EncryptedSecret?
     package let user: KeyUser
     /// A description for operators; may be empty.
     package let label: String
@@ -107,16 +110,19 @@ package struct AccessKey: Hashable, Sendable, BinaryRecord {
         let secret = try reader.readString(limit: Limit.accessKeyBytes)
         let user = try KeyUser(from: &reader)
         let label = try reader.readString(limit: Limit.userNameBytes)
-        guard Self.isID(id), Self.isSecret(secret), Self.isLabel(label) else {
+        guard Self.isID(id), secret.isEmpty || Self.isSecret(secret), Self.isLabel(label) else {
             throw .invalid("access key")
         }
-        self.init(
-            id: id,
-            secret: SecretText(secret),
-            user: user,
-            label: label,
-            created: try HybridTime(from: &reader)
-        )
+        (self.id, self.secret, self.user, self.label) = (id, SecretText(secret), user, label)
+        self.created = try HybridTime(from: &reader)
+        if secret.isEmpty { self.encryptedSecret = try EncryptedSecret(from: &reader) }
+    }
+
+    /// The key with its secret in encrypted form.
+    package func with(_ encrypted: EncryptedSecret) -> AccessKey {
+        var key = self
+        (key.secret, key.encryptedSecret) = (SecretText(""), encrypted)
+        return key
     }
 
     package func encode(into writer: inout ByteWriter) {
@@ -125,6 +131,7 @@ package struct AccessKey: Hashable, Sendable, BinaryRecord {
         self.user.encode(into: &writer)
         writer.writeString(self.label)
         self.created.encode(into: &writer)
+        self.encryptedSecret?.encode(into: &writer)
     }
 }
 

@@ -20,6 +20,8 @@ package struct BucketDocument: Hashable, Sendable, BinaryRecord {
         case ownershipControls = 6
         /// A ``LockConfiguration``; only under ``ClusterFormat/second``.
         case objectLock = 7
+        /// A ``BucketEncryption``; only under ``ClusterFormat/second``.
+        case encryption = 8
     }
 
     package let kind: Kind
@@ -118,6 +120,7 @@ extension BucketSetting {
         switch self {
         case .versioning, .document(.lifecycle, _), .replacement(.lifecycle, _, _): true
         case .document(.objectLock, _), .replacement(.objectLock, _, _): true
+        case .document(.encryption, _), .replacement(.encryption, _, _): true
         case .access, .document, .replacement: false
         }
     }

@@ -92,7 +92,7 @@ extension Usage {
         case .upload: self.uploads = try UploadRecord(decoding: body).isClosed ? 0 : 1
         case .part: self.uploadBytes = Int64(try PartRecord(decoding: body).countedBytes)
         case .manifest(let manifest): self.ownedBytes = try Self.ownedBytes(of: manifest, in: body)
-        case .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts: break
+        case .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts, .clusterKeys: break
         }
     }
 

@@ -78,6 +78,8 @@ package struct Version: Hashable, Sendable, BinaryRecord {
     package var tags: [Tag]
     package var access: AccessList
     package var lock = ObjectLock()
+    /// Nil if the content is plain.
+    package var encryption: VersionEncryption?
     /// Sequence number: the position among the versions of a key with archive pages; otherwise 0.
     ///
     /// Not part of the binary form: records and pages store it before the version.
@@ -139,7 +141,7 @@ package struct Version: Hashable, Sendable, BinaryRecord {
     package init(from reader: inout ByteReader) throws(RecordError) {
         let id = try VersionID(from: &reader)
         let flags: UInt8 = try reader.read()
-        guard flags < 8 else { throw .unknownTag(flags) }
+        guard flags < 16 else { throw .unknownTag(flags) }
         let etag = try reader.readString(limit: Self.etagBytes)
         let size: UInt64 = try reader.read()
         guard size <= Limit.assembledBytes else { throw .invalid("size of a version") }
@@ -174,6 +176,7 @@ package struct Version: Hashable, Sendable, BinaryRecord {
         )
         self.isMarker = isMarker
         if flags & 4 != 0 { self.lock = try ObjectLock(from: &reader) }
+        if flags & 8 != 0 { self.encryption = try VersionEncryption(from: &reader) }
     }
 
     package func encode(into writer: inout ByteWriter) {
@@ -183,8 +186,8 @@ package struct Version: Hashable, Sendable, BinaryRecord {
         assert(self.tags.count <= Limit.objectTags, "Tags are bounded.")
         assert(!self.isMarker || self.content == .inline([]), "A delete marker has no content.")
         self.id.encode(into: &writer)
-        let lockFlag: UInt8 = self.lock.isEmpty ? 0 : 4
-        writer.write(UInt8(self.isNull ? 1 : 0) | UInt8(self.isMarker ? 2 : 0) | lockFlag)
+        let additions: UInt8 = (self.lock.isEmpty ? 0 : 4) | (self.encryption == nil ? 0 : 8)
+        writer.write(UInt8(self.isNull ? 1 : 0) | UInt8(self.isMarker ? 2 : 0) | additions)
         writer.writeString(self.etag)
         writer.write(self.size)
         self.storageClass.encode(into: &writer)
@@ -197,6 +200,7 @@ package struct Version: Hashable, Sendable, BinaryRecord {
         writer.writeList(self.tags) { $1.encode(into: &$0) }
         self.access.encode(into: &writer)
         if !self.lock.isEmpty { self.lock.encode(into: &writer) }
+        self.encryption?.encode(into: &writer)
     }
 
     /// The checksum that clients see; empty if there is none.
@@ -207,13 +211,14 @@ package struct Version: Hashable, Sendable, BinaryRecord {
     /// Whether the ETag is that of an object of parts, which ends with their number.
     package var isMultipart: Bool { self.etag.utf8.contains(0x2D) }
 
-    /// The version without its content and sequence number, for comparisons.
+    /// The version without its content, keys and sequence number, for comparisons.
     ///
     /// The content of a version id never changes, but its tags, grants and lock do.
     package var comparable: Version {
         var version = self
         version.content = .inline([])
         version.sequence = 0
+        version.encryption = nil
         return version
     }
 
@@ -222,6 +227,8 @@ package struct Version: Hashable, Sendable, BinaryRecord {
         var version = self
         version.content = .inline([])
         version.tags = []
+        version.encryption?.extent = nil
+        version.encryption?.tag = nil
         version.access = AccessList(owner: self.access.owner)
         return version
     }

@@ -5,4 +5,6 @@ package enum VersionEdit: Hashable, Sendable {
     /// Nil removes the retention.
     case retention(Retention?, bypassesGovernance: Bool)
     case legalHold(Bool)
+    /// The same content key, wrapped by a newer cluster key.
+    case key(WrappedKey)
 }

@@ -13,6 +13,7 @@
 ///     quotas   0x61
 ///     jobs     0x62
 ///     sign-outs 0x63
+///     cluster keys 0x64
 package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomStringConvertible {
     case object(BucketID, ObjectKey)
     /// A multipart upload: in the partition of its object, on the same replicas.
@@ -30,6 +31,8 @@ package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
     case jobs
     /// The sessions of the console that have ended early, in one value.
     case signOuts
+    /// The versions of the keys that encrypt content, in one value.
+    case clusterKeys
 
     /// First byte of an object's binary form.
     private static let objectTag: UInt8 = 0x10
@@ -70,6 +73,8 @@ package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
             writer.write(UInt8(0x62))
         case .signOuts:
             writer.write(UInt8(0x63))
+        case .clusterKeys:
+            writer.write(UInt8(0x64))
         }
         assert(writer.bytes.count <= Self.longestRow, "The key of a row is bounded.")
         return writer.bytes
@@ -114,6 +119,8 @@ package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
             self = .jobs
         case 0x63:
             self = .signOuts
+        case 0x64:
+            self = .clusterKeys
         case let tag:
             throw .unknownTag(tag)
         }
@@ -171,7 +178,7 @@ package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
         case .upload(let bucket, let key, _), .part(let bucket, let key, _, _):
             return RegisterKey.object(bucket, key).partition
         case .manifest(let manifest): return manifest.partition
-        case .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts: return .system
+        case .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts, .clusterKeys: return .system
         }
     }
 
@@ -188,7 +195,7 @@ package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
     package var bucket: BucketID? {
         switch self {
         case .object(let bucket, _), .upload(let bucket, _, _), .part(let bucket, _, _, _): bucket
-        case .manifest, .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts: nil
+        case .manifest, .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts, .clusterKeys: nil
         }
     }
 
@@ -211,6 +218,7 @@ package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
         case .quotas: "quotas"
         case .jobs: "jobs"
         case .signOuts: "sign-outs"
+        case .clusterKeys: "cluster keys"
         }
     }
 }

@@ -7,6 +7,7 @@
 ///     number u16 | size u64 | ETag (16 bytes) | checksum
 ///
 /// If 128 is added to the algorithm, the last 8 bytes of each checksum are the part's CRC64NVME.
+/// If 64 is added, a list of extents follows the entries.
 package struct PartList: Hashable, Sendable, BinaryRecord {
     package struct Part: Hashable, Sendable {
         package let number: PartNumber
@@ -35,8 +36,6 @@ package struct PartList: Hashable, Sendable, BinaryRecord {
         }
     }
 
-    /// Bytes before the entries.
-    private static let headBytes = 4 + 1 + 1
     private static let sizeStart = PartNumber.byteCount
     private static let etagStart = sizeStart + 8
     private static let checksumStart = etagStart + 16
@@ -44,12 +43,16 @@ package struct PartList: Hashable, Sendable, BinaryRecord {
     private static let checksumBytesMax = 64 + 8
     /// The bit of the algorithm's number that says that each part has a CRC64NVME, too.
     private static let crc64Flag: UInt8 = 128
+    /// The bit of the algorithm's number that says that extents follow.
+    private static let extentsFlag: UInt8 = 64
 
     /// The checksum algorithm's number, which this release may not know; 0 without checksums.
     private let algorithm: UInt8
     private let checksumBytes: Int
     /// The encoded entries, sorted by number, each valid.
     private let bytes: [UInt8]
+    /// The extents of encrypted content that has several; at most ``Limit/extents``.
+    package var extents: [Extent] = []
 
     /// Creates a list of at most ``Limit/parts`` parts, sorted by number.
     ///
@@ -88,7 +91,8 @@ package struct PartList: Hashable, Sendable, BinaryRecord {
         let count = Int(try reader.read(UInt32.self))
         guard count > 0 else { throw .invalid("empty list of parts") }
         guard count <= Limit.parts else { throw .tooMany(count: count, limit: Limit.parts) }
-        self.algorithm = try reader.read()
+        let flagged: UInt8 = try reader.read()
+        self.algorithm = flagged & ~Self.extentsFlag
         self.checksumBytes = Int(try reader.read(UInt8.self))
         let crc64Bytes = self.algorithm & Self.crc64Flag == 0 ? 0 : 8
         guard (crc64Bytes...Self.checksumBytesMax - 8 + crc64Bytes).contains(self.checksumBytes),
@@ -102,23 +106,33 @@ package struct PartList: Hashable, Sendable, BinaryRecord {
             else { throw .invalid("list of parts") }
             last = number
         }
+        guard flagged & Self.extentsFlag != 0 else { return }
+        self.extents = try reader.readList(limit: Limit.extents, Extent.init(from:))
+        guard !self.extents.isEmpty else { throw .invalid("empty list of extents") }
     }
 
     package func encode(into writer: inout ByteWriter) {
         writer.write(UInt32(self.count))
-        writer.write(self.algorithm)
+        writer.write(self.algorithm | (self.extents.isEmpty ? 0 : Self.extentsFlag))
         writer.write(UInt8(self.checksumBytes))
         writer.writeRaw(self.bytes)
+        if !self.extents.isEmpty { writer.writeList(self.extents) { $1.encode(into: &$0) } }
     }
 
     /// Length of the list at the beginning of `bytes`; nil if it is incomplete.
     static func byteCount(in bytes: ArraySlice<UInt8>) -> Int? {
         var reader = ByteReader(bytes)
         guard let count = try? reader.read(UInt32.self), count <= UInt32(Limit.parts),
-            (try? reader.read(UInt8.self)) != nil, let checksumBytes = try? reader.read(UInt8.self)
+            let algorithm = try? reader.read(UInt8.self),
+            let checksumBytes = try? reader.read(UInt8.self)
         else { return nil }
-        let length = Int(count) * (Self.checksumStart + Int(checksumBytes))
-        return length <= reader.left ? Self.headBytes + length : nil
+        do throws(RecordError) {
+            try reader.skip(Int(count) * (Self.checksumStart + Int(checksumBytes)))
+            if algorithm & Self.extentsFlag != 0 {
+                try reader.skip(Int(try reader.read(UInt32.self)) * Extent.byteCount)
+            }
+        } catch { return nil }
+        return reader.offset
     }
 
     // MARK: - Reading
@@ -152,9 +166,9 @@ package struct PartList: Hashable, Sendable, BinaryRecord {
         )
     }
 
-    /// Whether numbers, sizes and ETags are equal; checksums are ignored.
+    /// Whether numbers, sizes, ETags and extents are equal; checksums are ignored.
     package func hasSameParts(as other: PartList) -> Bool {
-        self.count == other.count
+        self.count == other.count && self.extents == other.extents
             && (0..<self.count).allSatisfy { index in
                 self.field(at: index, 0, bytes: Self.checksumStart)
                     == other.field(at: index, 0, bytes: Self.checksumStart)

@@ -1,10 +1,11 @@
 /// The record of one part of an upload, in a register of its own, so that concurrent parts do not
 /// conflict.
 ///
-///     version u8 = 5 | manifest id | etag: text | size u64 | modified u64
+///     version u8 = 5 or 6 | manifest id | etag: text | size u64 | modified u64
 ///     | checksums: u32 count, each
 ///     | segments: u32 count, each | source: manifest id? | borrowed: u32 count, each
 ///     | source range? | replaced runs: u32 count, each | retained bytes u64
+///     | version 6: extents: u32 count, each
 ///
 /// A part with a source range is a part by reference: its segments are all chunks that overlap the
 /// range, and the part may begin and end inside the first and the last of them.
@@ -36,6 +37,8 @@ package struct PartRecord: Hashable, Sendable, BinaryRecord {
     package var replaced: [SegmentRun] = []
     /// The sizes of the sources of earlier part copies, which stay until the upload is closed.
     package var retainedBytes: UInt64 = 0
+    /// Where the part is in its segments; empty unless some of its bytes are encrypted.
+    package var extents: [Extent] = []
 
     package init(
         of manifest: ManifestID,
@@ -69,7 +72,7 @@ package struct PartRecord: Hashable, Sendable, BinaryRecord {
         self.range.map { $0.manifest != source } ?? false
     }
 
-    /// The byte range of the part in its segments.
+    /// The byte range of the part in its segments, unless it has ``extents``.
     package var content: Range<UInt64> {
         let start = UInt64(self.range?.skippedBytes ?? 0)
         assert(
@@ -81,7 +84,7 @@ package struct PartRecord: Hashable, Sendable, BinaryRecord {
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         let version: UInt8 = try reader.read()
-        guard version == 5 else { throw .unsupportedVersion(version) }
+        guard version == 5 || version == 6 else { throw .unsupportedVersion(version) }
         self.manifest = try ManifestID(from: &reader)
         self.etag = try reader.readString(limit: Version.etagBytes)
         self.size = try reader.read()
@@ -92,7 +95,9 @@ package struct PartRecord: Hashable, Sendable, BinaryRecord {
         self.source = try reader.readOptional(ManifestID.init(from:))
         self.borrowed = try reader.readList(limit: Limit.partBorrows, ManifestID.init(from:))
         if let range = try reader.readOptional(SourceRange.init(from:)) {
-            guard range.fits(self.segments, size: self.size) else { throw .invalid("source range") }
+            guard range.fits(self.segments, size: self.size, hasGaps: version == 6) else {
+                throw .invalid("source range")
+            }
             self.range = range
         }
 
@@ -106,6 +111,11 @@ package struct PartRecord: Hashable, Sendable, BinaryRecord {
                 $0.manifest == self.manifest && $0.length <= Limit.partBytesMax
             })
         else { throw .invalid("replaced part") }
+        guard version == 6 else { return }
+        self.extents = try reader.readList(limit: Limit.partRuns, Extent.init(from:))
+        guard !self.extents.isEmpty, self.extents.fit(self.segments, size: self.size) else {
+            throw .invalid("extents of a part")
+        }
     }
 
     package func encode(into writer: inout ByteWriter) {
@@ -114,7 +124,7 @@ package struct PartRecord: Hashable, Sendable, BinaryRecord {
         assert(self.checksums.count <= Limit.checksums, "Checksums are bounded.")
         assert(self.segments.count <= Limit.partRuns, "The runs of a part are bounded.")
         assert(self.borrowed.count <= Limit.partBorrows, "Borrowed manifests are bounded.")
-        writer.write(UInt8(5))
+        writer.write(UInt8(self.extents.isEmpty ? 5 : 6))
         self.manifest.encode(into: &writer)
         writer.writeString(self.etag)
         writer.write(self.size)
@@ -126,5 +136,6 @@ package struct PartRecord: Hashable, Sendable, BinaryRecord {
         writer.writeOptional(self.range) { $1.encode(into: &$0) }
         writer.writeList(self.replaced) { $1.encode(into: &$0) }
         writer.write(self.retainedBytes)
+        if !self.extents.isEmpty { writer.writeList(self.extents) { $1.encode(into: &$0) } }
     }
 }

@@ -28,6 +28,7 @@ package struct ChecksumKind: Hashable, Sendable, BinaryRecord {
 ///     | flags u8 | checksum kind, if bit 0 | idempotency key, if bit 1
 ///     | version id?, if bit 2 | metadata
 ///     | tags: u32 count, each | access list | object lock, if bit 3
+///     | wrapped key, if bit 4; bit 5 says that all parts are encrypted
 ///
 /// Its manifest is open, too, and owns the chunks of all parts until the upload is completed or
 /// aborted. Source: docs/protocol/content.md, "Multipart uploads".
@@ -47,6 +48,12 @@ package struct Upload: Hashable, Sendable, BinaryRecord {
     /// A conditional completion is refused if that has changed. Unknown before
     /// ``ClusterFormat/second``.
     package var base = Base.unknown
+    /// The content key of the future object.
+    ///
+    /// In a cluster with keys a plain upload has one, too, for part copies of encrypted objects.
+    package var key: WrappedKey?
+    /// Whether every part is encrypted; only with a ``key``.
+    package var isEncrypted = false
 
     package enum Base: Hashable, Sendable {
         case unknown
@@ -84,7 +91,7 @@ package struct Upload: Hashable, Sendable, BinaryRecord {
         let storageClass = try StorageClass(from: &reader)
         self.initiated = try HybridTime(from: &reader)
         let flags: UInt8 = try reader.read()
-        guard flags < 16 else { throw .unknownTag(flags) }
+        guard flags < 32 || flags >> 4 == 3 else { throw .unknownTag(flags) }
         self.checksum = flags & 1 != 0 ? try ChecksumKind(from: &reader) : nil
         self.idempotencyKey = flags & 2 != 0 ? try IdempotencyKey(from: &reader) : nil
         if flags & 4 != 0 { self.base = .version(try reader.readOptional(VersionID.init(from:))) }
@@ -95,6 +102,8 @@ package struct Upload: Hashable, Sendable, BinaryRecord {
             access: try AccessList(from: &reader),
             lock: flags & 8 != 0 ? try ObjectLock(from: &reader) : ObjectLock()
         )
+        self.key = flags & 16 != 0 ? try WrappedKey(from: &reader) : nil
+        self.isEncrypted = flags & 32 != 0
     }
 
     package var storageClass: StorageClass { self.attributes.storageClass }
@@ -107,7 +116,8 @@ package struct Upload: Hashable, Sendable, BinaryRecord {
         self.storageClass.encode(into: &writer)
         self.initiated.encode(into: &writer)
         let lock = self.attributes.lock
-        let flags: UInt8 = (self.checksum == nil ? 0 : 1) | (lock.isEmpty ? 0 : 8)
+        let keyFlags: UInt8 = self.key == nil ? 0 : self.isEncrypted ? 48 : 16
+        let flags: UInt8 = (self.checksum == nil ? 0 : 1) | (lock.isEmpty ? 0 : 8) | keyFlags
         writer.write(
             flags | (self.idempotencyKey == nil ? 0 : 2) | (self.base == .unknown ? 0 : 4)
         )
@@ -118,6 +128,7 @@ package struct Upload: Hashable, Sendable, BinaryRecord {
         writer.writeList(self.attributes.tags) { $1.encode(into: &$0) }
         self.attributes.access.encode(into: &writer)
         if !lock.isEmpty { lock.encode(into: &writer) }
+        self.key?.encode(into: &writer)
     }
 
     package var withoutMetadata: Upload {

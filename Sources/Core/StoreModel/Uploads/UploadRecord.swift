@@ -29,7 +29,7 @@ package struct UploadRecord: Hashable, Sendable, BinaryRecord {
         case closed(fence: Ballot, at: HybridTime)
     }
 
-    package let upload: Upload
+    package var upload: Upload
     package var state = State.open
 
     package init(_ upload: Upload) { self.upload = upload }

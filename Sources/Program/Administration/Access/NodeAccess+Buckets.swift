@@ -1,5 +1,6 @@
 import AdminAPI
 import Coordinator
+import Encryption
 import ObjectStore
 import S3Gateway
 import StoreModel
@@ -39,6 +40,10 @@ extension NodeAccess {
         }
         var settings = BucketSettings(access: AccessList(owner: owner))
         if request.objectLock == true { settings.enableObjectLock() }
+        if request.encrypt == true {
+            try await self.store.checkEncryption(.managed)
+            settings[.encryption] = BucketEncryption().encoded
+        }
         try await self.store.createBucket(name, settings: settings)
         return try await self.bucket(request.name)
     }

@@ -83,6 +83,7 @@ extension AdminError {
             self.init(.unknown, "no such object or version")
         case .bucketAlreadyOwned: self.init(.conflict, "the bucket already exists")
         case .lockNeedsVersioning: self.init(.conflict, "\(error)")
+        case .noClusterKeys: self.init(.conflict, "set encryption.key_file on all nodes first")
         case .bucketNotEmpty:
             self.init(
                 .conflict,

@@ -35,14 +35,17 @@ struct BucketCommand: AsyncParsableCommand {
         var owner: String?
         @Flag(help: "Enable object lock and versioning; neither can be switched off again.")
         var objectLock = false
+        @Flag(help: "Encrypt all objects of the bucket; the nodes need encryption.key_file.")
+        var encrypt = false
         @OptionGroup var port: AdminOption
 
         func run() async throws {
-            let request = BucketRequest(
+            var request = BucketRequest(
                 name: self.bucket,
                 owner: self.owner,
                 objectLock: self.objectLock
             )
+            request.encrypt = self.encrypt ? true : nil
             let report = try await self.port.send(request, to: Endpoints.createBucket).response
             try self.port.print(report, ["created \(report.name), owned by \(report.owner.name)"])
         }

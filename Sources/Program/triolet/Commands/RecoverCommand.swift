@@ -4,6 +4,7 @@ import ArgumentParser
 import Configuration
 import Coordinator
 import FoundationEssentials
+import MetadataClient
 import MetadataStore
 import Node
 import NodeProcess
@@ -42,7 +43,10 @@ struct RecoverCommand: AsyncParsableCommand {
     func run() async throws {
         ServeCommand.prepareProcess()
         var configuration = try self.options.load()
-        let salvage = try await Salvage(directories: self.from)
+        let salvage = try await Salvage(
+            directories: self.from,
+            keys: configuration.coordinator.metadata.clusterKeys
+        )
         for line in salvage.statement { Terminal.print(line) }
         guard self.acceptDataLoss else {
             throw Failure("nothing was changed (add --accept-data-loss to go on)", .usage)

@@ -2,6 +2,7 @@ import AdminAPI
 import Administration
 import ArgumentParser
 import Configuration
+import Encryption
 import FoundationEssentials
 import Platform
 import Runtime
@@ -29,6 +30,8 @@ struct SalvageCommand: AsyncParsableCommand {
     @Option(help: "The URL of the server of s3://. Default: AWS_ENDPOINT_URL.")
     var endpoint: String?
 
+    @Option(help: "The file of the cluster keys, to decrypt objects and access keys.")
+    var keyFile: String?
     @Option(
         help: ArgumentHelp("Objects above this size are uploaded in parts.", visibility: .hidden)
     )
@@ -36,7 +39,11 @@ struct SalvageCommand: AsyncParsableCommand {
 
     func run() async throws {
         let bucket = self.to.hasPrefix("s3://") ? try self.bucket() : nil
-        let salvage = try await Salvage(directories: self.directories)
+        var keys = ClusterKeys()
+        do throws(SecretFile.Refused) {
+            if let path = self.keyFile { keys = try KeyFile.read(path) }
+        } catch { throw Failure("--key-file: \(error)", .usage) }
+        let salvage = try await Salvage(directories: self.directories, keys: keys)
         let target: any SalvageTarget = if let bucket { bucket } else { try FolderTarget(self.to) }
         for line in salvage.statement { Terminal.print(line) }
         let output = SalvageOutput()

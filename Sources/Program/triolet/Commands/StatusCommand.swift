@@ -102,6 +102,17 @@ enum StatusText {
                     + " on \(StatusReport.day(first.status?.fullAt ?? 0))"
             )
         }
+        if let keys = report.encryptionKeys {
+            lines += keys.map { key in
+                let nodes = key.waitsFor.joined(separator: ", ")
+                return "key:       \(key.name) \(key.version), \(key.state.rawValue)"
+                    + (nodes.isEmpty
+                        ? "" : key.state == .old ? ", rewrapping on \(nodes)" : " for \(nodes)")
+            }
+            lines.append(
+                "           keep a copy of the key file: without it encrypted data is lost"
+            )
+        }
         lines +=
             [""]
             + TextTable.lines(

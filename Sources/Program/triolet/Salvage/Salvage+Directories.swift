@@ -1,5 +1,6 @@
 import ChunkStore
 import Configuration
+import Encryption
 import FoundationEssentials
 import Glibc
 import MetadataStore
@@ -15,7 +16,7 @@ extension Salvage {
     ///
     /// - Throws: ``Failure`` if one is no data directory, is in use or of another cluster, or if
     ///   none has metadata.
-    init(directories paths: [String]) async throws {
+    init(directories paths: [String], keys: ClusterKeys) async throws {
         let progress = ProgressLine()
         defer { progress.clear() }
         var sources: [SalvageSource] = []
@@ -37,7 +38,7 @@ extension Salvage {
                 "the metadata (rows/) of no directory can be opened: chunks alone have no names"
             )
         }
-        await self.init(sources)
+        await self.init(sources, keys: keys)
         guard self.strangers.isEmpty else {
             throw Failure(
                 "directories of another cluster: \(self.strangers.joined(separator: ", "))",
@@ -123,6 +124,18 @@ extension Salvage {
                 "- Unreadable in \(source.name)/chunks: \($0)."
             }
         }
+        if !self.missingKeys.isEmpty {
+            let names = self.missingKeys.map(\.description).joined(separator: ", ")
+            lines.append("- Encrypted objects are missing without these keys: \(names).")
+            lines.append(
+                "  Give their file: --key-file for salvage, encryption.key_file for recover."
+            )
+        }
+        if self.encryptedAccessKeys > 0 {
+            lines.append(
+                "- Missing, because they are encrypted: \(self.encryptedAccessKeys) access keys."
+            )
+        }
         lines += self.undecodable.map { "- Missing, because the record is damaged: \($0)." }
         return lines + ["- Open multipart uploads are not restored."]
     }
@@ -175,6 +188,11 @@ struct SalvageOutput {
         case .replacedByOlder(let time):
             "the newest content; that of \(KeyText.time(Double(time.seconds))) takes its place"
         case .refused(let version, let reason): "not restored from version \(version) on: \(reason)"
+        case .encrypted(let version, let isCustomer):
+            "version \(version) is encrypted with "
+                + (isCustomer
+                    ? "a client's key (SSE-C); triolet recover keeps it"
+                    : "a cluster key that was not given")
         case .record: "its record is damaged"
         case .nameTooLong: "not written, the key is too long with its prefix"
         case .archivedVersions(let count): "up to \(count) old versions"

@@ -256,10 +256,17 @@ struct Inspection: Sendable {
             guard
                 case .blocks(let slice)? =
                     await self.request(member, .readChunk(chunk, blocks: nil)),
-                let content = try? slice.content(), content.readableBytes == bytes
+                slice.isIntact, slice.header.contentRange == 0..<bytes
             else { continue }
             holders.append(member.name)
         }
         return holders
+    }
+}
+
+extension ChunkSlice {
+    /// Whether plain blocks can be decoded, and encrypted ones have their checksums.
+    fileprivate var isIntact: Bool {
+        self.header.table[0].tag == nil ? (try? self.content()) != nil : (try? self.verify()) != nil
     }
 }

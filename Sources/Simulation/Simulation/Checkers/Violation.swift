@@ -31,6 +31,8 @@ package struct Violation: Hashable, Sendable, CustomStringConvertible {
         case wrongJob
         /// A version was destroyed, or its retention shortened, while its lock was in force.
         case lockBroken
+        /// A cluster key was retired although something needs it.
+        case keyRetiredEarly
         /// A live version has too few replicas, or no reference that protects its chunks.
         case contentAtRisk
         /// After repair, a chunk is not on exactly its primary replicas.
@@ -73,6 +75,7 @@ extension Violation.Kind {
         case .forgottenAccept: "an object loses its content if another node misses it, too"
         case .wronglyExpired: "an object that no lifecycle rule expires is deleted"
         case .wrongJob: "a job loses or replaces a write of a client"
+        case .keyRetiredEarly: "a retired key is still needed"
         case .lockBroken: "a locked version is destroyed"
         case .wrongBytes: "a client reads wrong bytes"
         case .contentAtRisk: "an object loses its content, at once or with the next disk"

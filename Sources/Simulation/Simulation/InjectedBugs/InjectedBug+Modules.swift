@@ -72,6 +72,7 @@ extension InjectedBug {
         case .deletionIgnoresRetention: .deletionIgnoresRetention
         case .batchIgnoresRetention: .batchIgnoresRetention
         case .expiryIgnoresRetention: .expiryIgnoresRetention
+        case .rotationSkipsPages: .rotationSkipsPages
         case .jobBypassesGovernance: .jobBypassesGovernance
         case .editIgnoresRetention: .editIgnoresRetention
         case .lockTrustsOwnClock: .lockTrustsOwnClock

@@ -35,6 +35,7 @@ extension InjectedBug {
             "the deletion of a version takes every retention for ended (K1)"
         case .batchIgnoresRetention: "a batch of deletions takes every retention for ended (K1)"
         case .expiryIgnoresRetention: "lifecycle expiry takes every retention for ended (K1)"
+        case .rotationSkipsPages: "a rotation of cluster keys skips archived versions (E3)"
         case .jobBypassesGovernance: "a job bypasses GOVERNANCE retentions (K1)"
         case .editIgnoresRetention: "a retention in force is shortened (K2)"
         case .lockTrustsOwnClock: "a retention ends by the coordinator's own clock (K3)"

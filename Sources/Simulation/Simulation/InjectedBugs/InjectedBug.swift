@@ -35,6 +35,8 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
     // Object lock.
     case deletionIgnoresRetention, batchIgnoresRetention, expiryIgnoresRetention
     case jobBypassesGovernance, editIgnoresRetention, lockTrustsOwnClock
+    // Encryption.
+    case rotationSkipsPages
     // Layout changes.
     case fenceIgnored, migrationBeforeSwitch, noRowMigration, jointQuorumOfNewSet
     case migrationIgnoresPromises, noContentMigration, contentNotReplicated, creationNotRepeated
@@ -96,7 +98,8 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
             .progressNotCompared, .rowsIgnoreReserve, .creationNotRepeated, .sealIgnoresFreedParts,
             .expiryTrustsScan, .moveIgnoresSourceChange, .jobReplacesLaterWrite,
             .deletionIgnoresRetention, .batchIgnoresRetention, .expiryIgnoresRetention,
-            .jobBypassesGovernance, .editIgnoresRetention, .lockTrustsOwnClock:
+            .jobBypassesGovernance, .editIgnoresRetention, .lockTrustsOwnClock,
+            .rotationSkipsPages:
             true
         default: false
         }

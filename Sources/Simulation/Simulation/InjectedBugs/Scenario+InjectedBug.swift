@@ -22,7 +22,7 @@ extension Scenario {
             || self.exposeLayoutBug(bug) || self.exposeForwardingBug(bug)
             || self.exposeRetryBug(bug) || self.exposeArchiveBug(bug)
             || self.exposeRegisterRangeBug(bug) || self.exposeExpiryBug(bug)
-            || self.exposeJobBug(bug) || self.exposeLockBug(bug)
+            || self.exposeJobBug(bug) || self.exposeLockBug(bug) || self.exposeEncryptionBug(bug)
         precondition(isExposed, "\(bug) has no scenario.")
     }
 

@@ -52,6 +52,8 @@ package struct Scenario: Sendable {
     package var hasJobs = false
     /// Whether a further bucket has object lock: see ``LockClient``.
     package var hasLocks = false
+    /// Whether nodes encrypt objects, and their key is rotated: see ``KeyOperator``.
+    package var encrypts = false
     /// Whether every operation must succeed, or be refused for a reason of its own.
     package var expectsNoFailure = false
     /// Length of each of the three phases, in virtual time.
@@ -94,6 +96,7 @@ package struct Scenario: Sendable {
             self.delay(at: .job, 100, 1_000...300_000, crashPermille: 100)
         }
         if jobs.chance(permille: 120) { self.lockVersions() }
+        self.encrypts = jobs.chance(permille: 150)
     }
 
     /// Whether the wall clocks of all nodes agree at all times.

@@ -202,6 +202,7 @@ extension Scenario {
             "scenario.expiresObjects = \(self.expiresObjects)",
             "scenario.hasJobs = \(self.hasJobs)",
             "scenario.hasLocks = \(self.hasLocks)",
+            "scenario.encrypts = \(self.encrypts)",
             "scenario.faults.hasFastClock = \(self.faults.hasFastClock)",
             "scenario.workload.abortPercent = \(workload.abortPercent)",
             "scenario.workload.weights = [\(weights)]",

@@ -46,20 +46,7 @@ struct NotImplementedTests {
     func headers(method: String, target: String) async throws {
         try await TestServer.run { server in
             for (name, value, what) in [
-                ("x-amz-server-side-encryption", "AES256", "Encryption by the server, SSE-S3"),
-                ("x-amz-server-side-encryption", "aws:kms", "Encryption by the server, SSE-KMS"),
-                (
-                    "x-amz-server-side-encryption-aws-kms-key-id", "k",
-                    "Encryption by the server, SSE-KMS"
-                ),
-                (
-                    "x-amz-server-side-encryption-customer-algorithm", "AES256",
-                    "Encryption by the server with a key of the client, SSE-C"
-                ),
-                (
-                    "x-amz-copy-source-server-side-encryption-customer-key", "k",
-                    "Encryption by the server with a key of the client, SSE-C"
-                ),
+                ("x-amz-server-side-encryption-future", "k", "This feature of encryption"),
                 ("x-amz-object-lock-event-hold", "ON", "This feature of object lock"),
                 ("x-amz-write-offset-bytes", "5", "Appending to an object"),
             ] {
@@ -68,8 +55,7 @@ struct NotImplementedTests {
                 if method == "HEAD" { continue }
                 let message = "\(what) (the header \(name)) is not implemented."
                 #expect(response.code == "NotImplemented" && response.element("Header") == name)
-                // The message names the setting that enables the feature.
-                #expect(response.element("Message")?.hasPrefix(message) == true)
+                #expect(response.element("Message") == message)
             }
             #expect(try await server.send("GET", "/src/n").status == 404)
             #expect(try await server.send("HEAD", "/new-bucket").status == 404)

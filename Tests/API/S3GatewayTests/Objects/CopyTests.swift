@@ -180,8 +180,8 @@ struct CopyTests {
                 ("x-amz-website-redirect-location", "ftp:x", 400, "InvalidRedirectLocation"),
                 ("x-amz-checksum-algorithm", "FOO", 400, "InvalidRequest"),
                 (
-                    "x-amz-server-side-encryption-customer-algorithm", "AES256", 501,
-                    "NotImplemented"
+                    "x-amz-server-side-encryption-customer-algorithm", "AES256", 400,
+                    "InvalidArgument"
                 ),
                 ("x-triolet-copy-mode", "quick", 400, "InvalidArgument"),
             ] {

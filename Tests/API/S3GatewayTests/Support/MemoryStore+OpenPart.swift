@@ -72,7 +72,7 @@ extension MemoryStore {
             size: summary.size,
             modified: summary.modified,
             checksums: checksums,
-            reader: { object.read($0) }
+            reader: { object.read($0, key: $1) }
         )
     }
 }

@@ -1,4 +1,5 @@
 import Cryptography
+import Encryption
 import NIOCore
 import ObjectStore
 import StoreModel
@@ -188,7 +189,7 @@ actor MemoryStore: ObjectStore {
         switch edit {
         case .tags(let tags): object.summary = object.summary.having(tags: tags)
         case .access(let access): object.summary = object.summary.having(access: access)
-        case .retention, .legalHold: throw ClusterError(.lockNotEnabled)
+        case .retention, .legalHold, .key: throw ClusterError(.lockNotEnabled)
         }
         let edited = object
         self.change(name) { versions in
@@ -397,7 +398,7 @@ struct OpenMemory: ObjectHandle {
 
     func parts() async throws(ClusterError) -> PartList? { self.object.upload?.parts }
 
-    func read(_ range: Range<UInt64>) -> any BodyReader {
+    func read(_ range: Range<UInt64>, key: CustomerKey?) -> any BodyReader {
         MemoryReader(
             content: self.object.content[Int(range.lowerBound)..<Int(range.upperBound)],
             failsAfter: self.failsAfter,
@@ -440,4 +441,13 @@ private actor MemoryReader: BodyReader {
         self.reads.count(count)
         return ByteBuffer(bytes: self.content.prefix(count))
     }
+}
+
+/// It has no cluster keys: `cluster/clients/test_encryption.py` tests encryption on real nodes.
+extension MemoryStore {
+    nonisolated func checkEncryption(_ request: EncryptionRequest) async throws(ClusterError) {
+        throw ClusterError(.noClusterKeys)
+    }
+
+    nonisolated func keyName(of key: WrappedKey) -> String? { nil }
 }

@@ -268,7 +268,7 @@ struct MultipartTests {
                 (["Content-MD5": "1B2M2Y8AsgTpgAmY7PhCfg=="], "BadDigest"),
                 (["x-amz-checksum-crc32": "AAAAAA=="], "BadDigest"),
                 (["x-amz-checksum-sha512": "AAAA"], "InvalidRequest"),
-                (["x-amz-server-side-encryption-customer-key": "x"], "NotImplemented"),
+                (["x-amz-server-side-encryption-customer-key": "x"], "InvalidArgument"),
             ] as [(KeyValuePairs<String, String>, String)] {
                 let response = try await server.part("/dst/m", upload, 1, "hello", headers)
                 #expect(response.code == code, "\(headers)")

@@ -1,5 +1,7 @@
 import Coordinator
+import Encryption
 import Maintenance
+import Membership
 import NIOCore
 import ObjectStore
 import StoreModel
@@ -56,6 +58,33 @@ struct CostTests {
             )
             #expect(cost.rowSyncs == 3, "One for each replica: the accept.")
             #expect(cost.chunkSyncs == 0)
+        }
+    }
+
+    @Test("A copy of encrypted content costs the same as one of plain content, at any size")
+    func encrypted() throws {
+        let key = try #require(CustomerKey([UInt8](repeating: 1, count: 32)))
+        for size in [1 << 20, 20 << 20] {
+            try TestCluster.run(countsRoundTrips: true) { cluster in
+                await cluster[0].membership.raiseFormat()
+                try await cluster[0].put(object("plain"), content(size))
+                try await cluster[0].put(
+                    object("secret"),
+                    content(size),
+                    encryption: .customer(key)
+                )
+                let plain = try await Self.cost(cluster) {
+                    _ = try await $0.copy(CopyRequest(source: object("plain"), target: object("a")))
+                }
+                let encrypted = try await Self.cost(cluster) {
+                    var copy = CopyRequest(source: object("secret"), target: object("b"))
+                    (copy.sourceKey, copy.encryption) = (key, .customer(key))
+                    _ = try await $0.copy(copy)
+                }
+                #expect(encrypted.messages == plain.messages && encrypted.bodyBytes == 0)
+                #expect(encrypted.roundTrips == plain.roundTrips && encrypted.chunkSyncs == 0)
+                #expect(encrypted.syncedRoundTrips == plain.syncedRoundTrips)
+            }
         }
     }
 

@@ -22,6 +22,8 @@ struct ChunkLogTests {
 
         var storageClass: StorageClass { .standard }
 
+        func encryption(of segments: [SegmentRun]) -> EncryptedContent? { nil }
+
         func segments() async throws(ClusterError) -> [SegmentRun] { [self.run] }
 
         func explain(_ error: ClusterError) async -> ClusterError {

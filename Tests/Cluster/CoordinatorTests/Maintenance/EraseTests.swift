@@ -82,7 +82,8 @@ struct EraseTests {
                 let left = cluster.keys(at: index).filter {
                     switch $0 {
                     case .object, .upload, .part, .manifest: true
-                    case .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts: false
+                    case .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts, .clusterKeys:
+                        false
                     }
                 }
                 #expect(left.isEmpty, "node \(index)")

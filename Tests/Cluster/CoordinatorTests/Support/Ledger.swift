@@ -101,6 +101,7 @@ final class Ledger: Sendable {
                 case .quotas: "quotas"
                 case .jobs: "jobs"
                 case .signOuts: "sign-outs"
+                case .clusterKeys: "cluster keys"
                 }
             switch request {
             case .prepare: return "prepare \(kind)"

@@ -1,5 +1,6 @@
 import ChunkStore
 import Coordinator
+import Encryption
 import Logging
 import Maintenance
 import Membership
@@ -369,18 +370,18 @@ extension ObjectStore {
         _ name: ObjectName,
         _ content: ByteBuffer,
         _ condition: WriteCondition = .none,
-        storageClass: StorageClass = .standard
+        storageClass: StorageClass = .standard,
+        encryption: EncryptionRequest? = nil
     ) async throws -> ObjectSummary {
-        try await self.put(
-            PutRequest(
-                name: name,
-                metadata: ObjectMetadata(),
-                storageClass: storageClass,
-                condition: condition,
-                announcedBytes: UInt64(content.readableBytes)
-            ),
-            body: TestBody(content)
+        var request = PutRequest(
+            name: name,
+            metadata: ObjectMetadata(),
+            storageClass: storageClass,
+            condition: condition,
+            announcedBytes: UInt64(content.readableBytes)
         )
+        request.encryption = encryption
+        return try await self.put(request, body: TestBody(content))
     }
 
     func get(_ name: ObjectName, _ range: Range<UInt64>? = nil) async throws -> ByteBuffer {

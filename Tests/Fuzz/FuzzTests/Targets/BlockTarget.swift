@@ -67,14 +67,15 @@ enum BlockTarget {
         _ blocks: [UInt8]
     ) {
         var start = 0
-        var place = header.count - slice.table.count * BlockEntry.byteCount
+        var place = header.count - slice.table.flatMap(\.encoded).count
         for entry in slice.table {
             let block = Array(blocks[start..<(start + entry.storedBytes)])
             var writer = ByteWriter()
             writer.write(CRC32C.checksum(of: block))
-            let end = place + BlockEntry.byteCount
+            // Codec, stored bytes and checksum; a tag may follow.
+            let end = place + 9
             header.replaceSubrange((end - 4)..<end, with: writer.bytes)
-            (start, place) = (start + entry.storedBytes, end)
+            (start, place) = (start + entry.storedBytes, place + entry.encoded.count)
         }
     }
 }

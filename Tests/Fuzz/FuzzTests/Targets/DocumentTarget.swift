@@ -66,7 +66,8 @@ enum DocumentTarget {
             guard let tags = try? NewBucketDocument(parsing: bytes).tags else { return }
             try require(tags.count <= TagSet.Subject.bucket.tagsMax, "too many tags")
         case "ServerSideEncryptionConfiguration":
-            try? DiskEncryption.check(configuration: bytes)
+            guard let setting = try? BucketEncryption(document: bytes) else { return }
+            _ = setting.document
         case "VersioningConfiguration":
             guard let versioning = try? Versioning(configuration: bytes) else { return }
             try require(versioning != .never, "versioning has the value never")

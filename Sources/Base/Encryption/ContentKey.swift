@@ -1,0 +1,134 @@
+import Cryptography
+import NIOCore
+package import Runtime
+package import StoreModel
+import Wire
+
+/// The key of a version or an upload, which wraps the data keys of its extents.
+///
+///     cluster key, or customer's key ─wraps─► content key ─wraps─► data keys ─encrypt─► blocks
+///
+/// A copy by reference shares it, so a copy and a rotation rewrap one key at any size.
+/// Source: docs/protocol/encryption.md.
+package struct ContentKey: Sendable {
+    let key: SymmetricKey
+    /// The key as a version stores it.
+    package let wrapped: WrappedKey
+    /// Set if a customer's key wraps it.
+    let customer: CustomerKey?
+
+    /// A new key.
+    package init(wrappedBy wrapper: WrappingKey, _ random: any RandomSource) {
+        self.init(SymmetricKey(drawing: random.next), wrappedBy: wrapper)
+    }
+
+    init(_ key: SymmetricKey, wrappedBy wrapper: WrappingKey) {
+        let bytes = WrappedBytes(exactly: wrapper.key.wrap(key))
+        self.key = key
+        self.wrapped = WrappedKey(wrapper.kind, keyID: wrapper.id, bytes: bytes)
+        self.customer = wrapper.customer
+    }
+
+    /// Nil unless `wrapper` has wrapped the key.
+    package init?(_ wrapped: WrappedKey, wrappedBy wrapper: WrappingKey) {
+        guard let key = wrapper.key.unwrap(wrapped.bytes.encoded) else { return nil }
+        self.key = key
+        self.wrapped = wrapped
+        self.customer = wrapper.customer
+    }
+
+    /// The same key under another wrapping key.
+    package func rewrapped(by wrapper: WrappingKey) -> ContentKey {
+        ContentKey(self.key, wrappedBy: wrapper)
+    }
+
+    // MARK: Data keys
+
+    /// A new key for one body.
+    package func newDataKey(_ random: any RandomSource) -> DataKey {
+        self.wrap(SymmetricKey(drawing: random.next))
+    }
+
+    /// The data key of an extent; nil unless this key has wrapped it.
+    package func dataKey(_ wrapped: WrappedBytes) -> DataKey? {
+        self.key.unwrap(wrapped.encoded).map { DataKey(key: $0, wrapped: wrapped) }
+    }
+
+    /// Extents of other content, with their data keys wrapped by this key; nil if one is damaged.
+    package func adopt(_ extents: [Extent], of owner: ContentKey) -> [Extent]? {
+        var extents = extents
+        for index in extents.indices {
+            guard let wrapped = extents[index].key else { continue }
+            guard let data = owner.dataKey(wrapped) else { return nil }
+            extents[index].key = self.wrap(data.key).wrapped
+        }
+        return extents
+    }
+
+    private func wrap(_ key: SymmetricKey) -> DataKey {
+        DataKey(key: key, wrapped: WrappedBytes(exactly: self.key.wrap(key)))
+    }
+
+    /// Decrypts the inline content of a version; nil if it is not authentic.
+    package func content(inline bytes: [UInt8], _ encryption: VersionEncryption) -> [UInt8]? {
+        guard !bytes.isEmpty else { return [] }
+        let chunk = StoredChunk(inline: bytes, tag: encryption.tag)
+        let content = try? encryption.extent?.key.flatMap(self.dataKey)?.content(
+            of: chunk.whole,
+            at: 0
+        )
+        return content.map { Array($0.readableBytesView) }
+    }
+
+    // MARK: ETags
+
+    /// The ETag for an MD5: under a customer's key it is encrypted, otherwise it is the same.
+    ///
+    /// The ETag of an object of parts is no MD5 of content, and stays as it is.
+    package func etag(forMD5 md5: String) -> String {
+        self.customer?.permute(md5, isInverse: false) ?? md5
+    }
+
+    /// The inverse of ``etag(forMD5:)``.
+    package func md5(ofETag etag: String) -> String {
+        self.customer?.permute(etag, isInverse: true) ?? etag
+    }
+}
+
+extension AccessKey {
+    /// The key with an encrypted secret, which is bound to the key's id.
+    package func encrypted(by wrapper: WrappingKey, _ random: any RandomSource) -> AccessKey {
+        let key = ContentKey(wrappedBy: wrapper, random)
+        var bytes = Array(self.secret.revealed.utf8)
+        let tag = unsafe bytes.withUnsafeMutableBytes {
+            unsafe key.key.encrypt($0, nonce: 0, authenticating: Array(self.id.utf8))
+        }
+        return self.with(
+            EncryptedSecret(
+                key: key.wrapped,
+                tag: AuthenticationTag(exactly: tag),
+                ciphertext: bytes
+            )
+        )
+    }
+
+    /// The key with a plain secret; nil if its cluster key is not among `keys`.
+    package func decrypted(with keys: ClusterKeys) -> AccessKey? {
+        guard let stored = self.encryptedSecret else { return self }
+        guard let key = keys.unwrap(stored.key)?.key else { return nil }
+        var bytes = stored.ciphertext
+        let data = Array(self.id.utf8)
+        let isAuthentic = unsafe bytes.withUnsafeMutableBytes {
+            unsafe key.decrypt($0, nonce: 0, authenticating: data, tag: stored.tag.encoded)
+        }
+        let secret = String(decoding: bytes, as: UTF8.self)
+        guard isAuthentic, Self.isSecret(secret) else { return nil }
+        return AccessKey(
+            id: self.id,
+            secret: SecretText(secret),
+            user: self.user,
+            label: self.label,
+            created: self.created
+        )
+    }
+}

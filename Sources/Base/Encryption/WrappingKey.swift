@@ -1,0 +1,52 @@
+import Cryptography
+package import StoreModel
+
+/// A key that wraps content keys: a version of a cluster key, or a customer's key.
+package struct WrappingKey: Sendable {
+    let key: SymmetricKey
+    let kind: WrappedKey.Kind
+    /// The ``KeyVersion/id`` of a cluster key; 0 for a customer's key.
+    package let id: UInt64
+    var customer: CustomerKey?
+}
+
+/// The key of SSE-C, which a client sends with each request; nodes never store it.
+package struct CustomerKey: Hashable, Sendable {
+    private let wrapping: SymmetricKey
+    private let etags: SymmetricKey
+
+    /// Nil unless there are 32 bytes.
+    package init?(_ bytes: [UInt8]) {
+        guard let key = SymmetricKey(bytes) else { return nil }
+        self.wrapping = SymmetricKey(from: key, for: "wrap")
+        self.etags = SymmetricKey(from: key, for: "etag")
+    }
+
+    package var wrapper: WrappingKey {
+        WrappingKey(key: self.wrapping, kind: .customer, id: 0, customer: self)
+    }
+
+    /// The content key; nil unless this key has wrapped it.
+    package func unwrap(_ wrapped: WrappedKey) -> ContentKey? {
+        ContentKey(wrapped, wrappedBy: self.wrapper)
+    }
+
+    /// Encrypts or decrypts 32 hexadecimal digits; nil for any other text.
+    func permute(_ digits: String, isInverse: Bool) -> String? {
+        guard let bytes = Hexadecimal.bytes(digits), bytes.count == 16 else { return nil }
+        return Hexadecimal.text(self.etags.permute(bytes, isInverse: isInverse))
+    }
+}
+
+/// The server-side encryption that a request asks for.
+package enum EncryptionRequest: Hashable, Sendable {
+    /// SSE-S3.
+    case managed
+    /// SSE-KMS, with the name of a cluster key.
+    case named(String)
+    /// SSE-C.
+    case customer(CustomerKey)
+
+    /// What the default of a bucket asks for.
+    package init(_ setting: BucketEncryption) { self = setting.keyName.map(Self.named) ?? .managed }
+}

@@ -1,0 +1,223 @@
+import Content
+import Encryption
+import Logging
+import Manifests
+import MetadataClient
+import Metrics
+import ObjectStore
+import PeerProtocol
+import Placement
+import Register
+import Runtime
+import StoreModel
+
+/// Rewraps content keys and secrets with the current version of their cluster key.
+///
+/// Each node reads all its own rows, so that an old version is retired only after every member has
+/// found that nothing needs it. Source: docs/protocol/encryption.md, "Cluster keys".
+struct KeyRotation: MaintenancePart {
+    private static let interval = Duration.seconds(1)
+    /// Versions of one key that are read at a time.
+    private static let versionsPerRead = 250
+
+    let context: MaintenanceContext
+    private let rewrapped = Counter(label: "encryption_keys_rewrapped_total")
+
+    init(_ context: MaintenanceContext) { self.context = context }
+
+    private var keyring: Keyring { self.metadata.keyring }
+
+    /// The jobs of a node that has cluster keys; none for any other.
+    var workers: [any Worker] {
+        self.keyring.keys.isEmpty
+            ? [] : [Reporter(keyring: self.keyring), Rewrapper(rotation: self)]
+    }
+
+    /// Reports the node's keys, and learns which are active.
+    private struct Reporter: Worker {
+        let name = "report-keys"
+        let retryPauseMax = KeyRotation.interval
+        let keyring: Keyring
+
+        func step() async throws -> NextStep {
+            let isActive = try await !self.keyring.refresh().active.isEmpty
+            return .after(isActive ? KeyRotation.interval : .milliseconds(200))
+        }
+    }
+
+    private struct Rewrapper: Worker {
+        let name = "rewrap-keys"
+        let rotation: KeyRotation
+        /// The active versions, since when this node has seen them, and what it has done for them.
+        var active: [KeyVersion] = []
+        var since: MonotonicInstant?
+        var hasEncryptedSecrets = false
+        var finished: UInt64?
+
+        mutating func step() async throws -> NextStep {
+            let (metadata, pause) = (self.rotation.metadata, NextStep.after(KeyRotation.interval))
+            let record = try await metadata.keyring.record()
+            let now = metadata.environment.time.now
+            if record.active != self.active {
+                (self.active, self.since, self.hasEncryptedSecrets) = (record.active, now, false)
+            }
+            guard let since = self.since, let layout = metadata.layouts.layout else { return pause }
+            // By then no write that has chosen an older version is in flight (rule E3).
+            let grace =
+                Keyring.ageMax + metadata.settings.changeDeadline
+                + self.rotation.settings.releaseGrace
+            let isQuiet = now.elapsed(since: since) >= grace
+            if !self.hasEncryptedSecrets {
+                try await self.rotation.encryptSecrets()
+                self.hasEncryptedSecrets = isQuiet
+            }
+            guard isQuiet, !layout.isJoint, let name = record.rotation(under: layout.epoch),
+                name != self.finished
+            else { return pause }
+            try await self.rotation.rewrapAll(
+                current: Set(record.active.compactMap { record.current(named: $0.name)?.id })
+            )
+            self.finished = name
+            metadata.keyring.finish(rotation: name)
+            self.rotation.logger.info("this node's objects need no old encryption key any more")
+            return pause
+        }
+    }
+
+    /// Encrypts the secrets of access keys that are plain or under an old version.
+    private func encryptSecrets() async throws(ClusterError) {
+        guard let body = try await self.metadata.read(.accessKeys).body,
+            let wrapper = try await self.keyring.defaultWrapper()
+        else { return }
+        let keys = self.keyring.keys
+        var replacements: [AccessKey: AccessKey] = [:]
+        for key in try decoding({ try AccessKeysRecord(decoding: body) }).keys
+        where key.encryptedSecret?.key.keyID != wrapper.id {
+            guard let plain = key.decrypted(with: keys) else { throw ClusterError(.keyUnavailable) }
+            replacements[key] = plain.encrypted(by: wrapper, self.environment.random)
+        }
+        guard !replacements.isEmpty else { return }
+        _ = try await self.metadata.writer.change(
+            .accessKeys,
+            ReencryptAccessKeysChange(replacements)
+        )
+    }
+
+    /// One pass over the node's uploads and objects; `current` has the ids that need no change.
+    ///
+    /// - Throws: the last error, after all other rows have had their turn.
+    private func rewrapAll(current: Set<UInt64>) async throws {
+        var failure: (any Error)?
+        for (name, bucket) in try await self.metadata.listing().buckets() {
+            let subjects: [ScanRequest.Subject] = [
+                .uploads(bucket.id, prefix: [], delimiter: nil),
+                .versions(bucket.id, prefix: [], delimiter: nil),
+            ]
+            for subject in subjects {
+                var after: [UInt8]?
+                repeat {
+                    try Task.checkCancellation()
+                    let scan = ScanRequest(
+                        subject,
+                        after: after,
+                        limit: self.settings.lifecycleRows
+                    )
+                    let page = try await self.local.scan(scan)
+                    let due = page.rows.filter { Self.mayNeedOldKey($0, current: current) }
+                    do throws(ClusterError) {
+                        try await self.rewrap(due.map(\.key), in: name, id: bucket.id)
+                    } catch { failure = error }
+                    after = page.next
+                    if after != nil {
+                        await self.environment.time.sleep(for: self.settings.lifecyclePause)
+                    }
+                } while after != nil
+            }
+        }
+        if let failure { throw failure }
+    }
+
+    private static func mayNeedOldKey(_ row: ScannedRow, current: Set<UInt64>) -> Bool {
+        guard case .object = row.key, case .live(let body) = row.content,
+            let list = try? VersionList(decoding: body)
+        else { return row.content != .deleted }
+        return list.hasArchive
+            || list.versions.contains { version in
+                version.encryption.map {
+                    $0.key.kind != .customer && !current.contains($0.key.keyID)
+                } ?? false
+            }
+    }
+
+    private func rewrap(_ keys: [RegisterKey], in name: BucketName, id: BucketID)
+        async throws(ClusterError)
+    {
+        guard !keys.isEmpty else { return }
+        let bucket: BucketRecord
+        do throws(ClusterError) { bucket = try await self.metadata.bucketRecord(name) } catch {
+            guard error.code == .bucketNotFound else { throw error }
+            return
+        }
+        guard bucket.id == id else { return }
+        let outcomes = await self.metadata.inBatches(keys) { key in
+            await outcome { () throws(ClusterError) in
+                switch key {
+                case .object(_, let object):
+                    try await self.rewrapVersions(
+                        of: ObjectLocation(name: ObjectName(name, object), bucket: bucket)
+                    )
+                case .upload(_, let object, let upload):
+                    try await self.rewrap(
+                        upload,
+                        of: ObjectLocation(name: ObjectName(name, object), bucket: bucket)
+                    )
+                default: break
+                }
+            }
+        }
+        guard outcomes.count == keys.count else { throw ClusterError(.cancelled) }
+        for (_, outcome) in outcomes { try outcome.get() }
+    }
+
+    private func rewrap(_ id: UploadID, of target: ObjectLocation) async throws(ClusterError) {
+        guard let old = try await self.metadata.uploads.find(id, of: target)?.key else { return }
+        let new = try await self.keyring.renewed(old)
+        guard new != old else { return }
+        _ = try await self.metadata.change(
+            target.upload(id),
+            UploadRegisterChange.rewrap(new),
+            WriteTerms()
+        )
+        self.rewrapped.increment()
+    }
+
+    /// Rewraps all versions of a key, archived ones included, newest first.
+    private func rewrapVersions(of target: ObjectLocation) async throws(ClusterError) {
+        var marker: VersionMarker?
+        repeat {
+            let versions = try await self.manifests.archive.read(target) { record, pages in
+                #if INJECTED_BUGS
+                if self.settings.injects(.rotationSkipsPages) { return record.versions }
+                #endif
+                return pages.versions(of: record, after: marker, limit: Self.versionsPerRead)
+            }
+            for version in versions { try await self.rewrap(version, at: target) }
+            let last = versions.count == Self.versionsPerRead ? versions.last : nil
+            marker = last.map { VersionMarker($0.name, modified: $0.modified) }
+        } while marker != nil
+    }
+
+    private func rewrap(_ version: Version, at target: ObjectLocation) async throws(ClusterError) {
+        guard let old = version.encryption?.key else { return }
+        let new = try await self.keyring.renewed(old)
+        guard new != old else { return }
+        let change = EditChange(version.name, .key(new), ifStill: version.id)
+        let outcome = try await self.metadata.makingRoom(at: target) { () throws(ClusterError) in
+            try await self.manifests.archive.change(target, WriteTerms()) { _ in change }
+        } refusal: {
+            $0 == .full ? .tooManyVersions : nil
+        }
+        guard outcome != .full else { throw ClusterError(.tooManyVersions) }
+        self.rewrapped.increment()
+    }
+}

@@ -1,0 +1,145 @@
+/// A key of 256 bits under AES key wrap (RFC 3394): 40 bytes.
+///
+/// Equal keys under one wrapping key give equal bytes. It holds no reference, so versions stay
+/// cheap to copy.
+package struct WrappedBytes: Hashable, Sendable, BinaryRecord {
+    package static let byteCount = 40
+
+    private let first: UInt64
+    private let second: UInt64
+    private let third: UInt64
+    private let fourth: UInt64
+    private let fifth: UInt64
+
+    package init(from reader: inout ByteReader) throws(RecordError) {
+        self.first = try reader.read()
+        self.second = try reader.read()
+        self.third = try reader.read()
+        self.fourth = try reader.read()
+        self.fifth = try reader.read()
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        for word in [self.first, self.second, self.third, self.fourth, self.fifth] {
+            writer.write(word)
+        }
+    }
+}
+
+/// The authentication tag of AES-GCM: 16 bytes.
+package struct AuthenticationTag: Hashable, Sendable, BinaryRecord {
+    package static let byteCount = 16
+
+    private let high: UInt64
+    private let low: UInt64
+
+    package init(from reader: inout ByteReader) throws(RecordError) {
+        self.high = try reader.read()
+        self.low = try reader.read()
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.high)
+        writer.write(self.low)
+    }
+}
+
+/// The content key of a version or an upload, wrapped by a cluster key or by a customer's key.
+///
+///     kind u8 | id of the cluster key u64 | wrapped bytes
+///
+/// Source: docs/protocol/encryption.md.
+package struct WrappedKey: Hashable, Sendable, BinaryRecord {
+    /// The kind of server-side encryption that the client has asked for.
+    package enum Kind: UInt8, Hashable, Sendable, BinaryRecord {
+        /// SSE-S3: the default cluster key.
+        case managed = 1
+        /// SSE-KMS: a cluster key that the client names.
+        case named = 2
+        /// SSE-C: a key that the client sends with each request.
+        case customer = 3
+    }
+
+    package let kind: Kind
+    /// The ``KeyVersion/id`` of the cluster key; 0 for a customer's key.
+    package let keyID: UInt64
+    package let bytes: WrappedBytes
+
+    package init(_ kind: Kind, keyID: UInt64, bytes: WrappedBytes) {
+        self.kind = kind
+        self.keyID = keyID
+        self.bytes = bytes
+    }
+
+    package init(from reader: inout ByteReader) throws(RecordError) {
+        self.kind = try Kind(from: &reader)
+        self.keyID = try reader.read()
+        self.bytes = try WrappedBytes(from: &reader)
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        self.kind.encode(into: &writer)
+        writer.write(self.keyID)
+        self.bytes.encode(into: &writer)
+    }
+}
+
+/// How the content of a version is encrypted.
+///
+///     wrapped key | is partial flag | extent? | tag?
+package struct VersionEncryption: Hashable, Sendable, BinaryRecord {
+    package var key: WrappedKey
+    /// Whether some extents are plain: the upload was plain, and some of its parts were copies of
+    /// encrypted objects.
+    package var isPartial = false
+    /// The only extent; nil if the content is empty, or if the manifest lists several.
+    package var extent: Extent?
+    /// The tag of inline content.
+    package var tag: AuthenticationTag?
+
+    package init(_ key: WrappedKey, extent: Extent? = nil) {
+        self.key = key
+        self.extent = extent
+    }
+
+    package init(from reader: inout ByteReader) throws(RecordError) {
+        self.key = try WrappedKey(from: &reader)
+        self.isPartial = try reader.readBool()
+        self.extent = try reader.readOptional(Extent.init(from:))
+        self.tag = try reader.readOptional(AuthenticationTag.init(from:))
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        self.key.encode(into: &writer)
+        writer.write(self.isPartial)
+        writer.writeOptional(self.extent) { $1.encode(into: &$0) }
+        writer.writeOptional(self.tag) { $1.encode(into: &$0) }
+    }
+}
+
+/// The secret of an access key, encrypted with a content key of its own.
+///
+///     wrapped key | tag | ciphertext: bytes
+package struct EncryptedSecret: Hashable, Sendable, BinaryRecord {
+    package let key: WrappedKey
+    package let tag: AuthenticationTag
+    package let ciphertext: [UInt8]
+
+    package init(key: WrappedKey, tag: AuthenticationTag, ciphertext: [UInt8]) {
+        self.key = key
+        self.tag = tag
+        self.ciphertext = ciphertext
+    }
+
+    package init(from reader: inout ByteReader) throws(RecordError) {
+        self.key = try WrappedKey(from: &reader)
+        self.tag = try AuthenticationTag(from: &reader)
+        self.ciphertext = try reader.readBytes(limit: Limit.accessKeyBytes)
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        self.key.encode(into: &writer)
+        self.tag.encode(into: &writer)
+        writer.writeBytes(self.ciphertext)
+    }
+}

@@ -1,0 +1,68 @@
+import Encryption
+import MetadataClient
+import SimulatedRuntime
+import StoreModel
+
+/// The operator of the cluster keys: adds a version under load, and deletes the old one as soon as
+/// the cluster has retired it.
+///
+/// The other clients then show that nothing needs it (docs/protocol/encryption.md).
+struct KeyOperator: Sendable {
+    let cluster: Cluster
+    let history: History
+
+    private static func keys(_ numbers: ClosedRange<Int>) -> ClusterKeys {
+        let text = numbers.map { "default \($0) " + String(repeating: "\($0)", count: 64) }
+        guard let keys = try? ClusterKeys(parsing: text.joined(separator: "\n")) else {
+            preconditionFailure("The keys are valid.")
+        }
+        return keys
+    }
+
+    /// Gives the machines their first key, before they start.
+    func install() { self.cluster.setKeys(Self.keys(1...1)) }
+
+    func rotate() {
+        self.cluster.log.record("a new version of the cluster key")
+        self.cluster.setKeys(Self.keys(1...2))
+    }
+
+    /// Waits until all nodes know that only this version is active.
+    ///
+    /// - Returns: false after two minutes.
+    func waitFor(version number: Int) async -> Bool {
+        let wanted = Self.keys(number...number).versions
+        for _ in 0..<1_200 {
+            let members = self.cluster.members.filter(\.isMember)
+            if members.allSatisfy({ $0.keyring?.lastRecord?.active == wanted }) { return true }
+            await self.cluster.simulator.sleep(nanoseconds: 100_000_000)
+        }
+        self.history.report(Violation(.noProgress, "version \(number) is not the only active key"))
+        return false
+    }
+
+    /// Waits for the end of the rotation, checks all records, and deletes the old key.
+    func finishRotation(_ inspection: Inspection, keys: Int) async {
+        guard await self.waitFor(version: 2) else { return }
+        let old = Self.keys(1...1).versions[0].id
+        for (_, register, version) in await inspection.liveVersions(keys: keys, isChosen: true)
+        where version.encryption?.key.keyID == old {
+            self.history.report(Violation(.keyRetiredEarly, "version \(version.id) of \(register)"))
+        }
+        for (register, upload) in await inspection.openUploads() where upload.key?.keyID == old {
+            self.history.report(Violation(.keyRetiredEarly, "\(register)"))
+        }
+        self.cluster.setKeys(Self.keys(2...2))
+    }
+}
+
+extension Scenario {
+    /// Rotates the key of many archived versions.
+    mutating func exposeEncryptionBug(_ bug: InjectedBug) -> Bool {
+        guard bug == .rotationSkipsPages else { return false }
+        self.keepVersions()
+        (self.encrypts, self.checksCleanup) = (true, true)
+        self.faults.kinds = [.lateness]
+        return true
+    }
+}
