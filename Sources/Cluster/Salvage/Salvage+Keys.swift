@@ -35,7 +35,7 @@ package struct SalvageLoss: Hashable, Sendable {
         case content(VersionName)
         /// The null version's content is lost, and an earlier null version takes its place.
         case replacedByOlder(HybridTime)
-        /// The version is encrypted, with a cluster key that was not given or with a customer's key.
+        /// The version needs a cluster key that was not given, or a customer's key.
         case encrypted(VersionName, isCustomer: Bool)
         /// The record of the key is damaged in all directories.
         case record

@@ -15,7 +15,8 @@ struct SymmetricKeyTests {
         let wrapped = outer.wrap(inner)
         #expect(
             Hexadecimal.text(wrapped)
-                == "28c9f404c4b810f4cbccb35cfb87f8263f5786e2d80ed326cbc7f0e71a99f43bfb988b9b7a02dd21"
+                == "28c9f404c4b810f4cbccb35cfb87f826"
+                + "3f5786e2d80ed326cbc7f0e71a99f43bfb988b9b7a02dd21"
         )
         #expect(outer.unwrap(wrapped) == inner)
         #expect(inner.unwrap(wrapped) == nil)

@@ -61,10 +61,10 @@ struct BucketSettingsTests {
         #expect(settings.access.owner == "o")
     }
 
-    @Test("Only versioning, lifecycle rules and object lock fence the writes of a bucket's objects")
+    @Test("Only versioning, lifecycle rules, object lock and encryption fence writes")
     func fencing() {
         for kind in BucketDocument.Kind.allCases {
-            let isFenced = kind == .lifecycle || kind == .objectLock
+            let isFenced = kind == .lifecycle || kind == .objectLock || kind == .encryption
             #expect(BucketSetting.document(kind, nil).bindsWrites == isFenced)
             #expect(BucketSetting.replacement(kind, of: nil, by: []).bindsWrites == isFenced)
         }

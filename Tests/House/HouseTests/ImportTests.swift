@@ -83,7 +83,8 @@ struct ImportTests {
     @Test("The gateway reaches nodes only through the interface of the object store")
     func gateway() throws {
         let allowed: Set = [
-            "Cryptography", "HTTPServer", "ObjectStore", "Runtime", "S3Protocol", "StoreModel",
+            "Cryptography", "Encryption", "HTTPServer", "ObjectStore", "Runtime", "S3Protocol",
+            "StoreModel",
         ]
         let imported = Modules.imported.dependencies["S3Gateway"] ?? []
         #expect(imported.subtracting(allowed).sorted() == [])

@@ -22,7 +22,7 @@ final class ObjectCopier: Sendable {
     struct Plan: Sendable {
         let request: CopyRequest
         let source: ObjectLocation
-        /// The source's version that is copied; from ``copy(_:)`` on with the target's ETag and key.
+        /// The source's version that is copied; a copy gives it the target's ETag and key.
         var version: Version
         /// The checksums of the target.
         var checksums: [Checksum]

@@ -68,7 +68,7 @@ struct UploadAssembly: Hashable, Sendable {
                 part.extents.isEmpty
                 ? [Extent(key: nil, storedOffset: part.content.lowerBound, length: part.size)]
                 : part.extents
-            // An encrypted chunk in which the last part has ended is listed, perhaps under another name.
+            // The chunk in which the last part has ended is listed, perhaps under another name.
             let isListed =
                 own[0].storedOffset > 0
                 && (part.extents.isEmpty || extents.last?.isContinued(by: own[0]) == true)

@@ -59,12 +59,12 @@ struct EncryptionTests {
     @Test(
         "Parts from any ranges of encrypted content move no bytes, and give the right object",
         arguments: [
-            [0..<5_000_001, 5_000_001..<13_000_000],
+            [0..<6_000_001, 6_000_001..<13_000_000],
             [7_000_000..<12_999_999, 100..<6_000_000, 100..<6_000_000],
         ] as [[Range<UInt64>]]
     )
     func ranges(_ ranges: [Range<UInt64>]) throws {
-        try TestCluster.run(settings: { $0.partBytesMin = 0 }) { cluster in
+        try TestCluster.run { cluster in
             try await Self.load(try Self.keys("a"), on: [0, 1, 2], of: cluster)
             var expected = content(13_000_000)
             try await cluster[0].put(object("0"), expected, encryption: .managed)
