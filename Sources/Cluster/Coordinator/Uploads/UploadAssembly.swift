@@ -14,7 +14,7 @@ struct UploadAssembly: Hashable, Sendable {
     let plan: ReferencePlan
     /// Empty while ``plan`` is not.
     let segments: [SegmentRun]
-    /// Where the object is in its segments; empty unless some of its bytes are encrypted.
+    /// Where the object is in its segments; empty unless a part has extents.
     let extents: [Extent]
     /// The manifests that keep chunks of other objects among the segments: sorted, each once.
     let borrows: [ManifestID]
@@ -81,7 +81,8 @@ struct UploadAssembly: Hashable, Sendable {
                 extents.join(extent)
             }
         }
-        return (segments, extents.contains { $0.key != nil } ? extents : [])
+        // Also plain extents are needed: the chunks of their part may hold other bytes.
+        return (segments, parts.contains { !$0.extents.isEmpty } ? extents : [])
     }
 
     /// Whether one manifest can list the object.
@@ -90,7 +91,7 @@ struct UploadAssembly: Hashable, Sendable {
             && self.extents.count <= Limit.extents
     }
 
-    /// The encryption of the object; nil if all of it is plain.
+    /// The encryption of the object; nil if it needs neither a key nor extents.
     func encryption(of upload: Upload) -> VersionEncryption? {
         guard let key = upload.key, upload.isEncrypted || !self.extents.isEmpty else { return nil }
         var encryption = VersionEncryption(

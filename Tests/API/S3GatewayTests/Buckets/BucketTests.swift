@@ -126,7 +126,7 @@ struct BucketTests {
             #expect(try await server.send("GET", "/none?\(name)").code == "NoSuchBucket")
             let isSettable = [
                 "policy", "cors", "lifecycle", "tagging", "publicAccessBlock",
-                "ownershipControls", "object-lock",
+                "ownershipControls", "object-lock", "encryption",
             ]
             .contains(name)
             let wrong = try await server.send("PUT", "/src?\(name)")

@@ -44,7 +44,7 @@ struct ErrorTableTests {
             let error = S3Error(ClusterError(code, "test"), about: ErrorSubject())
             let isRetryable = [
                 .busy, .quorumUnavailable, .notReady, .storageFull, .cancelled, .versionGone,
-                .tooManyVersions, .timeUnconfirmed, .olderRelease,
+                .tooManyVersions, .timeUnconfirmed, .olderRelease, .keyUnavailable,
             ].contains(code)
             #expect(error.isOverload == isRetryable, "\(code)")
         }

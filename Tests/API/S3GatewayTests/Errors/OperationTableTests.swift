@@ -13,10 +13,11 @@ struct OperationTableTests {
         #expect(Set(routes).count == routes.count)
     }
 
-    @Test("Each kind of document that a bucket stores has one type, but the undeletable lock")
+    @Test("Each kind of document has one type, but lock and encryption have their own operations")
     func documents() {
         #expect(
-            (BucketDocumentType.all.map(\.kind) + [.objectLock]).map(\.rawValue).sorted()
+            (BucketDocumentType.all.map(\.kind) + [.objectLock, .encryption]).map(\.rawValue)
+                .sorted()
                 == BucketDocument.Kind.allCases.map(\.rawValue).sorted()
         )
     }

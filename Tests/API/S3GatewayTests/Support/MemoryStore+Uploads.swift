@@ -1,4 +1,5 @@
 import Cryptography
+import Encryption
 import NIOCore
 import ObjectStore
 import S3Protocol
@@ -6,6 +7,7 @@ import StoreModel
 
 extension MemoryStore {
     func createUpload(_ request: CreateUploadRequest) async throws(ClusterError) -> UploadSummary {
+        if let wanted = request.encryption { try await self.checkEncryption(wanted) }
         _ = try self.objects(request.name.bucket)
         let summary = UploadSummary(
             id: UploadID(high: 7, low: self.nextNumber()),

@@ -158,6 +158,7 @@ actor MemoryStore: ObjectStore {
         _ request: PutRequest,
         body: any BodySource
     ) async throws(ClusterError) -> ObjectSummary {
+        if let wanted = request.encryption { try await self.checkEncryption(wanted) }
         try self.check(request.condition, request.name)
         var content: [UInt8] = []
         do {
@@ -219,6 +220,7 @@ actor MemoryStore: ObjectStore {
     }
 
     func copy(_ request: CopyRequest) async throws(ClusterError) -> CopyResult {
+        if let wanted = request.encryption { try await self.checkEncryption(wanted) }
         self.copies.append(request)
         _ = try self.objects(request.target.bucket)
         let source = try self.findSource(request.source, request.sourceVersion)

@@ -109,6 +109,46 @@ struct EncryptionTests {
         }
     }
 
+    @Test("A plain range of a partly encrypted object can be copied as a part")
+    func plainRange() throws {
+        try TestCluster.run { cluster in
+            func join(_ target: String, _ sources: [(String, Range<UInt64>)]) async throws {
+                let create = CreateUploadRequest(name: object(target), metadata: ObjectMetadata())
+                let upload = UploadName(
+                    object(target),
+                    try await cluster[0].createUpload(create).id
+                )
+                var claims: [PartClaim] = []
+                for (source, range) in sources {
+                    let number = try #require(PartNumber(claims.count + 1))
+                    let copy = CopyPartRequest(
+                        source: object(source),
+                        upload: upload,
+                        number: number,
+                        range: range
+                    )
+                    claims.append(
+                        PartClaim(number, etag: try await cluster[0].copyPart(copy).part.etag)
+                    )
+                }
+                _ = try await cluster[0].completeUpload(
+                    CompleteUploadRequest(upload: upload, parts: claims)
+                )
+            }
+            try await Self.load(try Self.keys("a"), on: [0, 1, 2], of: cluster)
+            let plain = content(6_000_000)
+            try await cluster[0].put(object("plain"), plain)
+            try await cluster[0].put(object("secret"), content(100_000), encryption: .managed)
+            try await join("mixed", [("plain", 0..<6_000_000), ("secret", 0..<100_000)])
+            try await join("range", [("mixed", 7..<5_000_000)])
+            #expect(try await cluster[1].open(object("range")).summary.encryption == nil)
+            #expect(
+                try await cluster[1].get(object("range"))
+                    == plain.getSlice(at: 7, length: 4_999_993)
+            )
+        }
+    }
+
     @Test("A key is used only once all members have the same one; then a node without it says so")
     func agreement() throws {
         try TestCluster.run { cluster in
