@@ -137,6 +137,13 @@ def test_wrong_and_missing_keys_are_refused(cluster):
     assert code(s3.put_object, **names, ServerSideEncryption="AES256", **customer("c")) == "InvalidArgument"
     part = names | {"PartNumber": 1, "UploadId": s3.create_multipart_upload(**names, **customer("c"))["UploadId"]}
     assert code(s3.upload_part, **part) == code(s3.upload_part, **part, **customer("d")) == "InvalidRequest"
+    upload = names | {"Key": "summed"}
+    upload["UploadId"] = s3.create_multipart_upload(**upload, **customer("c"), ChecksumAlgorithm="CRC32")["UploadId"]
+    s3.upload_part(**upload, **customer("c"), PartNumber=1, Body=b"4711", ChecksumAlgorithm="CRC32")
+    assert "ChecksumCRC32" not in s3.list_parts(**upload)["Parts"][0]
+    (listed,) = s3.list_parts(**upload, **customer("c"))["Parts"]
+    claim = {name: listed[name] for name in ("PartNumber", "ETag", "ChecksumCRC32")}
+    assert "ChecksumCRC32" not in s3.complete_multipart_upload(**upload, MultipartUpload={"Parts": [claim]})
     assert "Contents" in s3.list_objects_v2(Bucket="plain") and read(s3, "plain", "guarded", "c") == b"data"
 
 

@@ -108,7 +108,8 @@ extension Coordinator {
                 }
                 if let new = own[old] { segments.append(new, bytes: run.bytes(ofChunk: index)) }
             }
-            guard segments.count <= Limit.segmentRuns, lenders.count <= Limit.borrows else {
+            let runsMax = chunks.parts == nil ? Limit.segmentRuns : Limit.encryptedRuns
+            guard segments.count <= runsMax, lenders.count <= Limit.borrows else {
                 return nil
             }
         }

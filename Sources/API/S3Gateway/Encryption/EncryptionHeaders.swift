@@ -149,6 +149,14 @@ extension GatewayRequest {
         return key
     }
 
+    /// Whether the response may have checksums, which confirm guesses of the content.
+    ///
+    /// Under SSE-C that needs the key, also in requests that work without it.
+    func maySeeChecksums(of wrapped: WrappedKey?, _ settings: S3Settings) -> Bool {
+        guard let wrapped, wrapped.kind == .customer else { return true }
+        return (try? self.customerKey(settings))?.unwrap(wrapped) != nil
+    }
+
     private func refuseEncryptionHeader() throws(S3Error) {
         let name = EncryptionHeaders.algorithm
         guard let value = self.headers.first(name) else { return }

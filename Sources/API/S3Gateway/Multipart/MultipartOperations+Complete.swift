@@ -79,6 +79,8 @@ extension MultipartOperations {
         headers.addNewVersion(summary.name)
         headers.addExpiry(summary.expiry)
         headers.addEncryption(summary.encryption, in: self.store, for: request)
+        let checksums =
+            request.maySeeChecksums(of: summary.encryption, self.settings) ? summary.checksums : []
         return KeepAliveResponse.Content(
             headers: headers,
             write: { writer in
@@ -86,8 +88,8 @@ extension MultipartOperations {
                 writer.element("Bucket", request.bucket.text)
                 writer.element("Key", request.object.key.description)
                 writer.element("ETag", "\"\(summary.etag)\"")
-                writer.checksums(summary.checksums)
-                writer.element("ChecksumType", ifPresent: summary.checksums.first?.type.rawValue)
+                writer.checksums(checksums)
+                writer.element("ChecksumType", ifPresent: checksums.first?.type.rawValue)
             }
         )
     }

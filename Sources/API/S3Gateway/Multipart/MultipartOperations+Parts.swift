@@ -66,6 +66,7 @@ extension MultipartOperations {
         // On the last page this is the page's last part, or 0 if there is none, as in S3.
         let next = limit > 0 ? page.next ?? parts.last?.number : list.after
         let owner = (await self.credentials.users()).owner(page.upload.owner)
+        let showsChecksums = request.maySeeChecksums(of: page.upload.encryption, self.settings)
         let document = XMLWriter.document("ListPartsResult") { writer in
             writer.element("Bucket", request.bucket.text)
             writer.element("Key", request.object.key.description)
@@ -79,7 +80,9 @@ extension MultipartOperations {
             writer.element("IsTruncated", isTruncated ? "true" : "false")
             writer.checksumKind(page.upload.checksum)
             for part in parts {
-                writer.element("Part") { $0.part(part, of: page.upload) }
+                writer.element("Part") {
+                    $0.part(part, checksums: showsChecksums ? part.checksums(of: page.upload) : [])
+                }
             }
         }
         return .xml(document)
@@ -94,12 +97,12 @@ extension PartSummary {
 }
 
 extension XMLWriter {
-    fileprivate mutating func part(_ part: PartSummary, of upload: UploadSummary) {
+    fileprivate mutating func part(_ part: PartSummary, checksums: [Checksum]) {
         self.element("PartNumber", part.number.description)
         self.element("LastModified", part.modified.calendarTime.iso8601)
         self.element("ETag", "\"\(part.etag)\"")
         self.element("Size", String(part.size))
-        self.checksums(part.checksums(of: upload))
+        self.checksums(checksums)
     }
 
     /// One element for each checksum.

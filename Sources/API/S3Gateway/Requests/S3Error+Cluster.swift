@@ -99,7 +99,7 @@ extension S3Error {
         case .keyUnavailable:
             (
                 .serviceUnavailable,
-                "An encryption key is not on all nodes yet; see triolet status. Please try again."
+                "An encryption key is missing on some nodes; triolet status names them."
             )
         case .wrongCustomerKey:
             (.accessDenied, "The provided encryption key is not the one that the object has.")

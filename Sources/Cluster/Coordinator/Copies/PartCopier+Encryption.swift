@@ -57,7 +57,9 @@ extension PartCopier {
         else { return (none, nil) }
         let covering = CoveringRuns(content.segments, first.storedOffset..<last.stored.upperBound)
         // Encrypted chunks are never cut, so a short part would keep far more than its own size.
-        guard plan.size >= (covering.runs.bytes ?? .max) / ReferencePlan.leastShare else {
+        guard plan.size >= (covering.runs.bytes ?? .max) / ReferencePlan.leastShare,
+            covering.runs.allSatisfy({ $0.length <= Limit.partBytesMax })
+        else {
             return (none, nil)
         }
         let start = first.storedOffset - UInt64(covering.skippedBytes)

@@ -45,6 +45,13 @@ extension ManifestStore {
                 () throws(ClusterError) in
                 try await self.metadata.change(target, as: .put, terms) { bucket in
                     var put = put
+                    if put.version.encryption == nil, !put.version.isMarker,
+                        bucket.settings[.encryption] != nil,
+                        target.bucket.settings[.encryption] == nil
+                    {
+                        // The client sends the content again, and the new default then applies.
+                        throw ClusterError(.busy, "the bucket has got a default encryption")
+                    }
                     try await self.metadata.applySettings(of: bucket, to: &put.version)
                     return put
                 }

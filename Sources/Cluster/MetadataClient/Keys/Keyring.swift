@@ -100,7 +100,9 @@ package struct Keyring: Sendable {
 
     /// The key that encrypts secrets and part copies into plain uploads; nil until one is active.
     package func defaultWrapper() async throws(ClusterError) -> WrappingKey? {
-        guard !self.keys.isEmpty, try await !self.record().active.isEmpty else { return nil }
+        guard !self.keys.isEmpty,
+            try await self.record().current(named: KeyVersion.defaultName) != nil
+        else { return nil }
         return try await self.wrapper(for: .managed)
     }
 
