@@ -45,7 +45,7 @@ async function versioning(page, bucket) {
 }
 
 async function encryption(page, bucket) {
-    const root = await s3Document("GET", bucket.name, "", { encryption: "" }).catch((error) => {
+    const root = bucket.documents?.includes("encryption") !== false && await s3Document("GET", bucket.name, "", { encryption: "" }).catch((error) => {
         if (error.code !== "ServerSideEncryptionConfigurationNotFoundError") throw error;
     });
     async function toggle() {
@@ -55,11 +55,9 @@ async function encryption(page, bucket) {
         const effect = root ? "Objects that are encrypted stay so." : "Objects that exist stay plain. Without the cluster's key file encrypted objects are lost.";
         if (await dialog("Encryption", h("p", null, effect), { action: root ? "Turn off" : "Turn on", submit, isDangerous: !!root })) page.reload();
     }
-    // With the setting encryption.all a bucket has a default that is not its own.
-    const isOfCluster = root && bucket.documents?.includes("encryption") === false;
-    const key = root?.querySelector("KMSMasterKeyID")?.textContent ?? "default";
-    return card(["Encryption", !isOfCluster && button(root ? "Turn off" : "Turn on", toggle)],
-        h("p", null, root ? `New objects are encrypted with the key ${key}.` : "Off: new objects are plain, unless a client asks for encryption."));
+    const key = root && (root.querySelector("KMSMasterKeyID")?.textContent ?? "default");
+    return card(["Encryption", button(root ? "Turn off" : "Turn on", toggle)],
+        h("p", null, root ? `New objects are encrypted with the key ${key}.` : "Off: new objects are plain, unless a client or the setting encryption.all asks for encryption."));
 }
 
 function size(page, { name, usage, quota }) {
