@@ -141,7 +141,9 @@ def test_wrong_and_missing_keys_are_refused(cluster):
     upload["UploadId"] = s3.create_multipart_upload(**upload, **customer("c"), ChecksumAlgorithm="CRC32")["UploadId"]
     s3.upload_part(**upload, **customer("c"), PartNumber=1, Body=b"4711", ChecksumAlgorithm="CRC32")
     assert "ChecksumCRC32" not in s3.list_parts(**upload)["Parts"][0]
-    (listed,) = s3.list_parts(**upload, **customer("c"))["Parts"]
+    # For ListParts boto3 neither encodes the key nor adds its MD5.
+    key, md5 = (base64.b64encode(value).decode() for value in (b"c" * 32, hashlib.md5(b"c" * 32).digest()))
+    (listed,) = s3.list_parts(**upload, SSECustomerAlgorithm="AES256", SSECustomerKey=key, SSECustomerKeyMD5=md5)["Parts"]
     claim = {name: listed[name] for name in ("PartNumber", "ETag", "ChecksumCRC32")}
     assert "ChecksumCRC32" not in s3.complete_multipart_upload(**upload, MultipartUpload={"Parts": [claim]})
     assert "Contents" in s3.list_objects_v2(Bucket="plain") and read(s3, "plain", "guarded", "c") == b"data"
