@@ -270,4 +270,4 @@ def test_object_lock_is_set_up_shown_and_enforced(admin, cluster):
     admin.sees("Lift legal hold")
     assert code(s3.delete_object, Bucket="vault", Key="file", VersionId=version, BypassGovernanceRetention=True) == "AccessDenied"
     admin.open("settings", bucket="vault")
-    admin.sees("4 B in 1 version")
+    admin.sees(r"4\sB in 1\sversion")
