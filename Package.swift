@@ -386,8 +386,8 @@ let program = layer(
         module(
             "Node",
             on: [
-                "Coordinator", "Encryption", "Maintenance", "Membership", "MetadataClient",
-                "ObjectStore", "PeerProtocol", "Placement", "Runtime", "StorageNode", "StoreModel",
+                "Coordinator", "Maintenance", "Membership", "MetadataClient", "ObjectStore",
+                "PeerProtocol", "Placement", "Runtime", "StorageNode", "StoreModel",
             ],
             using: [logging]
         ),

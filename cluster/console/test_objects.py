@@ -6,8 +6,9 @@ import re
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
-from lib.browser import address, new_key, request, root_key
-from lib.cluster import BINARY, REPOSITORY, code, content, started
+from lib.browser import address, admin_token, new_key, request, root_key
+from lib.cluster import BINARY, REPOSITORY, code, content, started, wait_until
+from lib.cluster import new_key as new_cluster_key
 from playwright.sync_api import expect
 
 MIB = 1 << 20
@@ -271,3 +272,19 @@ def test_object_lock_is_set_up_shown_and_enforced(admin, cluster):
     assert code(s3.delete_object, Bucket="vault", Key="file", VersionId=version, BypassGovernanceRetention=True) == "AccessDenied"
     admin.open("settings", bucket="vault")
     admin.sees(r"4\sB in 1\sversion")
+
+
+def test_encryption_of_a_bucket_is_turned_on_shown_and_turned_off(tabs, tmp_path):
+    for cluster in started(tmp_path / "cluster", nodes=1, environment={"TRIOLET_ENCRYPTION_KEY_FILE": new_cluster_key(tmp_path / "keys")}):
+        wait_until(lambda: [key["state"] for key in cluster.status().get("encryption_keys") or []] == ["current"], "the key is active")
+        s3, tab = cluster.s3(1), tabs(address(cluster)).sign_in(root_key(cluster), admin_token(cluster))
+        s3.create_bucket(Bucket="secret")
+        for action, text, reported in (("Turn on", "encrypted with the key default", "AES256"), ("Turn off", "new objects are plain", None)):
+            tab.open("settings", bucket="secret")
+            tab.click(action)
+            tab.click(action)
+            tab.sees(text)
+            assert s3.put_object(Bucket="secret", Key=action, Body=b"data").get("ServerSideEncryption") == reported
+        tab.open("object", bucket="secret", key="Turn on")
+        tab.sees("AES256")
+        tab.page.close()

@@ -72,8 +72,9 @@ STYLES = {
     "chart": (
         {"entrypoint": ["/bin/sh", "-ce", "/usr/bin/docker-entrypoint.sh minio server /data -S /etc/minio/certs/ --address :9000"],
          "environment": {"MINIO_PROMETHEUS_AUTH_TYPE": "public"}},
-        ["mb s/files", "version enable s/files", "version suspend s/files", "anonymous set upload s/files", "anonymous set none s/files"],
-        ["mb --with-lock s/locked", "admin user add s console console123", "admin policy attach s readwrite --user=console"], 403),
+        ["mb s/files", "version enable s/files", "version suspend s/files", "anonymous set upload s/files", "anonymous set none s/files",
+         "mb --with-lock s/locked", "retention set --default compliance 30d s/locked"],
+        ["admin user add s console console123", "admin policy attach s readwrite --user=console"], 403),
 }
 
 

@@ -277,6 +277,53 @@ extension SplitMix64 {
         )
     }
 
+    /// A record of fixed length that any bytes encode.
+    private mutating func opaque<Record: BinaryRecord>(bytes count: Int) -> Record {
+        guard let record = try? Record(decoding: self.bytes(count)) else {
+            preconditionFailure("The length is that of the record")
+        }
+        return record
+    }
+
+    mutating func wrappedKey() -> WrappedKey {
+        WrappedKey(
+            [.managed, .named, .customer].randomElement(using: &self) ?? .managed,
+            keyID: self.next(),
+            bytes: self.opaque(bytes: WrappedBytes.byteCount)
+        )
+    }
+
+    mutating func protectedVersion() -> Version {
+        var version = self.version()
+        guard !version.isMarker else { return version }
+        let extent = Extent(key: self.wrappedKey().bytes, length: self.number(1...1 << 40))
+        version.encryption = VersionEncryption(
+            self.wrappedKey(),
+            extent: self.flip() ? extent : nil
+        )
+        version.encryption?.isPartial = self.flip()
+        version.encryption?.tag = self.optional { $0.opaque(bytes: AuthenticationTag.byteCount) }
+        version.lock.retention = self.optional {
+            Retention($0.flip() ? .compliance : .governance, until: $0.next())
+        }
+        return version
+    }
+
+    mutating func clusterKeysRecord() -> ClusterKeysRecord {
+        let members = self.list(1...3) { $0.nodeID() }
+        let keys = self.list(0...3) { KeyVersion(name: $0.text(upTo: 8), number: 1, id: $0.next()) }
+        var record = ClusterKeysRecord()
+        for node in members {
+            let report = ClusterKeysRecord.Report(
+                node: node,
+                ids: keys.map(\.id),
+                finished: self.optional { $0.next() }
+            )
+            record.add(report, keys: keys, members: members, epoch: 1)
+        }
+        return record
+    }
+
     mutating func partRun() -> PartRun {
         PartRun(
             size: self.number(0...Limit.partBytesMax),

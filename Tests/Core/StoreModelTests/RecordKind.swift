@@ -82,5 +82,12 @@ struct RecordKind: Sendable, CustomTestStringConvertible {
             )
         },
         RecordKind("LayoutRecord") { $0.layoutRecord() },
+        RecordKind("Version with lock and encryption") { $0.protectedVersion() },
+        RecordKind("UploadRecord with a key") { random in
+            var upload = random.upload()
+            (upload.key, upload.isEncrypted) = (random.wrappedKey(), random.flip())
+            return UploadRecord(upload)
+        },
+        RecordKind("ClusterKeysRecord") { $0.clusterKeysRecord() },
     ]
 }

@@ -9,21 +9,23 @@ from pathlib import Path
 
 import pytest
 
-from lib.cluster import BINARY, started
+from lib.cluster import BINARY, new_key, started, wait_until
 from store import Store
 
 
 @pytest.fixture(scope="session")
 def secure_cluster(tmp_path_factory):
-    """Three nodes with TLS and a certificate of a private CA."""
+    """Three nodes with TLS, a certificate of a private CA, and a key for encryption at rest."""
     files = tmp_path_factory.mktemp("authority")
     command = [BINARY, "dev-cert", "--directory", str(files)]
     subprocess.run(command, check=True, capture_output=True)
     environment = {
         "TRIOLET_TLS_CERT": str(files / "cert.pem"), "TRIOLET_TLS_KEY": str(files / "key.pem"),
+        "TRIOLET_ENCRYPTION_KEY_FILE": new_key(files / "keys"),
     }
     for cluster in started(tmp_path_factory.mktemp("secure"), environment=environment):
         cluster.authority = files / "ca.pem"
+        wait_until(lambda: [key["state"] for key in cluster.status().get("encryption_keys") or []] == ["current"], "the key is active")
         yield cluster
 
 

@@ -1,5 +1,6 @@
 """obstore, the Python binding of Rust's object_store, which Delta Lake and Polars use."""
 
+import base64
 from importlib.metadata import version
 
 import pytest
@@ -12,6 +13,19 @@ from obstore.exceptions import AlreadyExistsError, BaseError
 from obstore.store import S3Store
 
 
+def client_of(store, bucket, **more):
+    return S3Store(
+        bucket,
+        endpoint=store.endpoint(),
+        access_key_id=store.access_key,
+        secret_access_key=store.secret_key,
+        region=store.region,
+        virtual_hosted_style_request=False,
+        client_options={"allow_http": True, "allow_invalid_certificates": True},
+        **more,
+    )
+
+
 @pytest.mark.parametrize("store", ["http", "https"], indirect=True)
 def test_obstore(store, tmp_path):
     """`put` whole and in parts, `get`, ranges, `list` with a prefix and `list_with_delimiter`, `copy`,
@@ -20,15 +34,7 @@ def test_obstore(store, tmp_path):
     bucket = store.make_bucket("b")
 
     def client():
-        return S3Store(
-            bucket,
-            endpoint=store.endpoint(),
-            access_key_id=store.access_key,
-            secret_access_key=store.secret_key,
-            region=store.region,
-            virtual_hosted_style_request=False,
-            client_options={"allow_http": True, "allow_invalid_certificates": True},
-        )
+        return client_of(store, bucket)
 
     tree = make_tree(tmp_path / "tree")
     for key, data in tree.items():
@@ -66,3 +72,19 @@ def test_obstore(store, tmp_path):
     assert store.contents(bucket, "written")[""] == b"".join(content(n, 4 << 20) for n in range(3))
     obstore.delete(client(), [entry["Key"] for entry in store.listed(bucket)])
     assert store.listed(bucket) == []
+
+
+@pytest.mark.parametrize("store", ["https"], indirect=True)
+def test_obstore_sse_c(store):
+    """With SSE-C: `put` whole and in parts, `copy`, `rename`, `get`, a range"""
+    store.note("obstore", version("obstore"))
+    bucket, body = store.make_bucket("b"), content(1, LARGE)
+    encrypting = client_of(store, bucket, server_side_encryption="sse-c", sse_customer_key_base64=base64.b64encode(b"k" * 32).decode())
+    for in_parts in (False, True):
+        obstore.put(encrypting, "first", body, use_multipart=in_parts)
+        obstore.copy(encrypting, "first", "second")
+        obstore.rename(encrypting, "second", "third")
+        assert bytes(obstore.get(encrypting, "third").bytes()) == body
+        assert bytes(obstore.get_range(encrypting, "third", start=7, end=LARGE - 7)) == body[7:-7]
+        with pytest.raises(BaseError, match="Server Side Encryption"):
+            obstore.get(client_of(store, bucket), "third")

@@ -95,3 +95,15 @@ def test_terraform_lost_answers(store, tmp_path):
             assert store.listed(bucket, "terraform.tfstate.tflock") == []
     locks = [status for method, path, status, _ in proxy.lost if method == "PUT" and ".tflock" in path]
     assert locks == [200, 200]
+
+
+@pytest.mark.parametrize("store", ["https"], indirect=True)
+def test_terraform_encrypted(store, tmp_path):
+    """`apply` twice and `output` with `encrypt = true`"""
+    bucket, home = store.make_bucket("b"), tmp_path / "home"
+    terraform = configured(store, home, bucket, store.endpoint())
+    terraform("init", "-no-color", "-input=false", "-backend-config=encrypt=true")
+    for word in ("one", "two"):
+        terraform("apply", "-no-color", "-auto-approve", f"-var=word={word}")
+        assert word in terraform("output", "-no-color")
+    assert store.s3().head_object(Bucket=bucket, Key="terraform.tfstate")["ServerSideEncryption"] == "AES256"

@@ -22,6 +22,24 @@ enum RefusedHeaders {
         }
     }
 
+    /// Refuses encryption and locks in the query of a request that is not presigned.
+    ///
+    /// Only a presigned request takes headers from its query; other requests would ignore them.
+    ///
+    /// - Throws: `InvalidRequest`, without the value, which may be a key.
+    static func checkQuery(of request: GatewayRequest) throws(S3Error) {
+        if case .user(let verified, _) = request.sender, verified.isPresigned { return }
+        for parameter in request.target.query {
+            let name = parameter.name.lowercased()
+            guard name.hasPrefix(EncryptionHeaders.algorithm) || name.hasPrefix(LockHeaders.prefix)
+            else { continue }
+            throw S3Error(
+                .invalidRequest,
+                "Encryption and object lock are requested by headers, or in a presigned URL."
+            )
+        }
+    }
+
     /// The unsupported feature that the header requests; nil if there is none.
     private static func missing(_ header: HeaderField, in operation: S3Operation) -> String? {
         let name = header.name

@@ -277,6 +277,7 @@ package final class S3Service: HTTPResponder {
         }
         let request = try await self.accessControl.authorize(request, operation: operation)
         try RefusedHeaders.check(request.headers, of: operation)
+        if !request.target.query.isEmpty { try RefusedHeaders.checkQuery(of: request) }
         let result: GatewayResponse
         do throws(S3Error) { result = try await operation.handler(self, request, identity) } catch {
             guard error.code == .noSuchKey, operation.traits.contains(.refusesMarker) else {

@@ -37,7 +37,8 @@ package struct PartRecord: Hashable, Sendable, BinaryRecord {
     package var replaced: [SegmentRun] = []
     /// The sizes of the sources of earlier part copies, which stay until the upload is closed.
     package var retainedBytes: UInt64 = 0
-    /// Where the part is in its segments; empty unless some of its bytes are encrypted.
+    /// Where the part is in its segments; empty unless it is encrypted, or is a copy of an
+    /// object that has extents.
     package var extents: [Extent] = []
 
     package init(

@@ -21,6 +21,17 @@ struct QueryParameterTests {
         }
     }
 
+    @Test(
+        "Encryption or a lock in a query that is not presigned is refused, not ignored",
+        arguments: ["x-amz-server-side-encryption=AES256", "X-Amz-Object-Lock-Legal-Hold=ON"]
+    )
+    func protection(parameter: String) async throws {
+        try await TestServer.run { server async throws in
+            #expect(try await server.send("PUT", "/src/n?\(parameter)", body: [1]).status == 400)
+            #expect(try await server.send("HEAD", "/src/n").status == 404)
+        }
+    }
+
     @Test("An anonymous read of a public object may have such a parameter")
     func anonymous() async throws {
         try await TestServer.run { server async throws in

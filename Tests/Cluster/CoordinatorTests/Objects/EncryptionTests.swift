@@ -174,6 +174,59 @@ struct EncryptionTests {
         }
     }
 
+    /// A body that runs `midway` after the request has read its bucket.
+    private struct Interrupted: BodySource {
+        let body: TestBody
+        let midway: @Sendable () async throws -> Void
+
+        func next() async throws -> ByteBuffer? {
+            if let piece = try await self.body.next() { return piece }
+            try await self.midway()
+            return nil
+        }
+    }
+
+    @Test("A put that began before its bucket got a default encryption is not committed plain")
+    func slowPut() throws {
+        try TestCluster.run { cluster in
+            try await Self.load(try Self.keys("a"), on: [0, 1, 2], of: cluster)
+            let other = cluster[1]
+            let body = Interrupted(body: TestBody(content(100))) {
+                try await other.set(.document(.encryption, BucketEncryption().encoded), of: photos)
+            }
+            let request = PutRequest(
+                name: object("o"),
+                metadata: ObjectMetadata(),
+                announcedBytes: 100
+            )
+            #expect(await code { _ = try await cluster[0].put(request, body: body) } == .busy)
+            #expect(await code { _ = try await cluster[2].get(object("o")) } == .objectNotFound)
+            #expect(
+                try await cluster[0].put(object("o"), content(100)).encryption?.kind == .managed
+            )
+        }
+    }
+
+    @Test("Plain uploads work while a named key is active and the default key is not")
+    func namedKeyOnly() throws {
+        try TestCluster.run { cluster in
+            for (index, digit) in ["a", "a", "b"].enumerated() {
+                let lines = [("default", digit), ("billing", "c")].map {
+                    "\($0) 1 " + String(repeating: $1, count: 64)
+                }
+                try await Self.load(
+                    try ClusterKeys(parsing: lines.joined(separator: "\n")),
+                    on: [index],
+                    of: cluster
+                )
+            }
+            #expect(
+                try await cluster[0].metadata.keyring.record().active.map(\.name) == ["billing"]
+            )
+            #expect(await code { _ = try await cluster[0].createUpload(object("o")) } == nil)
+        }
+    }
+
     @Test("A copy that is committed after a rotation has begun gets the new key")
     func renewal() throws {
         try TestCluster.run { cluster in

@@ -61,6 +61,11 @@ enum RowTarget {
         Sort(PromiseCeiling.self),
         Sort(ArchivePage.self),
         Sort(UploadRecord.self),
+        Sort(ClusterKeysRecord.self) { _ = $0.rotation(under: 1) },
+        Sort(JobsRecord.self),
+        Sort(SignOutsRecord.self),
+        Sort(LockConfiguration.self),
+        Sort(Version.self, Self.checkVersion),
     ]
 
     static func check(_ bytes: [UInt8]) throws {
