@@ -186,3 +186,13 @@ tests:
         exp_alerts:
           - exp_labels: { instance: n1, secret: root, severity: warning }
             exp_annotations: { summary: A previous secret has been valid for a day }
+  - interval: 1m
+    input_series:
+      - { series: 'triolet_snapshot_overdue_seconds{instance="n1"}', values: 0 0 60+60x30 }
+    alert_rule_test:
+      - { alertname: TrioletSnapshotMissed, eval_time: 10m }
+      - alertname: TrioletSnapshotMissed
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { instance: n1, severity: warning }
+            exp_annotations: { summary: A scheduled snapshot keeps failing }

@@ -91,3 +91,8 @@ groups:
         for: 1d
         labels: { severity: warning }
         annotations: { summary: A previous secret has been valid for a day }
+      - alert: TrioletSnapshotMissed
+        expr: triolet_snapshot_overdue_seconds > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations: { summary: A scheduled snapshot keeps failing }

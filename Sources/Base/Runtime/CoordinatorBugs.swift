@@ -205,6 +205,43 @@ package struct CoordinatorBugs: OptionSet, Hashable, Sendable {
     package static let lockTrustsOwnClock = CoordinatorBugs(rawValue: 1 << 102)
     /// A rotation of cluster keys does not rewrap archived versions (E3).
     package static let rotationSkipsPages = CoordinatorBugs(rawValue: 1 << 103)
+
+    // The rules of docs/protocol/snapshots.md.
+
+    /// Writers use the generation of a paused bucket (B1).
+    package static let generationUsedWhilePaused = CoordinatorBugs(rawValue: 1 << 104)
+    /// A snapshot fences only a majority of the nodes (B1).
+    package static let barrierByMajority = CoordinatorBugs(rawValue: 1 << 105)
+    /// A snapshot is visible without its seal (B2).
+    package static let snapshotNotSealed = CoordinatorBugs(rawValue: 1 << 106)
+    /// The seal compares only a majority of the replicas (B2).
+    package static let sealComparesMajority = CoordinatorBugs(rawValue: 1 << 107)
+    /// The seal trusts a value below the highest ballot (B3).
+    package static let sealTrustsLowerBallot = CoordinatorBugs(rawValue: 1 << 108)
+    /// A change keeps no revision (S1, S7).
+    package static let changeKeepsNoRevision = CoordinatorBugs(rawValue: 1 << 109)
+    /// A version of the closed generation itself gets no revision (S1).
+    package static let revisionOfClosedGenerationLost = CoordinatorBugs(rawValue: 1 << 110)
+    /// A version becomes garbage although a revision has it (S2).
+    package static let dropIgnoresRevisions = CoordinatorBugs(rawValue: 1 << 111)
+    /// The orphan search ignores revisions (S3).
+    package static let orphanSearchIgnoresRevisions = CoordinatorBugs(rawValue: 1 << 112)
+    /// Pruning ignores snapshots that are newer than its list (S4).
+    package static let pruneIgnoresNewerSnapshots = CoordinatorBugs(rawValue: 1 << 113)
+    /// Pruning releases a version that the key still has (S4).
+    package static let pruneReleasesLiveVersion = CoordinatorBugs(rawValue: 1 << 114)
+    /// Pruning releases a version that another revision has (S4).
+    package static let pruneReleasesSharedVersion = CoordinatorBugs(rawValue: 1 << 115)
+    /// A rename moves in a later generation than its offer (S5).
+    package static let moveInNewerGeneration = CoordinatorBugs(rawValue: 1 << 116)
+    /// A renamed version arrives in a later generation than its offer (S5).
+    package static let arrivalInOwnGeneration = CoordinatorBugs(rawValue: 1 << 117)
+    /// A read does not check that its snapshot still exists (S6).
+    package static let snapshotNotCheckedAfterRead = CoordinatorBugs(rawValue: 1 << 118)
+    /// A rollback replaces a write that has followed its start (J2).
+    package static let rollbackReplacesLaterWrite = CoordinatorBugs(rawValue: 1 << 119)
+    /// A rollback begins without a fence (J3).
+    package static let jobBeginsWithoutFence = CoordinatorBugs(rawValue: 1 << 120)
 }
 
 /// Settings of a part of a coordinator that bugs can be injected into.

@@ -40,4 +40,8 @@ package enum Failpoint: String, Hashable, Sendable, CaseIterable {
     case checkReference
     /// Before a job copies a version that it has read, and after it has copied a key.
     case job
+    /// Between the steps of the creation of a snapshot.
+    case snapshot
+    /// Before rows of a snapshot are read, and before revisions are pruned.
+    case readSnapshot, prune
 }

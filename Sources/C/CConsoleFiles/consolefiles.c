@@ -67,6 +67,9 @@ static const struct {
     {"lock.js", (const unsigned char[]){
 #embed "../../API/Console/Web/lock.js"
     , 0}},
+    {"snapshots.js", (const unsigned char[]){
+#embed "../../API/Console/Web/snapshots.js"
+    , 0}},
     {"jobs.js", (const unsigned char[]){
 #embed "../../API/Console/Web/jobs.js"
     , 0}},

@@ -28,6 +28,7 @@ package final class Coordinator: Sendable {
     /// Executes the changes that other nodes forward to this one.
     package let receiver: ChangeReceiver
     package let jobs: JobRegistry
+    package let snapshots: SnapshotRegistry
     let operations: ClientOperations
 
     /// Composes a coordinator for the local node of `network`.
@@ -109,6 +110,7 @@ package final class Coordinator: Sendable {
             activity: ClientActivity(metadata: self.metadata, local: inFlightOperations),
             settings: settings.jobs
         )
+        self.snapshots = SnapshotRegistry(jobs: self.jobs)
         // After a restart requests may arrive before the node has joined the cluster again.
         if let index = layouts.layout?.index(of: network.own) { ballots.become(node: index) }
     }

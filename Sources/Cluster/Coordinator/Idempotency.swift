@@ -22,6 +22,7 @@ final class Idempotency: Sendable {
         case rename = "RenameObject"
         case createUpload = "CreateMultipartUpload"
         case completeUpload = "CompleteMultipartUpload"
+        case createSnapshot = "CreateSnapshot"
     }
 
     /// A try that has taken effect.
@@ -124,6 +125,7 @@ extension ByteWriter {
     mutating func write(_ name: ObjectName) {
         self.writeString(name.bucket.text)
         self.writeBytes(name.key.bytes)
+        if let snapshot = name.snapshot { self.write(snapshot) }
     }
 
     mutating func writeConditions(of token: ClientToken?) {
@@ -160,14 +162,15 @@ extension ClusterError.Code {
         case .objectNotFound, .versionNotFound, .versionIsMarker, .sourceBucketNotFound,
             .sourceNotFound, .sourceIsMarker, .preconditionFailed, .sourcePreconditionFailed,
             .entityTooLarge, .tooManyVersions, .bucketKeepsVersions, .uploadNotFound,
-            .uploadConflict, .keyChanged, .quotaExceeded, .wrongCustomerKey:
+            .uploadConflict, .keyChanged, .quotaExceeded, .wrongCustomerKey, .snapshotNotFound:
             true
         case .bucketNotFound, .bucketAlreadyOwned, .bucketNotEmpty, .tooManyBuckets, .versionGone,
             .tokenReused,
             .tooFragmented, .bodyInvalid, .busy, .quorumUnavailable, .cancelled,
             .outcomeUnknown, .dataUnavailable, .storageFull, .notReady, .internalError,
             .locked, .lockNotEnabled, .lockNeedsVersioning, .timeUnconfirmed, .olderRelease,
-            .noClusterKeys, .unknownKey, .keyUnavailable:
+            .noClusterKeys, .unknownKey, .keyUnavailable, .snapshotConflict, .snapshotProtected,
+            .snapshotUnavailable, .forkInProgress:
             false
         }
     }

@@ -15,6 +15,7 @@ package import StoreModel
 ///     ChunkRepair          replaces missing and damaged copies of chunks; scrubber
 ///     LifecycleExpiration  deletes what the lifecycle rules of buckets expire
 ///     KeyRotation          rewraps content keys with the current cluster keys
+///     RevisionPruner       removes what only deleted snapshots have kept
 ///
 /// Every part may run on several nodes at once and be repeated. Repair and anti-entropy request
 /// passes of each other (``RepairState``); the other parts share nothing.
@@ -66,7 +67,7 @@ package final class Maintenance: Sendable {
             self.antiEntropy,
             self.garbage,
             self.orphans,
-            self.lifecycle.worker,
+            self.lifecycle.worker, RevisionPruner(self.context),
             PeriodicWorker("settle-tombstones", every: settings.settlingInterval) {
                 await self.tombstones.settle()
             },

@@ -143,7 +143,11 @@ extension ManifestStore {
                 () throws(ClusterError) -> Ballot? in
                 // A release needs evidence (rule R4): a value that is chosen at a ballot above the
                 // ceiling and does not name the manifest.
-                let state = try await self.recommit(key, generation: generation, above: above)
+                let state = try await self.metadata.recommit(
+                    key,
+                    generation: generation,
+                    above: above
+                )
                 let isNamed = try decoding {
                     try state.value.names(reference.manifest, entry: entry)
                 }
@@ -159,22 +163,6 @@ extension ManifestStore {
             guard case let ceiling?? = kept else { return }
             above = ceiling
         }
-    }
-
-    /// Recommits a register at a ballot above another.
-    private func recommit(
-        _ key: RegisterKey,
-        generation: UInt64,
-        above ballot: Ballot
-    ) async throws(ClusterError) -> RegisterState {
-        do throws(RegisterError) {
-            return try await self.metadata.writer.proposer.recommit(
-                key,
-                generation: generation,
-                above: ballot,
-                deadline: self.metadata.settings.changeDeadline
-            )
-        } catch { throw ClusterError(error) }
     }
 
     /// Deletes the chunks of a manifest that was never created, and never will be.

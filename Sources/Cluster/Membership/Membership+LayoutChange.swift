@@ -198,7 +198,7 @@ extension Membership {
                 "row not migrated, retrying",
                 metadata: ["register": "\(key)", "error": "\(error)"]
             )
-            if let bucket = key.bucket, (error as? ClusterError)?.code == .busy {
+            if let bucket = key.bucket, error.code == .busy {
                 await self.cancelDeletion(of: bucket)
             }
             return false

@@ -19,6 +19,11 @@ package final class BucketCache: Sendable {
         BoundedCache<BucketName, Entry>(countMax: 10_000, costMax: 128 << 20)
     )
 
+    private let names = Mutex(BoundedCache<BucketID, BucketName>(countMax: 10_000))
+
+    /// The name that the bucket with this id had when it was read.
+    func name(of id: BucketID) -> BucketName? { self.names.withLock { $0.value(for: id) } }
+
     /// The bucket as last read, whatever its age and state.
     func value(for name: BucketName) -> BucketRecord? {
         self.entries.withLock { $0.value(for: name)?.record }
@@ -38,9 +43,10 @@ package final class BucketCache: Sendable {
         record: BucketRecord?,
         since: MonotonicInstant
     ) {
+        if let record { self.names.withLock { $0.insert(name, for: record.id) } }
         self.entries.withLock { entries in
             if let record {
-                let bytes = BucketDocument.Kind.allCases.reduce(0) {
+                let bytes = BucketDocument.Kind.allCases.reduce(128 * record.snapshots.count) {
                     $0 + (record.settings[$1]?.count ?? 0)
                 }
                 entries.insert(Entry(record: record, since: since), for: name, cost: bytes)

@@ -78,7 +78,7 @@ extension MetadataClient {
         reference: ReferenceGuard? = nil
     ) async throws(ClusterError) -> Change.Outcome {
         var generation = generation
-        for _ in 0..<2 {
+        for _ in 0..<Self.fencesMax {
             do throws(ClusterError) {
                 return try await self.writer.change(
                     key,
@@ -101,8 +101,7 @@ extension MetadataClient {
     func generation(of key: RegisterKey, atLeast least: UInt64) async throws(ClusterError) -> UInt64
     {
         guard let id = key.bucket else { return least }
-        let buckets = try await self.listing().buckets()
-        guard let record = buckets.first(where: { $0.1.id == id })?.1 else {
+        guard let record = try await self.bucket(withID: id, atLeast: least) else {
             if case .object = key {
                 _ = try await self.writer.change(key, generation: .max, PurgeKeyChange())
             } else if case .upload = key {
@@ -114,7 +113,7 @@ extension MetadataClient {
             }
             return .max
         }
-        guard record.state == .active else { throw ClusterError(.busy) }
+        guard record.state != .deleting else { throw ClusterError(.busy) }
         return record.generation
     }
 }

@@ -20,6 +20,8 @@ package final class MetadataClient: Sendable {
     package let writer: RegisterWriter
     package let forwarder: ChangeForwarder
     package let buckets = BucketCache()
+    /// One task for each paused bucket reads it, and the other writers wait for that one.
+    let pauses = SingleFlight<BucketName>()
     package let quotaLedger = QuotaLedger()
     let clock: MajorityClock
     let keyringState: KeyringState
@@ -81,9 +83,11 @@ package final class MetadataClient: Sendable {
             instruments: self.instruments,
             incarnation: ballots.incarnation
         )
+        self.writer.client = self
     }
 
-    var local: any LocalStorage { self.proposer.replicas.client.local }
+    /// The rows of the local node.
+    package var local: any LocalStorage { self.proposer.replicas.client.local }
 
     /// The newest format of records that all members read.
     package var clusterFormat: ClusterFormat { self.local.clusterFormat }
@@ -97,13 +101,29 @@ package final class MetadataClient: Sendable {
     }
 
     /// Reads one register: linearizable, see ``RegisterProposer/read(_:generation:deadline:)``.
-    package func read(
-        _ key: RegisterKey,
-        generation: UInt64 = 0
-    ) async throws(ClusterError) -> RegisterState {
-        do throws(RegisterError) {
-            return try await self.readRegister(key, generation: generation)
-        } catch { throw ClusterError(error) }
+    ///
+    /// `generation` is the last known one of its bucket; after a fence the present one is used.
+    package func read(_ key: RegisterKey, generation: UInt64 = 0) async throws(ClusterError)
+        -> RegisterState
+    {
+        try await self.completing(key, from: generation) { generation throws(RegisterError) in
+            try await self.readRegister(key, generation: generation)
+        }
+    }
+
+    /// Commits the value of a register again, above a ballot; `generation` is as for a read.
+    @discardableResult
+    package func recommit(_ key: RegisterKey, generation: UInt64, above ballot: Ballot)
+        async throws(ClusterError) -> RegisterState
+    {
+        try await self.completing(key, from: generation) { generation throws(RegisterError) in
+            try await self.proposer.recommit(
+                key,
+                generation: generation,
+                above: ballot,
+                deadline: self.settings.changeDeadline
+            )
+        }
     }
 
     /// Reads one register like ``read(_:generation:)``, but throws `RegisterError`.
@@ -126,18 +146,24 @@ package final class MetadataClient: Sendable {
     /// Executes `body`, which may complete a minority's value, under the generation that the
     /// bucket has now.
     ///
-    /// `body` gets generation 0 first, and the bucket's after a fence has refused that.
+    /// `body` gets `first` first, and the bucket's generation after a fence has refused that.
     package func completing<Value: Sendable>(
         _ key: RegisterKey,
+        from first: UInt64 = 0,
         _ body: (UInt64) async throws(RegisterError) -> Value
-    ) async throws -> Value {
-        let least: UInt64
-        do throws(RegisterError) {
-            return try await body(0)
-        } catch {
-            guard case .fenced(let generation) = error else { throw error }
-            least = generation
+    ) async throws(ClusterError) -> Value {
+        var generation = first
+        for _ in 0..<Self.fencesMax {
+            do throws(RegisterError) { return try await body(generation) } catch {
+                guard case .fenced(let least) = error else { throw ClusterError(error) }
+                generation = try await self.generation(of: key, atLeast: least)
+            }
         }
-        return try await body(try await self.generation(of: key, atLeast: least))
+        throw ClusterError(.busy)
     }
+
+    /// New generations of its bucket that one operation follows.
+    ///
+    /// Snapshots are at least 100 ms apart, so they take as long as its deadline (rule B7).
+    static let fencesMax = 100
 }

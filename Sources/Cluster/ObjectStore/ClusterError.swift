@@ -65,6 +65,16 @@ package struct ClusterError: Error, Sendable, CustomStringConvertible {
         case keyUnavailable
         /// The content is under SSE-C, and the request has no key or another one.
         case wrongCustomerKey
+        /// The bucket has no such snapshot, or not any more.
+        case snapshotNotFound
+        /// The snapshots or jobs of the bucket forbid the request: see ``ClusterError/detail``.
+        case snapshotConflict
+        /// Only the admin API can delete the snapshot.
+        case snapshotProtected
+        /// A snapshot needs all nodes, and a stable layout: see ``ClusterError/detail``. Retry.
+        case snapshotUnavailable
+        /// The bucket is a fork that does not have all its objects yet. Retry.
+        case forkInProgress
         /// The request needs a format that a member does not read yet.
         case olderRelease
         /// The client token was used for a rename with another target or other conditions.
@@ -189,6 +199,11 @@ extension ClusterError.Code {
         case .unknownKey: "no cluster key has that name"
         case .keyUnavailable: "a cluster key is not active yet, or this node lacks it"
         case .wrongCustomerKey: "the customer's key is missing or wrong"
+        case .snapshotNotFound: "the snapshot does not exist"
+        case .snapshotConflict: "a snapshot or a job of the bucket forbids it"
+        case .snapshotProtected: "the snapshot is protected"
+        case .snapshotUnavailable: "a snapshot needs all nodes"
+        case .forkInProgress: "the fork is still being filled"
         case .olderRelease: "a node has not run release 0.3.0 or later yet"
         case .tokenReused: "the client token was used with other parameters"
         case .uploadNotFound: "the upload is not open"

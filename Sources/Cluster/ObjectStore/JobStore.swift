@@ -32,6 +32,8 @@ package enum JobRefusal: Error, Hashable, Sendable {
     case userLimit
     /// The cluster has too many active jobs.
     case clusterLimit
+    /// Another rollback writes to the bucket.
+    case conflict
     /// A member runs release 0.2.0.
     case olderRelease
 }

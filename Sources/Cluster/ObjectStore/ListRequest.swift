@@ -2,6 +2,8 @@ package import StoreModel
 
 package struct ListRequest: Hashable, Sendable {
     package let bucket: BucketName
+    /// The ``Snapshot/generation`` of the snapshot that is listed; nil for the bucket itself.
+    package var snapshot: UInt64?
     package var prefix: [UInt8]
     /// Nil lists all keys one by one.
     package var delimiter: [UInt8]?

@@ -4,10 +4,13 @@ package import StoreModel
 package struct ObjectName: Hashable, Sendable, CustomStringConvertible {
     package let bucket: BucketName
     package let key: ObjectKey
+    /// For reads and sources of copies: the ``Snapshot/generation`` of the snapshot that is read.
+    package let snapshot: UInt64?
 
-    package init(_ bucket: BucketName, _ key: ObjectKey) {
+    package init(_ bucket: BucketName, _ key: ObjectKey, snapshot: UInt64? = nil) {
         self.bucket = bucket
         self.key = key
+        self.snapshot = snapshot
     }
 
     package var description: String { "\(self.bucket)/\(self.key)" }
@@ -17,6 +20,11 @@ package struct BucketSummary: Hashable, Sendable {
     package let name: BucketName
     package let created: HybridTime
     package let settings: BucketSettings
+    /// The sealed ones, oldest first.
+    package private(set) var snapshots: [Snapshot] = []
+    package private(set) var origin: ForkOrigin?
+    /// Whether it is a fork that does not have all its objects yet.
+    package private(set) var isFilling = false
 
     package init(
         name: BucketName,
@@ -26,6 +34,12 @@ package struct BucketSummary: Hashable, Sendable {
         self.name = name
         self.created = created
         self.settings = settings
+    }
+
+    package init(_ name: BucketName, _ record: BucketRecord) {
+        self.init(name: name, created: record.created, settings: record.settings)
+        (self.snapshots, self.origin) = (record.snapshots.filter(\.isSealed), record.origin)
+        self.isFilling = record.state == .filling
     }
 }
 

@@ -20,6 +20,9 @@ package final class ClusterRecovery: SalvageTarget {
         .keyUnavailable,
     ]
 
+    /// Settings that act on a bucket, and so wait until it is complete.
+    private static let lastDocuments: [BucketDocument.Kind] = [.lifecycle, .snapshotSchedule]
+
     /// Equal for versions with the same chunks.
     private struct ContentName: Hashable {
         let first: SegmentRun
@@ -64,7 +67,7 @@ package final class ClusterRecovery: SalvageTarget {
             try await self.retrying { try await coordinator.restoreBucket(name, record: record) }
         }
         try await self.restoreDocuments(
-            BucketDocument.Kind.allCases.filter { $0 != .lifecycle },
+            BucketDocument.Kind.allCases.filter { !Self.lastDocuments.contains($0) },
             salvage: salvage
         )
         for key in salvage.accessKeys {
@@ -84,7 +87,7 @@ package final class ClusterRecovery: SalvageTarget {
             summary.losses += losses.count
             report(summary, losses)
         }
-        try await self.restoreDocuments([.lifecycle], salvage: salvage)
+        try await self.restoreDocuments(Self.lastDocuments, salvage: salvage)
         return summary
     }
 

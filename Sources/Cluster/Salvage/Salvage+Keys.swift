@@ -70,6 +70,15 @@ extension Salvage {
             return found
         }
         let record = await self.endingRename(of: stored, in: bucket)
+        if let snapshot = self.snapshots[bucket] {
+            guard let version = record.version(at: snapshot) else { return found }
+            if let whole = await self.whole(version) {
+                found.versions = [whole]
+            } else {
+                found.losses = [SalvageLoss(name, .content(version.name))]
+            }
+            return found
+        }
         let (versions, lost) = await self.versions(of: record)
         if lost > 0 { found.losses.append(SalvageLoss(name, .archivedVersions(lost))) }
         for version in versions {
@@ -110,6 +119,7 @@ extension Salvage {
         let isUndone = source.map { source in
             source.fence > incoming.fence
                 || source.versions.contains { $0.id == incoming.sourceVersion }
+                || self.snapshots[bucket].flatMap(source.version(at:))?.id == incoming.sourceVersion
         }
         return isUndone == true ? record : record.arrived
     }

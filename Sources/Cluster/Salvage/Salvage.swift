@@ -48,6 +48,8 @@ package struct Salvage: Sendable {
     /// Access keys whose secrets need such a key.
     package private(set) var encryptedAccessKeys = 0
     private var names: [BucketID: BucketName] = [:]
+    /// The buckets that are taken from a snapshot, each with the generation that it closes.
+    package private(set) var snapshots: [BucketID: UInt64] = [:]
 
     package init(_ sources: [SalvageSource], keys clusterKeys: ClusterKeys = ClusterKeys()) async {
         self.sources = sources
@@ -71,6 +73,17 @@ package struct Salvage: Sendable {
         self.encryptedAccessKeys = (keys?.keys.count ?? 0) - self.accessKeys.count
         let used = await self.values(of: .clusterKeys).first?.record(ClusterKeysRecord.self)
         self.missingKeys = used?.active.filter { clusterKeys.version($0.id) == nil } ?? []
+    }
+
+    /// Takes a bucket from one of its snapshots, in place of its versions.
+    ///
+    /// - Returns: false if the directories know no such snapshot.
+    package mutating func select(snapshot label: String, of name: String) -> Bool {
+        guard let bucket = self.buckets.first(where: { $0.name.text == name })?.record,
+            let snapshot = bucket.snapshot(labelled: label)
+        else { return false }
+        self.snapshots[bucket.id] = snapshot.generation
+        return true
     }
 
     /// The record of the newest value; nil if there is none, or it is noted as ``undecodable``.

@@ -14,7 +14,7 @@ package import StoreModel
 package enum BucketChange: RegisterChange {
     /// Creates the bucket with this record if it does not exist.
     case create(BucketRecord)
-    /// Starts the deletion of the bucket if it is active in that generation.
+    /// Starts the deletion of the bucket if it is active in that generation, without snapshots.
     case beginDelete(generation: UInt64)
     /// Cancels the deletion of the bucket in that generation.
     case abortDelete(generation: UInt64)
@@ -52,7 +52,7 @@ package enum BucketChange: RegisterChange {
         case (.create(let record), nil):
             return Self.write(record, after: current, outcome: .created)
         case (.beginDelete(let generation), var record?)
-        where record.state == .active && record.generation == generation:
+        where record.state == .active && record.generation == generation && record.snapshots.isEmpty:
             record.state = .deleting
             record.generation += 1
             return Self.write(record, after: current, outcome: .deleting(record))
@@ -101,7 +101,7 @@ package enum BucketChange: RegisterChange {
                 )
             }
         } else {
-            assert(record.state == .active, "A new bucket is active.")
+            assert([.active, .filling].contains(record.state), "A new bucket takes writes.")
         }
         return .write(body: body, hasGarbage: false, outcome)
     }

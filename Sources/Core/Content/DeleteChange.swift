@@ -110,7 +110,8 @@ package struct DeleteChange: RegisterChange, PagedChange {
 
     /// Applies the deletion to a record.
     func apply(to record: inout ObjectRecord, at ballot: Ballot, _ pages: inout PageSet) -> Effect {
-        switch self.deletion {
+        if let refusal = self.condition.refusal(in: record) { return .unchanged(.refused(refusal)) }
+        return switch self.deletion {
         case .hide(let marker): self.hide(&record, behind: marker, ballot: ballot)
         case .null: self.remove(.null, from: &record, ballot: ballot, pages: &pages)
         case .version(let id): self.remove(.id(id), from: &record, ballot: ballot, pages: &pages)

@@ -17,6 +17,7 @@ extension WriteCondition: BinaryRecord {
         case 2: self = .matches(etag: try reader.readString(limit: Self.etagBytes))
         case 3: self = .expects(try Self.expected(from: &reader))
         case 4: self = .unchanged(try reader.readOptional(Version.init(from:)))
+        case 5: self = .changed(in: try reader.readGenerations())
         case let tag: throw .unknownTag(tag)
         }
     }
@@ -55,6 +56,9 @@ extension WriteCondition: BinaryRecord {
             writer.writeOptional(expected.etag) { $0.writeString($1) }
             writer.writeOptional(expected.size) { $0.write($1) }
             writer.writeOptional(expected.modifiedSeconds) { $0.write($1) }
+        case .changed(let generations):
+            writer.write(UInt8(5))
+            writer.write(generations: generations)
         case .unchanged(let version):
             writer.write(UInt8(4))
             writer.writeOptional(version) { $1.encode(into: &$0) }

@@ -22,6 +22,8 @@ package enum JobsChange: RegisterChange {
         case userLimit
         /// The cluster has as many active jobs as the user may reach.
         case clusterLimit
+        /// A rollback or a fork writes to the bucket already.
+        case conflict
     }
 
     /// Size of the ended jobs from which some are forgotten, in bytes: nodes read the list often.
@@ -35,6 +37,9 @@ package enum JobsChange: RegisterChange {
         var job: JobRecord
         switch (self, index.map { jobs[$0] }) {
         case (.create(let new), nil):
+            if new.definition.snapshot != nil, jobs.restoring(new.targetBucket) != nil {
+                return .keep(.conflict)
+            }
             if let refusal = Self.refusal(ofUser: new.sender.user, jobs: jobs) {
                 return .keep(refusal)
             }

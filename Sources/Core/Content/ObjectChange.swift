@@ -66,7 +66,9 @@ package struct PutChange: RegisterChange {
             return .keep(.repeated(first))
         }
         var record = try ObjectRecord(value)
-        if let refusal = self.condition.refusal(on: record.newest) {
+        if let refusal = self.condition.refusal(in: record)
+            ?? self.condition.refusal(on: record.newest)
+        {
             return .keep(.refused(refusal))
         }
         switch record.makeRoom(for: self.version, at: ballot) {
@@ -155,7 +157,14 @@ extension ObjectRecord {
     }
 
     /// Lists the reference of a version or a page as garbage, if it has one.
+    ///
+    /// Revisions of the version take it over instead (rule S2 of docs/protocol/snapshots.md).
     mutating func addGarbage(of version: Version, at ballot: Ballot) -> Dropping {
+        let heirs = self.revisions.indices.filter { self.revisions[$0].version.id == version.id }
+        guard heirs.isEmpty else {
+            for index in heirs { self.revisions[index].isOwner = true }
+            return .dropped
+        }
         if case .manifest(let manifest, _, _, let ceiling) = version.content {
             guard self.garbage.count < Limit.garbage else { return .refused(.garbageFull) }
             guard ballot > ceiling else { return .above(ceiling) }
@@ -232,7 +241,7 @@ extension ObjectRecord {
     private var body: [UInt8]? {
         let isEmpty =
             self.versions.isEmpty && self.garbage.isEmpty
-            && self.pending == nil && self.archive == nil
+            && self.pending == nil && self.archive == nil && self.revisions.isEmpty
         return isEmpty ? nil : self.encoded
     }
 }

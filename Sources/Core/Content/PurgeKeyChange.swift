@@ -15,13 +15,14 @@ package struct PurgeKeyChange: RegisterChange {
     ) throws(RecordError) -> ChangeDecision<Void> {
         let before = try ObjectRecord(value)
         var record = before
-        var isComplete = true
+        if let ceiling = record.prune(at: ballot, { _ in true }) { return .retry(above: ceiling) }
+        var isComplete = record.revisions.isEmpty
         switch record.replacePages(by: [], at: ballot) {
         case .dropped: break
         case .above(let ceiling): return .retry(above: ceiling)
         case .refused: return .keep(())
         }
-        for var version in record.holders {
+        for var version in record.liveHolders {
             // Only an empty bucket is deleted, so the write of this version was never acknowledged.
             version.lock = ObjectLock()
             switch record.drop(version, at: ballot) {

@@ -85,6 +85,8 @@ package struct CommitRenameChange: RegisterChange {
     package let now: HybridTime
     /// Whether the bucket was never versioned, in the generation that the change carries.
     package var isAllowed = true
+    /// Whether a snapshot has closed the generation of the offer (rule S5 of snapshots.md).
+    package var isOfferClosed = false
     /// Names the request, with a hash of its target and conditions.
     package var request: (attempt: RequestTry, parameters: UInt64)?
 
@@ -112,7 +114,7 @@ package struct CommitRenameChange: RegisterChange {
         }
         guard self.isAllowed else { return .keep(.versioned) }
         var record = try ObjectRecord(value)
-        guard record.current == self.version, record.fence == self.fence else {
+        guard record.current == self.version, record.fence == self.fence, !self.isOfferClosed else {
             return .keep(.changed)
         }
         switch record.drop(self.version, at: ballot) {

@@ -36,6 +36,10 @@ package struct AcceptorBugs: OptionSet, Hashable, Sendable {
     package static let progressNotCompared = AcceptorBugs(rawValue: 1 << 22)
     /// Rows are written until no byte of the disk is left.
     package static let rowsIgnoreReserve = AcceptorBugs(rawValue: 1 << 23)
+    /// A node that has joined a partition accepts writes before it has the fences (B4).
+    package static let joinedWithoutFences = AcceptorBugs(rawValue: 1 << 24)
+    /// The fences of buckets are kept in memory only (B1).
+    package static let fenceLostByRestart = AcceptorBugs(rawValue: 1 << 25)
 }
 
 extension AcceptorRow {

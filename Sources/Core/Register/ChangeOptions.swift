@@ -15,6 +15,10 @@ package struct ChangeOptions: Sendable {
     /// After so many the changes end as `contended`, provided that they can have no effect any
     /// more. A slow one counts ``Rounds/slowLoss`` times.
     package var lostMax: Int?
+    /// Waits for a generation of the bucket that passes a fence; nil if there is none.
+    ///
+    /// A fenced change needs it to find out whether an accept that it has sent takes effect.
+    package var generationBehindFence: (@Sendable (UInt64) async -> UInt64?)?
 
     package init(
         prepared: PreparedBallot? = nil,

@@ -56,7 +56,7 @@ struct ChangeProgress<Change: RegisterChange> {
     private(set) var change: Change
     let key: RegisterKey
     let operation: OperationID
-    let generation: UInt64
+    private(set) var generation: UInt64
     /// Attempts that another proposer may still complete.
     private(set) var attempts: [Attempt] = []
     private var attemptsMade = 0
@@ -82,6 +82,12 @@ struct ChangeProgress<Change: RegisterChange> {
     /// The first reason stays.
     mutating func refuse(_ reason: Refusal) {
         if self.refusal == nil { self.refusal = reason }
+    }
+
+    /// Finds out the outcome under a newer generation (rule B6 of docs/protocol/snapshots.md).
+    mutating func resolve(under generation: UInt64) {
+        assert(self.refusal != nil, "Nothing new is proposed under another generation.")
+        self.generation = max(self.generation, generation)
     }
 
     /// Replaces the change for all further attempts.

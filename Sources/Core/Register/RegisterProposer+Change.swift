@@ -78,7 +78,12 @@ extension RegisterProposer {
                 if tally.isRefusedByAll { progress.refused(at: prepared.ballot) }
                 switch tally.round {
                 case .accepted: return CombinedResult(proposal.completion, lost: rounds.lost)
-                case .fenced(let least): progress.refuse(.error(.fenced(generation: least)))
+                case .fenced(let least):
+                    progress.refuse(.error(.fenced(generation: least)))
+                    if progress.hasSent, let newer = await options.generationBehindFence?(least) {
+                        progress.resolve(under: newer)
+                        continue
+                    }
                 case .conflict:
                     rounds.lose(at: self.replicas.uptime)
                     if let completion = try await self.resolve(&progress, rounds: rounds) {

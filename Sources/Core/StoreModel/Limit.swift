@@ -177,6 +177,12 @@ package enum Limit {
     /// Active jobs of a user other than root; so many are also reserved for root.
     package static let userJobs = 4
 
+    /// Snapshots of one bucket that access keys have created; it can have as many protected ones.
+    package static let snapshots = 100
+
+    /// Revisions of one key: one for each snapshot, and as many that wait for pruning.
+    package static let revisions = 4 * snapshots
+
     /// Nodes of one layout.
     package static let nodes = 1_024
     /// Replicas of metadata and of STANDARD chunks.

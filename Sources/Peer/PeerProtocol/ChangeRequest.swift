@@ -4,7 +4,8 @@ package import StoreModel
 /// Forwarded change: the receiver proposes a change of a register in the sender's place.
 ///
 ///     receiver's incarnation u32 | sender's incarnation u32 | number u64 | register key
-///     | generation u64 | deadline u64 | ceiling? | kind u8 | change: u32 length, bytes
+///     | generation u64 | deadline u64 | ceiling? | kind u8
+///     | with 2 added to the kind: closed generation u64 | change: u32 length, bytes
 ///
 /// Source: docs/protocol/registers.md, "Forwarded changes".
 package struct ChangeRequest: Hashable, Sendable, BinaryRecord {
@@ -29,6 +30,8 @@ package struct ChangeRequest: Hashable, Sendable, BinaryRecord {
     /// No accept with the change may be sent at a higher ballot without another reference; nil if
     /// any ballot will do.
     package var ceiling: Ballot?
+    /// The generation that the bucket's newest snapshot closes; 0 if it has none.
+    package var closed: UInt64 = 0
     package let kind: Kind
     /// In the format of its kind (docs/protocol/messages.md).
     package let change: [UInt8]
@@ -61,8 +64,12 @@ package struct ChangeRequest: Hashable, Sendable, BinaryRecord {
         self.deadline = try reader.read()
         self.ceiling = try reader.readOptional(Ballot.init(from:))
         let tag: UInt8 = try reader.read()
-        guard let kind = Kind(rawValue: tag) else { throw .unknownTag(tag) }
+        guard let kind = Kind(rawValue: tag > 2 ? tag - 2 : tag) else { throw .unknownTag(tag) }
         self.kind = kind
+        if tag > 2 {
+            self.closed = try reader.read()
+            guard self.closed > 0 else { throw .invalid("closed generation") }
+        }
         self.change = try reader.readBytes(limit: Self.changeBytesMax)
     }
 
@@ -74,7 +81,8 @@ package struct ChangeRequest: Hashable, Sendable, BinaryRecord {
         writer.write(self.generation)
         writer.write(self.deadline)
         writer.writeOptional(self.ceiling) { $1.encode(into: &$0) }
-        writer.write(self.kind.rawValue)
+        writer.write(self.kind.rawValue + (self.closed > 0 ? 2 : 0))
+        if self.closed > 0 { writer.write(self.closed) }
         writer.writeBytes(self.change)
     }
 }

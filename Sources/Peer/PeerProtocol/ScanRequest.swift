@@ -4,7 +4,7 @@ package import StoreModel
 ///
 ///     what u8 (1 objects, 2 buckets, 3 garbage, 4 tombstones, 5 damaged, 6 unconfirmed,
 ///     7 contents, 8 chunk manifests, 10 parts, 11 part rows, 12 manifests, 13 versions, 14 judged,
-///     19 uploads)
+///     15 snapshot, 16 changed, 17 revised, 19 uploads)
 ///     | parameters of the subject | after? | limit u32
 ///
 /// Byte strings have a u32 length; optional ones a u8 for presence first.
@@ -26,6 +26,12 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
         case versions(BucketID, prefix: [UInt8], delimiter: [UInt8]?)
         /// Objects of a bucket whose keys begin with `prefix`, with what lifecycle rules need.
         case judged(BucketID, prefix: [UInt8])
+        /// Objects that the snapshot which closes a generation shows, selected likewise.
+        case snapshot(BucketID, UInt64, prefix: [UInt8], delimiter: [UInt8]?)
+        /// Keys that have changed since that snapshot: see ``ObjectRecord/difference(from:)``.
+        case changed(BucketID, UInt64, prefix: [UInt8])
+        /// Objects with revisions, of one bucket or of all; these are reported without content.
+        case revised(BucketID?)
         /// Parts of an upload, by number.
         case parts(BucketID, UploadID)
         /// Parts of any upload of any bucket, by upload and number; their records are reported.
@@ -55,6 +61,8 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
             case .uploads(let bucket, _, _):
                 .uploads(bucket, prefix: prefix, delimiter: nil)
             case .versions(let bucket, _, _): .versions(bucket, prefix: prefix, delimiter: nil)
+            case .snapshot(let bucket, let generation, _, _):
+                .snapshot(bucket, generation, prefix: prefix, delimiter: nil)
             default: self
             }
         }
@@ -62,7 +70,7 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
         /// Whether clients list these rows.
         package var isListing: Bool {
             switch self {
-            case .objects, .versions, .uploads: true
+            case .objects, .versions, .uploads, .snapshot, .changed: true
             default: false
             }
         }
@@ -76,6 +84,8 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
                 .uploads(bucket, prefix: prefix.bounded, delimiter: delimiter?.bounded)
             case .versions(let bucket, let prefix, let delimiter):
                 .versions(bucket, prefix: prefix.bounded, delimiter: delimiter?.bounded)
+            case .snapshot(let bucket, let generation, let prefix, let delimiter):
+                .snapshot(bucket, generation, prefix: prefix.bounded, delimiter: delimiter?.bounded)
             default: self
             }
         }
@@ -96,7 +106,7 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
     package func group(of name: [UInt8]) -> [UInt8]? {
         switch self.subject {
         case .objects(_, let prefix, let delimiter?),
-            .versions(_, let prefix, let delimiter?):
+            .versions(_, let prefix, let delimiter?), .snapshot(_, _, let prefix, let delimiter?):
             CommonPrefix.of(name, prefix: prefix, delimiter: delimiter)
         case .uploads(_, let prefix, let delimiter?):
             CommonPrefix.of(UploadRowName.key(of: name), prefix: prefix, delimiter: delimiter)
@@ -139,6 +149,22 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
             )
         case 14:
             self.subject = .judged(try BucketID(from: &reader), prefix: try text(&reader))
+        case 15:
+            let (bucket, prefix) = (try BucketID(from: &reader), try text(&reader))
+            let delimiter = try reader.readOptional(text)
+            self.subject = .snapshot(
+                bucket,
+                try reader.read(),
+                prefix: prefix,
+                delimiter: delimiter
+            )
+        case 16:
+            self.subject = .changed(
+                try BucketID(from: &reader),
+                try reader.read(),
+                prefix: try text(&reader)
+            )
+        case 17: self.subject = .revised(try reader.readOptional(BucketID.init(from:)))
         case 11: self.subject = .partRows
         case 10: self.subject = .parts(try BucketID(from: &reader), try UploadID(from: &reader))
         case 2: self.subject = .buckets
@@ -172,6 +198,17 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
             writer.write(UInt8(14))
             bucket.encode(into: &writer)
             writer.writeBytes(prefix)
+        case .snapshot(let bucket, let generation, let prefix, let delimiter):
+            write(15, bucket, prefix, delimiter)
+            writer.write(generation)
+        case .changed(let bucket, let generation, let prefix):
+            writer.write(UInt8(16))
+            bucket.encode(into: &writer)
+            writer.write(generation)
+            writer.writeBytes(prefix)
+        case .revised(let bucket):
+            writer.write(UInt8(17))
+            writer.writeOptional(bucket) { $1.encode(into: &$0) }
         case .partRows: writer.write(UInt8(11))
         case .parts(let bucket, let upload):
             writer.write(UInt8(10))

@@ -78,7 +78,7 @@ package struct ClusterNode: Sendable {
     /// The background jobs that run while the node is a member.
     package var workers: [any Worker] {
         self.coordinator.membership.workers + self.coordinator.maintenance.workers + [
-            QuotaWorker(self.coordinator.metadata)
+            QuotaWorker(self.coordinator.metadata), self.coordinator.snapshotScheduler,
         ]
     }
 

@@ -91,6 +91,7 @@ extension NodeConfiguration {
     func gateway(
         store: any ObjectStore,
         jobs: any JobStore,
+        snapshots: any SnapshotStore,
         keys: KeyDirectory,
         environment: Environment,
         group: any EventLoopGroup,
@@ -117,6 +118,7 @@ extension NodeConfiguration {
             service: S3Service(
                 store: store,
                 jobs: jobs,
+                snapshots: snapshots,
                 credentials: keys,
                 settings: settings,
                 environment: environment,

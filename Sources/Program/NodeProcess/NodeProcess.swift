@@ -108,6 +108,7 @@ package enum NodeProcess {
         let gateway = configuration.gateway(
             store: coordinator,
             jobs: coordinator.jobs,
+            snapshots: coordinator.snapshots,
             keys: keys,
             environment: environment,
             group: group,

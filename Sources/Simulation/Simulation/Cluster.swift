@@ -54,7 +54,7 @@ final class Cluster: Sendable {
         }
         self.settings = settings
         self.injectedBug = scenario.injectedBug
-        self.runsJobs = scenario.hasJobs || scenario.hasLocks
+        self.runsJobs = scenario.hasJobs || scenario.hasLocks || scenario.hasSnapshots
         self.mixesEncryption = !scenario.seed.isMultiple(of: 3)
         self.log = log
         for member in self.all {

@@ -31,6 +31,7 @@ package struct World: Sendable {
     private let expiry: ExpiryClient?
     private let jobs: JobClient?
     private let locks: LockClient?
+    private let snapshots: SnapshotClient?
 
     private init(_ scenario: Scenario, _ simulator: Simulator, _ log: EventLog) {
         let cluster = Cluster(
@@ -60,6 +61,9 @@ package struct World: Sendable {
             scenario.hasJobs ? JobClient(cluster, history: history, scenario: scenario) : nil
         self.locks =
             scenario.hasLocks ? LockClient(cluster, history: history, scenario: scenario) : nil
+        self.snapshots =
+            scenario.hasSnapshots
+            ? SnapshotClient(cluster, history: history, scenario: scenario) : nil
         self.expiry =
             scenario.expiresObjects
             ? ExpiryClient(
@@ -238,6 +242,7 @@ package struct World: Sendable {
         await self.writeEverywhere()
         await self.jobs?.check()
         await self.locks?.check()
+        await self.snapshots?.check()
         guard self.scenario.checksCleanup else { return await self.finishLayoutChanges() }
         // A member that is lost for good keeps the old key active.
         if !self.cluster.all.contains(where: \.isRetired) {
@@ -249,6 +254,7 @@ package struct World: Sendable {
         await self.readEverything()
         await self.expiry?.check()
         await self.locks?.check()
+        await self.snapshots?.check()
         let inspection = self.inspection
         await inspection.checkReferences(keys: self.scenario.workload.allKeys)
         await inspection.checkContent(keys: self.scenario.workload.allKeys)
@@ -256,6 +262,10 @@ package struct World: Sendable {
         guard !self.cluster.all.contains(where: \.isRetired) else { return }
         await inspection.checkRepaired(keys: self.scenario.workload.allKeys)
         inspection.checkLayouts()
+        if let snapshots = self.snapshots {
+            await inspection.checkSizes()
+            await snapshots.deleteAll()
+        }
         await self.checkLeaks(inspection)
         await inspection.checkSizes()
     }
@@ -302,6 +312,7 @@ package struct World: Sendable {
                 if await self.expiry?.createBucket() == false { continue }
                 if await self.jobs?.createBuckets() == false { continue }
                 if await self.locks?.createBucket() == false { continue }
+                if await self.snapshots?.createBucket() == false { continue }
                 if await self.finalClient.createBucket(at: member) { return true }
             }
             await self.simulator.sleep(nanoseconds: 1_000_000_000)
@@ -316,11 +327,18 @@ package struct World: Sendable {
         let start = self.simulator.nanoseconds
         let environment = self.simulator.environment()
         let finished = CompletionCount(
-            self.workload.clients + self.workload.versions.clients + (self.jobs == nil ? 0 : 1)
+            self.workload.clients + self.workload.versions.clients
+                + [self.jobs != nil, self.snapshots != nil].count { $0 }
         )
         if let jobs = self.jobs {
             environment.background.run {
                 await jobs.run(until: start + 3 * phase)
+                finished.add()
+            }
+        }
+        if let snapshots = self.snapshots {
+            environment.background.run {
+                await snapshots.run(until: start + 3 * phase)
                 finished.add()
             }
         }

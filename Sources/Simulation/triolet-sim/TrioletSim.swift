@@ -61,6 +61,9 @@ struct TrioletSim: AsyncParsableCommand {
     @Flag(help: "Encryption, with a rotation of the cluster key, in every run.")
     var encryption = false
 
+    @Flag(help: "Snapshots, rollbacks and forks in every run.")
+    var snapshots = false
+
     @Flag(help: "Mostly renames in every run.")
     var renames = false
 
@@ -140,6 +143,7 @@ struct TrioletSim: AsyncParsableCommand {
         if self.folderJobs { scenario.hasJobs = true }
         if self.locks { scenario.lockVersions() }
         if self.encryption { scenario.encrypts = true }
+        if self.snapshots { scenario.takeSnapshots() }
         if let bug = self.inject { scenario.inject(bug) }
         return self.kept ? scenario.withoutInjectedBug : scenario
     }

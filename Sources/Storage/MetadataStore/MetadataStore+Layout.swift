@@ -33,7 +33,8 @@ extension MetadataStore {
         return self.stored.withLock { $0.layout?.isJoint != true }
     }
 
-    func isJoining(_ partition: PartitionID) -> Bool {
+    /// Whether the node has joined a partition, and does not have its floors yet.
+    package func isJoining(_ partition: PartitionID) -> Bool {
         self.stored.withLock { $0.joining.contains(partition) }
     }
 
@@ -106,6 +107,7 @@ extension MetadataStore {
             if DetachedListRow.canExist(at: row) { batch.delete(.detachedLists, row) }
             batch.delete(.partitions, index)
             batch.delete(.partitions, GarbageRow.key(of: row))
+            batch.delete(.partitions, RevisionRow.key(of: row))
             batch.delete(.partitions, TombstoneRow.key(of: row, round: accepted.round))
         }
         let changes = batch
@@ -196,6 +198,9 @@ extension MetadataStore {
         // From here on a migration reads them.
         if let epoch, self.stored.withLock({ $0.epoch != epoch }) { return false }
         await self.locks.drain()
+        #if INJECTED_BUGS
+        if self.injects(.fenceLostByRestart) { return true }
+        #endif
         try await self.fenceLock.run { () async throws(MetadataError) in
             var batch = RowBatch()
             for fence in fences {

@@ -228,7 +228,7 @@ extension MetadataStore {
 }
 
 extension RowBatch {
-    /// Updates the secondary indexes of garbage and tombstones along with a row.
+    /// Updates the secondary indexes of garbage, revisions and tombstones along with a row.
     fileprivate mutating func updateIndexes(
         of key: RegisterKey,
         from before: AcceptorRow,
@@ -241,6 +241,13 @@ extension RowBatch {
             self.delete(.partitions, GarbageRow.key(of: row))
         }
         guard before.accepted != after.accepted else { return }
+        if case .object = key, after.hasRevisions != before.hasRevisions {
+            if after.hasRevisions {
+                self.put(.partitions, RevisionRow.key(of: row), [])
+            } else {
+                self.delete(.partitions, RevisionRow.key(of: row))
+            }
+        }
         if before.isTombstone {
             self.delete(.partitions, TombstoneRow.key(of: row, round: before.accepted.round))
         }

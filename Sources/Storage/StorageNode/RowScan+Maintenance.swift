@@ -6,14 +6,14 @@ import StoreModel
 
 /// Subjects of garbage collection and of repair.
 extension RowScan {
-    mutating func garbage() async throws(MetadataError) -> ScanPage {
+    /// The rows of a secondary index; `read` returns at most so many after a row's key.
+    mutating func indexed(by read: ([UInt8]?, Int) async throws(MetadataError) -> [StoredRow])
+        async throws(MetadataError) -> ScanPage
+    {
         self.last = self.request.after
         while true {
             let left = self.request.limit - self.page.count
-            let batch = try await self.rows.garbage(
-                after: self.last,
-                limit: min(left, Self.garbagePage)
-            )
+            let batch = try await read(self.last, min(left, Self.garbagePage))
             guard !batch.isEmpty else { return ScanPage(rows: self.page, next: nil) }
             for row in batch {
                 self.visited += 1

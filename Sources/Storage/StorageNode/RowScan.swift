@@ -47,7 +47,8 @@ struct RowScan: Sendable {
     mutating func run() async throws(MetadataError) -> ScanPage {
         switch self.request.subject {
         case .objects(let bucket, let prefix, _),
-            .versions(let bucket, let prefix, _), .judged(let bucket, let prefix):
+            .versions(let bucket, let prefix, _), .judged(let bucket, let prefix),
+            .snapshot(let bucket, _, let prefix, _), .changed(let bucket, _, let prefix):
             return try await self.names(in: RowRange.objects(of: bucket), prefix)
         case .uploads(let bucket, let prefix, _):
             return try await self.names(in: RowRange.uploads(of: bucket), prefix)
@@ -65,7 +66,12 @@ struct RowScan: Sendable {
                 to: CommonPrefix.end(of: RowRange.buckets),
                 nameStart: RowRange.buckets.count
             )
-        case .garbage: return try await self.garbage()
+        case .garbage: return try await self.indexed(by: self.rows.garbage)
+        case .revised(let bucket):
+            let prefix = bucket.map(RowRange.objects) ?? RowRange.objects
+            return try await self.indexed { [rows] after, limit throws(MetadataError) in
+                try await rows.revised(withPrefix: prefix, after: after, limit: limit)
+            }
         case .tombstones(let round): return try await self.tombstones(before: round)
         case .damaged: return self.damaged()
         case .unconfirmed, .manifests: return try await self.rows(of: RowRange.manifests)
@@ -199,6 +205,19 @@ struct RowScan: Sendable {
             guard let record = try? ObjectRecord(decoding: body) else { return .corrupt }
             switch self.request.subject {
             case .versions where record.incoming != nil: return .undecided
+            case .snapshot where record.incoming != nil, .changed where record.incoming != nil:
+                return .undecided
+            case .snapshot(_, let generation, _, _):
+                return record.version(at: generation).map { .live($0.withoutContent.encoded) }
+                    ?? .deleted
+            case .changed(_, let generation, _):
+                return record.difference(from: generation).map { .live($0) } ?? .deleted
+            case .revised:
+                return .live(
+                    record.revisions.map {
+                        Revision($0.version.withoutContent, in: $0.generations, isOwner: $0.isOwner)
+                    }.encoded
+                )
             case .versions: return VersionList(record).map { .live($0.encoded) } ?? .deleted
             case .judged:
                 return record.versions.isEmpty ? .deleted : .live(record.lifecycleFields.encoded)

@@ -11,6 +11,7 @@ import { object } from "./object.js";
 import { overview } from "./overview.js";
 import { settings } from "./settings.js";
 import { signIn } from "./signin.js";
+import { snapshot } from "./snapshots.js";
 import { cancelUploads } from "./uploads.js";
 
 /** The pages. Those with `within` have no link in the header, and mark that of another page. */
@@ -20,6 +21,7 @@ const PAGES = {
     browse: { title: "Browse", render: browse, within: "buckets" },
     object: { title: "Object", render: object, within: "buckets" },
     settings: { title: "Bucket settings", render: settings, within: "buckets" },
+    snapshot: { title: "Snapshot", render: snapshot, within: "buckets" },
     keys: { title: "Keys", render: keys, needsAdmin: true },
     nodes: { title: "Nodes", render: nodes, needsAdmin: true },
     jobs: { title: "Jobs", render: jobs },

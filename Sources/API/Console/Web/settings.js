@@ -1,4 +1,4 @@
-// The settings of a bucket: versioning, object lock, encryption, quota, lifecycle rules, CORS rules and policy.
+// The settings of a bucket: versioning, snapshots, object lock, encryption, quota, lifecycle rules, CORS rules and policy.
 
 import { call, children, findBucket, s3, s3Document, session, text, xml } from "./api.js";
 import { setVersioning, usedBytes } from "./buckets.js";
@@ -7,6 +7,7 @@ import {
 } from "./dom.js";
 import { bytes, count, parseBytes, time } from "./format.js";
 import { bucketLock } from "./lock.js";
+import { bucketSnapshots } from "./snapshots.js";
 
 /** The response with a document of the bucket; null if it has none. */
 async function read(bucket, kind) {
@@ -205,7 +206,8 @@ export async function settings(page) {
     // A key may have the right to read some of the settings only.
     const section = (title, content) => content.catch((error) => card(title, failure(error)));
     const [versions, ...documents] = await Promise.all([
-        section("Versioning", versioning(page, bucket)), section("Object lock", bucketLock(page, bucket)),
+        section("Versioning", versioning(page, bucket)), section("Snapshots", bucketSnapshots(page, bucket)),
+        section("Object lock", bucketLock(page, bucket)),
         section("Encryption", encryption(page, bucket)), section("Lifecycle", rules(page, bucket, LIFECYCLE)),
         section("CORS", rules(page, bucket, CORS)), section("Policy", policy(page, bucket)),
     ]);

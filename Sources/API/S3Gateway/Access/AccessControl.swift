@@ -9,8 +9,10 @@ import StoreModel
 final class AccessControl: StoreClient {
     let store: any ObjectStore
     let credentials: any Credentials
+    let snapshots: SnapshotOperations
 
-    init(store: any ObjectStore, credentials: any Credentials) {
+    init(store: any ObjectStore, snapshots: SnapshotOperations, credentials: any Credentials) {
+        self.snapshots = snapshots
         self.store = store
         self.credentials = credentials
     }
@@ -39,6 +41,7 @@ final class AccessControl: StoreClient {
         try await self.checkExpectedOwner(request)
         guard !request.sender.isRoot else { return request }
         let access = await self.access(of: request.sender, to: try await self.bucket(request))
+            .reading(isSnapshot: request.snapshot != nil)
         // The keys of a DeleteObjects are authorized one by one, a part together with its upload.
         guard !operation.traits.contains(.authorizedByHandler) else {
             let isAnonymousDeletion = operation == .deleteObjects && request.sender.user == nil
@@ -77,11 +80,12 @@ final class AccessControl: StoreClient {
     /// Authorizes reading the source of a part copy, by the same rules as GetObject.
     func authorizeSource(
         _ source: CopySource,
+        as name: ObjectName,
         request: GatewayRequest
     ) async throws(S3Error) -> Authorization {
         try Self.authorization(
             toRead: source,
-            access: try await self.access(to: source, request),
+            access: try await self.access(to: source, as: name, request),
             request: request
         )
     }
@@ -107,23 +111,28 @@ final class AccessControl: StoreClient {
         )
     }
 
-    /// The access control of the source's bucket; nil for the root user.
-    func access(to source: CopySource, _ request: GatewayRequest) async throws(S3Error)
+    /// The access control of the source's bucket, or of its snapshot; nil for the root user.
+    func access(to source: CopySource, as name: ObjectName, _ request: GatewayRequest)
+        async throws(S3Error)
         -> BucketAccess?
     {
         guard !request.sender.isRoot else { return nil }
-        if let own = request.access, own.bucket.name == source.bucket { return own }
+        if let own = request.access, own.bucket.name == name.bucket {
+            return own.reading(isSnapshot: name.snapshot != nil)
+        }
         var subject = request.subject
         subject.source = source
         let bucket = try await self.withS3Errors(subject) { () throws(ClusterError) in
             do throws(ClusterError) {
-                return try await self.store.bucket(source.bucket)
+                return try await self.store.bucket(name.bucket)
             } catch {
                 guard error.code == .bucketNotFound else { throw error }
                 throw ClusterError(.sourceBucketNotFound)
             }
         }
-        return await self.access(of: request.sender, to: bucket)
+        return await self.access(of: request.sender, to: bucket).reading(
+            isSnapshot: name.snapshot != nil
+        )
     }
 
     /// Authorizes the deletion of one key: in a DeleteObjects, or as the source of a rename.
@@ -168,7 +177,7 @@ final class AccessControl: StoreClient {
             var bucket = request.bucket
             if name.hasPrefix("x-amz-source"), let text = request.headers.first("x-amz-copy-source")
             {
-                bucket = try CopySource(parsing: text).bucket
+                bucket = try await self.snapshots.name(of: try CopySource(parsing: text)).bucket
             }
             let found = try await self.withS3Errors(request.subject) { () throws(ClusterError) in
                 try await self.store.bucket(bucket)

@@ -48,6 +48,8 @@ struct Authorization: Sendable {
     let ignoresPublicGrants: Bool
     /// The owner of all objects in the bucket, whose ACLs do not count (`BucketOwnerEnforced`).
     var enforcedOwner: String?
+    /// Whether only the owner in an object's ACL counts: a snapshot must not keep it public.
+    var ignoresGrants = false
     var deferred: DeferredDecision?
 
     /// Sets the tags that the body of the request gives the object, for the policy.
@@ -78,7 +80,9 @@ struct Authorization: Sendable {
 
     /// The effective ACL of an object.
     func list(of object: ObjectSummary) -> AccessList {
-        self.enforcedOwner.map { AccessList(owner: $0) } ?? object.access
+        (self.enforcedOwner ?? (self.ignoresGrants ? object.access.owner : nil)).map {
+            AccessList(owner: $0)
+        } ?? object.access
     }
 
     func isGranted(_ permission: Permission, by access: AccessList) -> Bool {

@@ -18,6 +18,8 @@ final class BucketAccess: Sendable {
     private let dependsOnTags: Bool
     /// Whether the policy is public, and so applies only to users of the owner's account.
     private let isRestricted: Bool
+    /// Whether a snapshot of the bucket is read, and not the bucket itself.
+    private let isSnapshot: Bool
     private let stepsLeft = Atomic(PolicyBudget.requestSteps)
 
     /// `users` is called only if the bucket has a policy.
@@ -28,6 +30,7 @@ final class BucketAccess: Sendable {
     ) async {
         self.user = user
         self.bucket = bucket
+        self.isSnapshot = false
         self.block = PublicAccessBlock(of: bucket.settings)
         self.policy = bucket.settings[.policy].map {
             BucketPolicy(stored: $0, bucket: bucket.name.text)
@@ -38,14 +41,30 @@ final class BucketAccess: Sendable {
             self.policy == nil ? nil : await users().account(of: bucket.settings.access.owner)
     }
 
-    private init(_ other: BucketAccess) {
+    private init(_ other: BucketAccess, isSnapshot: Bool) {
+        self.isSnapshot = isSnapshot
         (self.user, self.bucket, self.policy) = (other.user, other.bucket, other.policy)
         (self.block, self.account) = (other.block, other.account)
         (self.dependsOnTags, self.isRestricted) = (other.dependsOnTags, other.isRestricted)
     }
 
     /// The same access control, for another request: no step of the policy's budget is spent.
-    var withNewBudget: BucketAccess { self.hasPolicy ? BucketAccess(self) : self }
+    var withNewBudget: BucketAccess {
+        self.hasPolicy ? BucketAccess(self, isSnapshot: self.isSnapshot) : self
+    }
+
+    /// This access control for the bucket itself, or for its snapshots.
+    ///
+    /// A snapshot needs the rights for old versions, and grants of its objects do not count.
+    func reading(isSnapshot: Bool) -> BucketAccess {
+        isSnapshot == self.isSnapshot ? self : BucketAccess(self, isSnapshot: isSnapshot)
+    }
+
+    private static let ofSnapshots = [
+        "s3:GetObject": "s3:GetObjectVersion", "s3:GetObjectTagging": "s3:GetObjectVersionTagging",
+        "s3:GetObjectAttributes": "s3:GetObjectVersionAttributes",
+        "s3:ListBucket": "s3:ListBucketVersions",
+    ]
 
     var hasPolicy: Bool { self.policy != nil }
 
@@ -82,8 +101,10 @@ final class BucketAccess: Sendable {
         key: ObjectKey?,
         context: PolicyContext
     ) throws(S3Error) -> Authorization {
-        var request = self.request(action, key: key, context: context)
-        request.furtherActions = furtherActions
+        let ofSnapshot = self.isSnapshot ? Self.ofSnapshots[action] : nil
+        var request = self.request(ofSnapshot ?? action, key: key, context: context)
+        // What a policy denies of the bucket, it denies of its snapshots, too.
+        request.furtherActions = ofSnapshot == nil ? furtherActions : furtherActions + [action]
         var authorization = Authorization(
             sender: self.recordID,
             hasSignature: self.user != nil,
@@ -92,6 +113,7 @@ final class BucketAccess: Sendable {
             ignoresPublicGrants: self.block.ignoresPublicAcls,
             enforcedOwner: self.ownership == .enforced ? self.owner : nil
         )
+        authorization.ignoresGrants = self.isSnapshot
         let decision = self.decision(on: request)
         if case .object = authority { authorization.mayList = self.mayList(key, context: context) }
         if case .object = authority, let policy = self.policy, self.dependsOnTags {

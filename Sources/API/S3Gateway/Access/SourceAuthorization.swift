@@ -10,6 +10,8 @@ import StoreModel
 struct SourceAuthorization: Sendable {
     /// For reading the source's content.
     let reading: Authorization
+    /// The object that is read, which may be in a snapshot.
+    let name: ObjectName
 
     private let source: CopySource
     /// Of the source's bucket; nil for the root user.
@@ -27,7 +29,10 @@ struct SourceAuthorization: Sendable {
         self.source = source
         self.request = request
         self.operation = operation
-        self.access = try await control.access(to: source, request)
+        self.name =
+            operation == .copyObject
+            ? try await control.snapshots.name(of: source) : ObjectName(source.bucket, source.key)
+        self.access = try await control.access(to: source, as: self.name, request)
         self.reading = try AccessControl.authorization(
             toRead: source,
             access: self.access,

@@ -86,9 +86,11 @@ extension JobDefinition {
         let kind = self.isSingleKey ? "Key" : "Prefix"
         writer.element(
             "Operation",
-            ifPresent: Self.operations.first { $0.value == self.operation }?.key
+            Self.operations.first { $0.value == self.operation }?.key
+                ?? (self.operation == .fork ? "Fork" : "Rollback")
         )
         writer.element("Bucket", self.source.bucket.text)
+        writer.element("Snapshot", ifPresent: self.snapshot?.created.snapshotVersion)
         writer.element(kind, XMLWriter.printable(self.source.text))
         if let target = self.target {
             writer.element("TargetBucket", target.bucket.text)
@@ -151,7 +153,7 @@ extension JobRecord {
 
 extension JobProblem {
     /// The code and the message in a report.
-    var text: (code: String, message: String) {
+    package var text: (code: String, message: String) {
         switch self {
         case .targetExists: ("TargetExists", "The target exists, and was kept.")
         case .targetIdentical: ("TargetIdentical", "The target is identical, and was kept.")
@@ -168,6 +170,8 @@ extension JobProblem {
         case .storageFull: ("StorageFull", "Too few nodes have free disk space.")
         case .noSuchBucket: ("NoSuchBucket", "A bucket of the job was deleted.")
         case .accessKeyDeleted: ("AccessKeyDeleted", "The access key of the job was deleted.")
+        case .writtenLater: ("WrittenLater", "The key was written after the rollback had started.")
+        case .noSuchSnapshot: ("NoSuchSnapshot", "The snapshot of the job was deleted.")
         case .locked: ("ObjectLocked", "A retention or a legal hold protects a version.")
         case .targetNotVersioned:
             ("TargetNotVersioned", "Old versions need a target with versioning enabled.")

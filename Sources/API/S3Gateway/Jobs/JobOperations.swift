@@ -98,6 +98,9 @@ final class JobOperations: StoreClient {
 
     func cancel(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
         let (job, jobs) = (try await self.job(request), try self.jobStore())
+        guard job.sender != .administrator else {
+            throw S3Error(.accessDenied, "Only the admin API can cancel a job that it has started.")
+        }
         let cancelled = try await self.withS3Errors(ErrorSubject()) { () throws(ClusterError) in
             try await jobs.cancel(job.id)
         }
@@ -145,7 +148,7 @@ extension S3Error {
                 .slowDown,
                 "A user may have \(Limit.userJobs) active jobs. Wait for one, or cancel it."
             )
-        case .clusterLimit:
+        case .clusterLimit, .conflict:
             self.init(.slowDown, "The cluster has too many active jobs. Try again later.")
         case .olderRelease:
             self.init(

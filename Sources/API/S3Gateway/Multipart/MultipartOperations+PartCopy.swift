@@ -18,12 +18,15 @@ extension MultipartOperations {
         let upload = try await self.upload(name, request)
         var subject = request.uploadSubject
         subject.source = directives.source
+        let source = try await self.accessControl.snapshots.name(of: directives.source)
         let authorization = try await self.accessControl.authorizeSource(
             directives.source,
+            as: source,
             request: request
         )
         let copy = try self.partCopy(
             directives,
+            from: source,
             request: request,
             number: number,
             upload: upload,
@@ -50,6 +53,7 @@ extension MultipartOperations {
 
     private func partCopy(
         _ directives: PartCopyDirectives,
+        from source: ObjectName,
         request: GatewayRequest,
         number: PartNumber,
         upload: UploadSummary,
@@ -59,7 +63,7 @@ extension MultipartOperations {
             self.settings,
             prefix: EncryptionHeaders.customerOfSource
         )
-        let source = ObjectName(directives.source.bucket, directives.source.key)
+
         let now = request.now
         var copy = CopyPartRequest(
             source: source,

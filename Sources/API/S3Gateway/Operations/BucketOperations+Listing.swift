@@ -11,7 +11,7 @@ extension BucketOperations {
         let page = try await self.page(query, request: request)
         let users = await self.credentials.users()
         let document = XMLWriter.document("ListBucketResult") { writer in
-            writer.element("Name", request.bucket.text)
+            writer.element("Name", (request.snapshot?.addressed ?? request.bucket).text)
             writer.element("Prefix", query.shown(query.parameters.prefix))
             writer.element("Marker", query.shown(Array(marker.utf8)))
             // Without a delimiter, clients continue after the last key, if there is one.
@@ -36,7 +36,7 @@ extension BucketOperations {
         let isOwnerShown = request.target["fetch-owner"] == "true"
         let users = isOwnerShown ? await self.credentials.users() : nil
         let document = XMLWriter.document("ListBucketResult") { writer in
-            writer.element("Name", request.bucket.text)
+            writer.element("Name", (request.snapshot?.addressed ?? request.bucket).text)
             writer.element("Prefix", query.shown(query.parameters.prefix))
             writer.element("ContinuationToken", ifPresent: request.target["continuation-token"])
             writer.element(
@@ -54,16 +54,16 @@ extension BucketOperations {
     private func page(_ query: ListQuery, request: GatewayRequest) async throws(S3Error)
         -> ListPage
     {
-        try await self.withS3Errors(request.subject) { () throws(ClusterError) in
-            try await self.store.list(
-                ListRequest(
-                    bucket: request.bucket,
-                    prefix: query.parameters.prefix,
-                    delimiter: query.parameters.delimiter,
-                    after: query.after,
-                    limit: query.limit
-                )
-            )
+        var list = ListRequest(
+            bucket: request.bucket,
+            prefix: query.parameters.prefix,
+            delimiter: query.parameters.delimiter,
+            after: query.after,
+            limit: query.limit
+        )
+        list.snapshot = request.snapshot?.generation
+        return try await self.withS3Errors(request.subject) { () throws(ClusterError) in
+            try await self.store.list(list)
         }
     }
 }

@@ -131,12 +131,14 @@ final class BucketOperations: StoreClient {
     }
 
     func headBucket(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
-        try await self.checkBucket(request)
+        let bucket = try await self.bucket(request)
         var headers: ResponseHeaders = [
             "x-amz-bucket-region": self.settings.region,
             "x-amz-bucket-arn": request.bucket.arn,
             "x-amz-access-point-alias": "false",
         ]
+        guard request.snapshot == nil else { return .empty(.ok, headers: headers) }
+        headers.addSnapshotHeaders(of: bucket)
         // As Ceph's RADOS Gateway. The bucket exists also if its sizes are not available.
         if let usage = try? await self.store.usage(of: request.bucket) {
             headers.add(name: "X-RGW-Object-Count", value: "\(usage.objects &+ usage.oldVersions)")
@@ -164,8 +166,8 @@ final class BucketOperations: StoreClient {
         }
     }
 
-    /// Aborts all open uploads; returns false without doing so if the bucket has a version or
-    /// delete marker.
+    /// Aborts all open uploads; returns false without doing so if the bucket has a version, a
+    /// delete marker or a snapshot.
     private func abortUploadsOfEmptyBucket(_ request: GatewayRequest) async throws(S3Error) -> Bool
     {
         let bucket = request.bucket
@@ -173,7 +175,8 @@ final class BucketOperations: StoreClient {
             let versions = try await self.store.listVersions(
                 ListVersionsRequest(bucket: bucket, limit: 1)
             )
-            guard versions.entries.isEmpty else { return false }
+            guard versions.entries.isEmpty, try await self.store.bucket(bucket).snapshots.isEmpty
+            else { return false }
             for _ in 0..<Self.pagesOfUploads {
                 let page = try await self.store.listUploads(
                     ListUploadsRequest(bucket: bucket, limit: Limit.listEntries)

@@ -63,7 +63,7 @@ final class CopyOperations: StoreClient {
             self.settings,
             prefix: EncryptionHeaders.customerOfSource
         )
-        let source = ObjectName(directives.source.bucket, directives.source.key)
+        let source = authorization.name
         let target = request.object
         let isSelfCopy = source == target
         let sizeMax = self.settings.copyBytesMax

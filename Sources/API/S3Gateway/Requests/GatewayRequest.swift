@@ -29,6 +29,8 @@ final class GatewayRequest: Sendable {
     let recognizesRetries: Bool
     /// See ``S3Settings/region``.
     let region: String
+    /// The snapshot that the request reads; ``resource`` then names the bucket that has it.
+    let snapshot: ReadSnapshot?
 
     init(
         method: HTTPMethod,
@@ -44,8 +46,10 @@ final class GatewayRequest: Sendable {
         access: BucketAccess? = nil,
         authorization: Authorization? = nil,
         isForm: Bool = false,
-        recognizesRetries: Bool = false
+        recognizesRetries: Bool = false,
+        snapshot: ReadSnapshot? = nil
     ) {
+        self.snapshot = snapshot
         self.method = method
         self.target = target
         self.headers = headers
@@ -78,7 +82,8 @@ final class GatewayRequest: Sendable {
             access: access,
             authorization: authorization,
             isForm: self.isForm,
-            recognizesRetries: self.recognizesRetries
+            recognizesRetries: self.recognizesRetries,
+            snapshot: self.snapshot
         )
     }
 
@@ -87,7 +92,7 @@ final class GatewayRequest: Sendable {
         guard case .object(let bucket, let key) = self.resource else {
             preconditionFailure("The request names no object.")
         }
-        return ObjectName(bucket, key)
+        return ObjectName(bucket, key, snapshot: self.snapshot?.generation)
     }
 
     /// - Precondition: the request names a bucket or an object.

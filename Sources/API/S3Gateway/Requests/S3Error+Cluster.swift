@@ -30,12 +30,18 @@ extension S3Error {
         }
         let (code, message): (Code, String?) = Self.row(error.code)
         self = S3Error(code, message, Self.elements(error.code, subject: subject))
-        if error.code == .quotaExceeded || error.code == .tooManyBuckets, !error.detail.isEmpty {
+        if !error.detail.isEmpty, Self.explained.contains(error.code) {
             self = S3Error(code, "Nothing was written: \(error.detail).")
         }
         if self.status >= 500 { self.cause = "\(error)" }
         if let marker = error.marker { self.headers = Self.headers(error.code, marker: marker) }
     }
+
+    /// The errors whose details are meant for clients.
+    private static let explained: [ClusterError.Code] = [
+        .quotaExceeded, .tooManyBuckets, .tooManyVersions, .bucketNotEmpty, .snapshotConflict,
+        .snapshotUnavailable,
+    ]
 
     /// Headers that identify the delete marker that an operation found.
     private static func headers(_ code: ClusterError.Code, marker: FoundMarker) -> [Element] {
@@ -103,6 +109,11 @@ extension S3Error {
             )
         case .wrongCustomerKey:
             (.accessDenied, "The provided encryption key is not the one that the object has.")
+        case .snapshotNotFound: (.noSuchBucket, "The specified snapshot does not exist.")
+        case .snapshotConflict: (.invalidBucketState, nil)
+        case .snapshotProtected: (.accessDenied, "Only an administrator can delete this snapshot.")
+        case .snapshotUnavailable: (.serviceUnavailable, nil)
+        case .forkInProgress: (.slowDown, "This fork is still being filled. Please try again.")
         case .olderRelease:
             (.serviceUnavailable, "This works once all nodes have run release 0.3.0 or later.")
         case .tokenReused: (.idempotencyParameterMismatch, nil)

@@ -21,6 +21,7 @@ package final class S3Service: HTTPResponder {
     let copies: CopyOperations
     let multipart: MultipartOperations
     let jobs: JobOperations
+    let snapshots: SnapshotOperations
     private let instruments: S3Instruments
     private let slots: RequestSlots
     /// Request slots of anonymous clients, counted per address; they use part of ``slots``.
@@ -36,6 +37,7 @@ package final class S3Service: HTTPResponder {
     package init(
         store: any ObjectStore,
         jobs: (any JobStore)? = nil,
+        snapshots: (any SnapshotStore)? = nil,
         credentials: any Credentials,
         settings: S3Settings,
         environment: Environment,
@@ -50,7 +52,17 @@ package final class S3Service: HTTPResponder {
             acceptsVersion2: settings.acceptsSignatureV2,
             domains: settings.domains
         )
-        let accessControl = AccessControl(store: store, credentials: credentials)
+        self.snapshots = SnapshotOperations(
+            store: store,
+            snapshots: snapshots,
+            jobs: jobs,
+            time: environment.time
+        )
+        let accessControl = AccessControl(
+            store: store,
+            snapshots: self.snapshots,
+            credentials: credentials
+        )
         self.accessControl = accessControl
         self.objects = ObjectOperations(
             store: store,
@@ -265,17 +277,21 @@ package final class S3Service: HTTPResponder {
         _ request: GatewayRequest,
         identity: ResponseIdentity
     ) async throws(S3Error) {
-        let operation = try S3Operation.route(
+        var operation = try S3Operation.route(
             request.method,
             to: request.resource,
             target: request.target,
             headers: request.headers
         )
+        var resolved = request
+        if request.mayConcernSnapshot {
+            (operation, resolved) = try await self.snapshots.route(request, as: operation)
+        }
         request.record.update {
             $0.operation = operation
             $0.isShort = operation.traits.contains(.short)
         }
-        let request = try await self.accessControl.authorize(request, operation: operation)
+        let request = try await self.accessControl.authorize(resolved, operation: operation)
         try RefusedHeaders.check(request.headers, of: operation)
         if !request.target.query.isEmpty { try RefusedHeaders.checkQuery(of: request) }
         let result: GatewayResponse

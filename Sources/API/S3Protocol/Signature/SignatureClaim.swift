@@ -291,5 +291,6 @@ package final class SignatureClaim: Sendable {
     private func needsSignature(_ header: HeaderField) -> Bool {
         header.prefix == .amazon
             || self.isPresigned && header.name.hasPrefix("x-triolet-")
+            || header.name.hasPrefix("x-tigris-")
     }
 }

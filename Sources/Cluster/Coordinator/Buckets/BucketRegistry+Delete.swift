@@ -16,12 +16,13 @@ extension BucketRegistry {
 
     /// Deletes an empty bucket.
     func deleteBucket(_ name: BucketName) async throws(ClusterError) {
-        let active = try await self.metadata.writableBucket(name)
-        let begun = try await self.metadata.writer.change(
-            .bucket(name),
-            BucketChange.beginDelete(generation: active.generation)
-        )
-        guard case .deleting(let deleting) = begun.outcome else { throw ClusterError(.busy) }
+        let begun = try await self.changeActive(name) { active throws(ClusterError) in
+            guard active.snapshots.isEmpty else {
+                throw ClusterError(.bucketNotEmpty, "the bucket has snapshots: delete them first")
+            }
+            return .beginDelete(generation: active.generation)
+        }
+        guard case .deleting(let deleting) = begun else { throw ClusterError(.busy) }
         var isEmpty = false
         do throws(ClusterError) {
             // Both by one layout: after a layout change other nodes may have to be fenced.
@@ -176,7 +177,7 @@ extension BucketRegistry {
             try await self.metadata.end(pending, at: key, generation: deleting.generation)
             record = try await self.recommit(key, deleting: deleting, ObjectRecord.init(_:))
         }
-        return record.holders.isEmpty
+        return record.liveHolders.isEmpty
     }
 
     private func recommit<Record>(

@@ -22,18 +22,31 @@ final class BucketRegistry: Sendable {
     func buckets(keeping kinds: [BucketDocument.Kind]) async throws(ClusterError) -> [BucketSummary]
     {
         try await self.metadata.listing().buckets(keeping: kinds).map {
-            BucketSummary(name: $0.0, created: $0.1.created, settings: $0.1.settings)
+            BucketSummary($0.0, $0.1)
         }
     }
 
     /// - Throws: `bucketAlreadyOwned`, `tooManyBuckets`, `storageFull`.
     func createBucket(_ name: BucketName, settings: BucketSettings) async throws(ClusterError) {
-        let owner = settings.access.owner
+        try await self.withRoom(for: name, of: settings.access.owner) { () throws(ClusterError) in
+            try await self.create(name, settings: settings)
+        }
+    }
+
+    /// Runs the creation of a bucket if its name and its owner's quota of buckets allow it.
+    func withRoom<Value: Sendable>(
+        for name: BucketName,
+        of owner: String,
+        _ create: () async throws(ClusterError) -> Value
+    ) async throws(ClusterError) -> Value {
+        guard try await self.snapshot(behind: name) == nil else {
+            throw ClusterError(.snapshotConflict, "\(name) is the name of a snapshot")
+        }
         let quota = try await self.metadata.quotas().first { $0.subject == .user(owner) }
         guard let limit = quota?.buckets ?? (owner.isEmpty ? nil : Limit.userBuckets) else {
-            return try await self.create(name, settings: settings)
+            return try await create()
         }
-        try await self.creations.run { () async throws(ClusterError) in
+        return try await self.creations.run { () async throws(ClusterError) in
             let buckets = try await self.metadata.listing().buckets()
             guard !buckets.contains(where: { $0.0 == name }) else {
                 throw ClusterError(.bucketAlreadyOwned)
@@ -41,7 +54,7 @@ final class BucketRegistry: Sendable {
             guard buckets.count(where: { $0.1.settings.access.owner == owner }) < limit else {
                 throw ClusterError(.tooManyBuckets, "the user's quota of buckets is \(limit)")
             }
-            try await self.create(name, settings: settings)
+            return try await create()
         }
     }
 
@@ -50,7 +63,11 @@ final class BucketRegistry: Sendable {
         guard settings.keepsObjectLock(of: BucketSettings()) else {
             throw ClusterError(.lockNeedsVersioning)
         }
-        if settings.hasObjectLock || settings.encryption != nil { try await self.checkFormat() }
+        if settings.hasObjectLock || settings.encryption != nil
+            || settings[.snapshotSchedule] != nil
+        {
+            try await self.checkFormat()
+        }
         do throws(ClusterError) { try self.metadata.checkRoom(in: .system) } catch {
             // Many tools create their bucket before each command, also before they delete.
             guard try await self.metadata.read(.bucket(name)).body != nil else { throw error }
@@ -71,15 +88,33 @@ final class BucketRegistry: Sendable {
     }
 
     func bucket(_ name: BucketName) async throws(ClusterError) -> BucketSummary {
-        let record = try await self.metadata.bucketRecord(name)
-        return BucketSummary(name: name, created: record.created, settings: record.settings)
+        BucketSummary(name, try await self.metadata.storedBucket(name))
     }
 
-    /// Throws `olderRelease` unless all members read locks and encryption.
-    private func checkFormat() async throws(ClusterError) {
+    /// Throws `olderRelease` unless all members read locks, encryption and snapshots.
+    func checkFormat() async throws(ClusterError) {
         // A new cluster learns its format in the background, shortly after it has formed.
         if self.metadata.clusterFormat < .second { await self.membership.raiseFormat() }
         guard self.metadata.clusterFormat >= .second else { throw ClusterError(.olderRelease) }
+    }
+
+    /// Attempts of a change of a bucket's record that snapshots keep overtaking.
+    static let attemptsMax = 20
+
+    /// Changes an active bucket; waits and repeats the change if a snapshot has come between.
+    func changeActive(
+        _ name: BucketName,
+        _ make: (BucketRecord) throws(ClusterError) -> BucketChange
+    ) async throws(ClusterError) -> BucketChange.Outcome {
+        for _ in 0..<Self.attemptsMax {
+            let active = try await self.metadata.writableBucket(name)
+            let outcome = try await self.metadata.writer.change(.bucket(name), try make(active))
+                .outcome
+            guard case .unchanged(let found?) = outcome, found.id == active.id,
+                found.state != .deleting
+            else { return outcome }
+        }
+        throw ClusterError(.busy, "the bucket is paused again and again")
     }
 
     /// Changes a setting of a bucket.
@@ -92,18 +127,16 @@ final class BucketRegistry: Sendable {
     /// - Throws: `outcomeUnknown` also if the setting is stored, but some writes may still follow
     ///   the old one.
     func set(_ setting: BucketSetting, of name: BucketName) async throws(ClusterError) {
-        let active = try await self.metadata.writableBucket(name)
         switch setting {
-        case .document(.objectLock, _), .document(.encryption, .some): try await self.checkFormat()
+        case .document(.objectLock, _), .document(.encryption, .some),
+            .document(.snapshotSchedule, .some):
+            try await self.checkFormat()
         default: break
         }
         let began = self.metadata.environment.time.now
-        let changed = try await self.metadata.writer.change(
-            .bucket(name),
-            BucketChange.set(active.id, setting)
-        )
-        guard changed.outcome != .refused else { throw ClusterError(.lockNeedsVersioning) }
-        guard case .set(let record) = changed.outcome else { throw ClusterError(.bucketNotFound) }
+        let outcome = try await self.changeActive(name) { .set($0.id, setting) }
+        guard outcome != .refused else { throw ClusterError(.lockNeedsVersioning) }
+        guard case .set(let record) = outcome else { throw ClusterError(.bucketNotFound) }
         self.metadata.buckets.remember(name, record: record, since: began)
         // Also if the setting had this value: the request that set it may have failed to fence.
         guard setting.bindsWrites else { return }

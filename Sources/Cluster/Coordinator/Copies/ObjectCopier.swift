@@ -253,7 +253,8 @@ final class ObjectCopier: Sendable {
             id: plan.versionID,
             etag: plan.version.etag,
             size: plan.version.size,
-            modified: max(plan.began, self.metadata.ballots.now()),
+            modified: plan.request.keepsTime
+                ? plan.version.modified : max(plan.began, self.metadata.ballots.now()),
             checksums: plan.checksums,
             content: content,
             parts: plan.version.parts,

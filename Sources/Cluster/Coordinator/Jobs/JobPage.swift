@@ -29,18 +29,24 @@ struct JobPage: Sendable {
                 lister: lister
             )
         } else {
-            let page = try await lister.list(
-                ListRequest(
-                    bucket: source.bucket,
-                    prefix: source.bytes,
-                    after: job.position,
-                    limit: limit
-                )
+            var request = ListRequest(
+                bucket: source.bucket,
+                prefix: source.bytes,
+                after: job.position,
+                limit: limit
             )
-            for case .object(let key, let object) in page.entries {
-                self.add(key, bytes: object.size)
+            if definition.operation == .rollback, let snapshot = definition.snapshot {
+                let page = try await lister.changes(since: snapshot, request)
+                for (key, bytes) in page.keys { self.add(key, bytes: bytes) }
+                self.next = page.next
+            } else {
+                request.snapshot = definition.snapshot?.generation
+                let page = try await lister.list(request)
+                for case .object(let key, let object) in page.entries {
+                    self.add(key, bytes: object.size)
+                }
+                self.next = page.next
             }
-            self.next = page.next
         }
         if definition.isSingleKey {
             // A key sorts before all others that begin with it.

@@ -57,12 +57,27 @@ package final class JobRegistry: JobStore {
         if definition.includesVersions, definition.target != nil, !target.keepsVersions {
             return .failure(.targetNotVersioned)
         }
+        return try await self.create(
+            definition,
+            for: sender,
+            buckets: (source.id, target.id),
+            following: earlier
+        )
+    }
+
+    /// Creates the record of a job that has been checked, with this node as its runner.
+    func create(
+        _ definition: JobDefinition,
+        for sender: JobSender,
+        buckets: (source: BucketID, target: BucketID),
+        following earlier: JobRecord? = nil
+    ) async throws(ClusterError) -> Result<JobRecord, JobRefusal> {
         let now = self.metadata.ballots.now()
         var job = JobRecord(
             id: JobID(value: self.metadata.environment.random.next()),
             definition: definition,
             sender: sender,
-            buckets: (source.id, target.id),
+            buckets: buckets,
             created: min(now, earlier?.created ?? now),
             runner: self.metadata.caller.own
         )
@@ -72,6 +87,7 @@ package final class JobRegistry: JobStore {
         case .stored(let job): return .success(job)
         case .userLimit: return .failure(.userLimit)
         case .clusterLimit: return .failure(.clusterLimit)
+        case .conflict: return .failure(.conflict)
         case .refused: throw ClusterError(.busy, "the id of the job is taken")
         }
     }

@@ -85,7 +85,9 @@ struct JobWorker: Worker {
             case .success(let basis): guard try await self.process(&job, on: basis) else { return }
             }
         }
-        try await self.registry.update(job)
+        // If this fails after a fork has ended, the scheduler of snapshots opens its bucket.
+        guard try await self.registry.update(job) != nil, !job.state.isActive else { return }
+        try await self.registry.operations.buckets.finish(job)
     }
 
     /// Reads the job's buckets and the sender's rights; a problem ends the job.
@@ -94,6 +96,12 @@ struct JobWorker: Worker {
         let targetName = definition.target?.bucket ?? sourceName
         let (source, target): (BucketRecord, BucketRecord)
         do throws(ClusterError) {
+            if let snapshot = definition.snapshot {
+                // Rollbacks and forks keep the owners of objects, so they need no rights.
+                return try await self.registry.operations.buckets.buckets(of: job, snapshot).map {
+                    Basis(buckets: $0, rights: AllRights())
+                }
+            }
             source = try await self.metadata.writableBucket(sourceName)
             target =
                 targetName == sourceName
@@ -154,7 +162,7 @@ struct JobWorker: Worker {
     private func process(_ job: inout JobRecord, on basis: Basis) async throws(ClusterError) -> Bool
     {
         var page = try await self.page(of: job)
-        if let earlier = job.page, job.definition.operation != .copy {
+        if let earlier = job.page, ![.copy, .fork].contains(job.definition.operation) {
             job.progress.done += page.missing(of: earlier)
         }
         if job.definition.storageClass != nil { page.cut(atBytes: Self.movedBytesPerPage) }

@@ -41,6 +41,15 @@ final class KeyOperations: Sendable {
     ///
     /// - Throws: a ``JobProblem`` if the source stays as it is; a ``ClusterError`` of a step.
     func execute(_ key: ObjectKey) async throws {
+        if let snapshot = self.definition.snapshot {
+            let restorer = SnapshotRestorer(
+                job: self.job,
+                snapshot: snapshot,
+                buckets: self.buckets,
+                operations: self.operations
+            )
+            return try await restorer.execute(key)
+        }
         let source = ObjectLocation(
             name: ObjectName(self.definition.source.bucket, key),
             bucket: self.buckets.source

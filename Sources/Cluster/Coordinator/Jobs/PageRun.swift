@@ -97,7 +97,7 @@ struct PageRun: Sendable {
         } else {
             progress.failed += entry.count
         }
-        if !problem.isSkip || self.job.definition.operation == .move {
+        if !problem.isSkip || [.move, .rollback].contains(self.job.definition.operation) {
             progress.report(problem, of: entry.key)
         }
     }
@@ -112,9 +112,11 @@ extension JobProblem {
         case .bucketNotFound, .sourceBucketNotFound: self = .noSuchBucket
         case .dataUnavailable: self = .dataUnavailable
         case .locked: self = .locked
+        case .snapshotNotFound: self = .noSuchSnapshot
         // After a conflict the next try reads both keys again.
         case .preconditionFailed, .versionGone, .tooManyVersions, .busy, .quorumUnavailable,
-            .cancelled, .outcomeUnknown, .notReady, .timeUnconfirmed:
+            .cancelled, .outcomeUnknown, .notReady, .timeUnconfirmed, .keyUnavailable,
+            .forkInProgress:
             self = .unavailable
         default: self = .internalError
         }
@@ -122,6 +124,7 @@ extension JobProblem {
 
     /// Whether the following keys would fail in the same way.
     fileprivate var endsJob: Bool {
-        [.quotaExceeded, .storageFull, .noSuchBucket, .targetNotVersioned].contains(self)
+        [.quotaExceeded, .storageFull, .noSuchBucket, .targetNotVersioned, .noSuchSnapshot]
+            .contains(self)
     }
 }

@@ -2,6 +2,7 @@ import Manifests
 import MetadataClient
 import ObjectStore
 import PeerProtocol
+import Runtime
 import StoreModel
 
 /// Lists objects, versions and uploads of a bucket, a page at a time.
@@ -17,6 +18,13 @@ final class ObjectLister: Sendable {
     }
 
     func list(_ request: ListRequest) async throws(ClusterError) -> ListPage {
+        if let snapshot = request.snapshot {
+            let bucket = try await self.metadata.bucket(request.bucket, withSnapshot: snapshot)
+            await self.metadata.environment.failpoint(.readSnapshot)
+            let page = try await self.page(request, of: bucket)
+            try await self.metadata.checkSnapshot(snapshot, of: request.bucket, id: bucket.id)
+            return page
+        }
         let found = try await self.metadata.withCachedBucket(
             in: request.bucket,
             revalidate: self.metadata.bucketRecord
@@ -32,10 +40,12 @@ final class ObjectLister: Sendable {
         of bucket: BucketRecord
     ) async throws(ClusterError) -> ListPage {
         let listing = self.listing(of: bucket, name: request.bucket) {
-            $0.current?.withoutContent.encoded
+            $0.version(at: request.snapshot ?? .max)?.withoutContent.encoded
         }
         let page = try await listing.entries(
-            .objects(bucket.id, prefix: request.prefix, delimiter: request.delimiter),
+            request.snapshot.map {
+                .snapshot(bucket.id, $0, prefix: request.prefix, delimiter: request.delimiter)
+            } ?? .objects(bucket.id, prefix: request.prefix, delimiter: request.delimiter),
             after: request.after,
             limit: request.limit
         )

@@ -44,6 +44,11 @@ extension ManifestStore {
             let outcome = try await self.metadata.makingRoom(at: target) {
                 () throws(ClusterError) in
                 try await self.metadata.change(target, as: .put, terms) { bucket in
+                    guard bucket.state == target.bucket.state || target.bucket.state != .filling
+                    else {
+                        // A client may have deleted the object since (rule J4 of snapshots.md).
+                        throw ClusterError(.cancelled, "the job of the fork has ended")
+                    }
                     var put = put
                     if put.version.encryption == nil, !put.version.isMarker,
                         bucket.settings[.encryption] != nil,

@@ -28,7 +28,7 @@ final class ObjectOpener: Sendable {
             manifests: self.manifests,
             target: target,
             version: version,
-            lifecycleDay: self.lifecycleDay
+            lifecycleDay: target.name.snapshot == nil ? self.lifecycleDay : nil
         )
     }
 }

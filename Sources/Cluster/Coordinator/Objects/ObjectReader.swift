@@ -96,6 +96,7 @@ final class ObjectReader: ObjectHandle, ChunkedContent {
         guard error.code == .dataUnavailable else { return error }
         let isDeleted = try? await self.manifests.archive.read(self.target) { record, pages in
             pages.version(self.version.name, of: record)?.id != self.version.id
+                && !record.revisions.contains { $0.version.id == self.version.id }
         }
         guard isDeleted == true else { return error }
         return ClusterError(.versionGone, cause: error)

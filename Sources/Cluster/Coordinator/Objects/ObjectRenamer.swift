@@ -177,26 +177,39 @@ final class ObjectRenamer: Sendable {
             fence: plan.record.fence
         )
         async let promise = self.metadata.promise(plan.source.key)
-        let prepared = try await self.prepare(incoming, plan: plan, reference: reference)
-        return try await self.commit(prepared, plan: plan, from: await promise)
+        let (prepared, generation) = try await self.prepare(
+            incoming,
+            plan: plan,
+            reference: reference
+        )
+        return try await self.commit(
+            prepared,
+            offeredIn: generation,
+            plan: plan,
+            from: await promise
+        )
     }
 
     /// Records the incoming version at the target.
     ///
     /// The incoming version has no effect until the source is changed. So even if the outcome of
     /// this step is unknown, the rename has certainly not happened.
+    ///
+    /// - Returns: the version, and the generation of the bucket in which it was recorded.
     private func prepare(
         _ incoming: IncomingVersion,
         plan: Plan,
         reference: ManifestReference?
-    ) async throws(ClusterError) -> IncomingVersion {
+    ) async throws(ClusterError) -> (IncomingVersion, generation: UInt64) {
+        var generation = plan.target.bucket.generation
         do throws(ClusterError) {
             let outcome = try await self.manifests.commit(
                 at: plan.target,
                 reference: reference,
                 from: plan.promised
             ) { bucket in
-                PrepareRenameChange(
+                generation = bucket.generation
+                return PrepareRenameChange(
                     incoming,
                     isAllowed: bucket.settings.versioning == .never,
                     now: self.metadata.ballots.now()
@@ -205,7 +218,7 @@ final class ObjectRenamer: Sendable {
                 }
             }
             switch outcome {
-            case .offered(let prepared): return prepared
+            case .offered(let prepared): return (prepared, generation)
             case .refused(let refusal):
                 if let reference { self.manifests.discard(reference, of: plan.target) }
                 throw ClusterError(refusal)
@@ -226,6 +239,7 @@ final class ObjectRenamer: Sendable {
     ///   aborted.
     private func commit(
         _ incoming: IncomingVersion,
+        offeredIn generation: UInt64,
         plan: Plan,
         from promised: SharedBallot?
     ) async throws(ClusterError) -> Version? {
@@ -246,6 +260,12 @@ final class ObjectRenamer: Sendable {
                     now: now
                 )
                 change.isAllowed = bucket.settings.versioning == .never
+                change.isOfferClosed = bucket.closedGeneration >= generation
+                #if INJECTED_BUGS
+                if self.metadata.settings.injects(.moveInNewerGeneration) {
+                    change.isOfferClosed = false
+                }
+                #endif
                 change.request = self.identity(of: plan.request)
                 return change
             }

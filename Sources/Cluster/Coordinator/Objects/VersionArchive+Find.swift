@@ -2,6 +2,7 @@ import Content
 import Manifests
 import MetadataClient
 import ObjectStore
+import Runtime
 import StoreModel
 
 /// Reading versions of objects.
@@ -14,6 +15,9 @@ extension VersionArchive {
         _ name: VersionName?,
         of target: ObjectLocation
     ) async throws(ClusterError) -> Version {
+        if let snapshot = target.name.snapshot {
+            return try await self.version(name, of: target, in: snapshot)
+        }
         guard let name else {
             // The newest version is never archived.
             var record = try await self.metadata.record(target)
@@ -28,6 +32,24 @@ extension VersionArchive {
         return found
     }
 
+    /// Reads the only version that a snapshot has of a key.
+    private func version(_ name: VersionName?, of target: ObjectLocation, in snapshot: UInt64)
+        async throws(ClusterError) -> Version
+    {
+        await self.metadata.environment.failpoint(.readSnapshot)
+        let found = try await self.metadata.record(target).version(at: snapshot)
+        try await self.metadata.checkSnapshot(
+            snapshot,
+            of: target.name.bucket,
+            id: target.bucket.id
+        )
+        guard let found, name ?? found.name == found.name else {
+            throw ClusterError(name == nil ? .objectNotFound : .versionNotFound)
+        }
+        try found.checkReadable(isNamed: false)
+        return found
+    }
+
     /// Finds a version and its bucket: in one round trip if the bucket is cached.
     ///
     /// If the object exists, so does its cached bucket, because only empty buckets are deleted. If
@@ -38,6 +60,11 @@ extension VersionArchive {
         _ name: ObjectName,
         version: VersionName?
     ) async throws(ClusterError) -> (ObjectLocation, Version) {
+        if let snapshot = name.snapshot {
+            let bucket = try await self.metadata.bucket(name.bucket, withSnapshot: snapshot)
+            let target = ObjectLocation(name: name, bucket: bucket)
+            return (target, try await self.version(version, of: target, in: snapshot))
+        }
         guard let cached = self.metadata.freshCachedBucket(of: name.bucket) else {
             return try await self.findRevalidating(name, version: version)
         }
@@ -128,9 +155,10 @@ extension Version {
 
 extension BucketRecord {
 
-    /// Maximum size of inline content, in bytes; lower if versioning has ever been configured,
-    /// because a key may then have many versions.
+    /// Maximum size of inline content, in bytes; lower with snapshots, or if versioning has ever
+    /// been configured, because a key may then have many versions.
     var inlineBytes: Int {
-        self.settings.versioning == .never ? Limit.inlineBytes : Limit.versionedInlineBytes
+        self.settings.versioning == .never && self.snapshots.isEmpty
+            ? Limit.inlineBytes : Limit.versionedInlineBytes
     }
 }

@@ -252,12 +252,14 @@ extension AntiEntropy {
             var above = state.ballot
             // After a restart that may be a ballot ahead of the clock.
             if case .conflict(let newest) = refusal { above = max(above, newest) }
-            _ = try await self.metadata.proposer.recommit(
-                key,
-                generation: 0,
-                above: above,
-                deadline: self.metadata.settings.registerTimeout
-            )
+            _ = try await self.metadata.completing(key) { generation throws(RegisterError) in
+                try await self.metadata.proposer.recommit(
+                    key,
+                    generation: generation,
+                    above: above,
+                    deadline: self.metadata.settings.registerTimeout
+                )
+            }
             return .fetched
         }
     }

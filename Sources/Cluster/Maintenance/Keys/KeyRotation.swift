@@ -112,6 +112,8 @@ struct KeyRotation: MaintenancePart {
             let subjects: [ScanRequest.Subject] = [
                 .uploads(bucket.id, prefix: [], delimiter: nil),
                 .versions(bucket.id, prefix: [], delimiter: nil),
+                // Last, since a version that is overwritten meanwhile becomes a revision.
+                .revised(bucket.id),
             ]
             for subject in subjects {
                 var after: [UInt8]?
@@ -123,7 +125,9 @@ struct KeyRotation: MaintenancePart {
                         limit: self.settings.lifecycleRows
                     )
                     let page = try await self.local.scan(scan)
-                    let due = page.rows.filter { Self.mayNeedOldKey($0, current: current) }
+                    let due = page.rows.filter {
+                        Self.mayNeedOldKey($0, of: subject, current: current)
+                    }
                     do throws(ClusterError) {
                         try await self.rewrap(due.map(\.key), in: name, id: bucket.id)
                     } catch { failure = error }
@@ -137,16 +141,24 @@ struct KeyRotation: MaintenancePart {
         if let failure { throw failure }
     }
 
-    private static func mayNeedOldKey(_ row: ScannedRow, current: Set<UInt64>) -> Bool {
-        guard case .object = row.key, case .live(let body) = row.content,
-            let list = try? VersionList(decoding: body)
-        else { return row.content != .deleted }
-        return list.hasArchive
-            || list.versions.contains { version in
-                version.encryption.map {
-                    $0.key.kind != .customer && !current.contains($0.key.keyID)
-                } ?? false
-            }
+    private static func mayNeedOldKey(
+        _ row: ScannedRow,
+        of subject: ScanRequest.Subject,
+        current: Set<UInt64>
+    ) -> Bool {
+        func isOld(_ version: Version) -> Bool {
+            version.encryption.map { $0.key.kind != .customer && !current.contains($0.key.keyID) }
+                ?? false
+        }
+        guard case .object = row.key, case .live(let body) = row.content else {
+            return row.content != .deleted
+        }
+        if case .revised = subject {
+            return (try? [Revision](decoding: body))?.map(\.version).contains(where: isOld) ?? true
+        }
+        return (try? VersionList(decoding: body)).map {
+            $0.hasArchive || $0.versions.contains(where: isOld)
+        } ?? true
     }
 
     private func rewrap(_ keys: [RegisterKey], in name: BucketName, id: BucketID)
@@ -205,6 +217,24 @@ struct KeyRotation: MaintenancePart {
             let last = versions.count == Self.versionsPerRead ? versions.last : nil
             marker = last.map { VersionMarker($0.name, modified: $0.modified) }
         } while marker != nil
+        try await self.rewrapRevisions(of: target)
+    }
+
+    /// Rewraps the versions that snapshots keep; they show the same objects afterwards.
+    private func rewrapRevisions(of target: ObjectLocation) async throws(ClusterError) {
+        var replacements: [WrappedKey: WrappedKey] = [:]
+        for revision in try await self.metadata.record(target).revisions {
+            guard let old = revision.version.encryption?.key else { continue }
+            let new = try await self.keyring.renewed(old)
+            if new != old { replacements[old] = new }
+        }
+        guard !replacements.isEmpty else { return }
+        try await self.metadata.changeDespiteFence(
+            target.key,
+            change: RewrapRevisionsChange(replacements),
+            generation: target.bucket.generation
+        )
+        self.rewrapped.increment(by: replacements.count)
     }
 
     private func rewrap(_ version: Version, at target: ObjectLocation) async throws(ClusterError) {

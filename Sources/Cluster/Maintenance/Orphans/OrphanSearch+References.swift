@@ -180,6 +180,12 @@ extension OrphanSearch {
     ) -> Bool {
         guard let entry = owner.entry?.entry else { return true }
         #if INJECTED_BUGS
+        if self.settings.injects(.orphanSearchIgnoresRevisions), case .version(let id) = entry,
+            var record = try? ObjectRecord(state.value)
+        {
+            record.revisions = []
+            return record.names(manifest, in: id)
+        }
         if self.settings.injects(.orphanSearchIgnoresManifest),
             let record = try? ObjectRecord(state.value)
         {
@@ -240,15 +246,7 @@ extension OrphanSearch {
 
     /// A value of the register that was chosen during the call.
     private func chosenState(of key: RegisterKey) async throws(ClusterError) -> RegisterState {
-        try await self.withClusterErrors {
-            try await self.metadata.completing(key) { generation throws(RegisterError) in
-                try await self.metadata.proposer.read(
-                    key,
-                    generation: generation,
-                    deadline: self.metadata.settings.changeDeadline
-                )
-            }
-        }
+        try await self.metadata.read(key)
     }
 
     /// A value committed at a ballot above a reference's ceiling.
@@ -257,37 +255,24 @@ extension OrphanSearch {
         reference: Reference,
         key: RegisterKey
     ) async throws(ClusterError) -> RegisterState {
-        try await self.withClusterErrors {
-            try await self.metadata.completing(key) { generation throws(RegisterError) in
-                #if INJECTED_BUGS
-                if let fence = try await self.uncertainFence(
-                    now,
-                    reference: reference,
-                    key: key,
-                    generation: generation
-                ) {
-                    return fence
-                }
-                #endif
-                return try await self.metadata.proposer.recommit(
-                    key,
-                    generation: generation,
-                    above: reference.ceiling,
-                    deadline: self.metadata.settings.changeDeadline
-                )
-            }
-        }
-    }
 
-    private func withClusterErrors<Value: Sendable>(
-        _ body: () async throws -> Value
-    ) async throws(ClusterError) -> Value {
-        do { return try await body() } catch let error as ClusterError {
-            throw error
-        } catch let error as RegisterError {
-            throw ClusterError(error)
-        } catch {
-            throw ClusterError(.internalError, cause: error)
+        try await self.metadata.completing(key) { generation throws(RegisterError) in
+            #if INJECTED_BUGS
+            if let fence = try await self.uncertainFence(
+                now,
+                reference: reference,
+                key: key,
+                generation: generation
+            ) {
+                return fence
+            }
+            #endif
+            return try await self.metadata.proposer.recommit(
+                key,
+                generation: generation,
+                above: reference.ceiling,
+                deadline: self.metadata.settings.changeDeadline
+            )
         }
     }
 }

@@ -10,11 +10,26 @@ extension MetadataClient {
     /// deletion counts as abandoned.
     private static let deletionReadsMax = 20
 
+    /// How long a bucket may be paused before a writer ends the pause.
+    private static let pauseMax = Duration.seconds(1)
+    /// Pauses in a row that one operation waits for; they are at least 100 ms apart.
+    private static let pausesMax = 100
+
+    /// The record of a bucket that clients may use: see ``storedBucket(_:)``.
+    ///
+    /// - Throws: `bucketNotFound`, `forkInProgress`.
+    package func bucketRecord(_ name: BucketName) async throws(ClusterError) -> BucketRecord {
+        let record = try await self.storedBucket(name)
+        guard record.state != .filling else { throw ClusterError(.forkInProgress) }
+        return record
+    }
+
     /// The record of a bucket, as a quorum has it.
     ///
-    /// Its state may be `deleting`. It then has the generation before the deletion, which the fence
-    /// refuses: no other operation may complete a write that the deletion has not seen.
-    package func bucketRecord(_ name: BucketName) async throws(ClusterError) -> BucketRecord {
+    /// Its state may be `deleting` or `paused`. It then has the generation before that, which the
+    /// fence refuses: no other operation may complete a write that the deletion or the snapshot has
+    /// not seen.
+    package func storedBucket(_ name: BucketName) async throws(ClusterError) -> BucketRecord {
         let began = self.environment.time.now
         let state = try await self.read(.bucket(name))
         guard let body = state.body else {
@@ -23,7 +38,7 @@ extension MetadataClient {
         }
         do throws(RecordError) {
             var record = try BucketRecord(decoding: body)
-            if record.state == .deleting { record.generation &-= 1 }
+            if record.state == .deleting || record.state == .paused { record.generation &-= 1 }
             self.buckets.remember(name, record: record, since: began)
             return record
         } catch { throw ClusterError(.internalError, cause: error) }
@@ -68,20 +83,121 @@ extension MetadataClient {
 
     /// The record of a bucket that accepts writes.
     ///
-    /// Waits for a deletion in progress, and aborts one that was abandoned.
+    /// Waits for a deletion or a snapshot in progress, and aborts one that was abandoned.
     package func writableBucket(_ name: BucketName) async throws(ClusterError) -> BucketRecord {
         for _ in 0..<Self.deletionReadsMax {
-            let record = try await self.bucketRecord(name)
+            let record = try await self.unpausedBucket(name)
             if record.state == .active { return record }
             await self.proposer.replicas.pause(upTo: .milliseconds(100))
         }
-        let record = try await self.bucketRecord(name)
+        let record = try await self.unpausedBucket(name)
         guard record.state == .deleting else { return record }
         _ = try await self.writer.change(
             .bucket(name),
             BucketChange.abortDelete(generation: record.generation &+ 1)
         )
-        return try await self.bucketRecord(name)
+        return try await self.unpausedBucket(name)
+    }
+
+    /// The record of a bucket, after the pause of a snapshot if there is one.
+    private func unpausedBucket(_ name: BucketName) async throws(ClusterError) -> BucketRecord {
+        var record = try await self.bucketRecord(name)
+        for _ in 0..<Self.pausesMax {
+            guard record.state == .paused else { return record }
+            #if INJECTED_BUGS
+            if self.settings.injects(.generationUsedWhilePaused) {
+                (record.state, record.generation) = (.active, record.generation + 1)
+                return record
+            }
+            #endif
+            await self.pauses.run(name) { [record] in await self.waitForEnd(ofPause: record, name) }
+            // A later generation has begun during this call, whichever task has read it.
+            if let cached = self.buckets.value(for: name), cached.id == record.id,
+                cached.state == .active, cached.generation > record.generation
+            {
+                return cached
+            }
+            record = try await self.bucketRecord(name)
+        }
+        throw ClusterError(.busy, "the bucket is paused again and again")
+    }
+
+    /// Reads a paused bucket until it has another generation, and ends a pause that takes too long.
+    ///
+    /// Errors end the wait; the caller's next read reports them.
+    private func waitForEnd(ofPause paused: BucketRecord, _ name: BucketName) async {
+        let (time, began) = (self.environment.time, self.environment.time.now)
+        var pause = Duration.milliseconds(1)
+        while time.now.elapsed(since: began) < Self.pauseMax {
+            await time.sleep(for: pause)
+            pause = min(pause * 2, max(.milliseconds(4), time.now.elapsed(since: began) / 8))
+            guard !Task.isCancelled, let record = try? await self.storedBucket(name),
+                record.isSameGeneration(as: paused)
+            else { return }
+        }
+        let abort = SnapshotChange(.resume(generation: paused.generation &+ 1, nil), of: paused.id)
+        _ = try? await self.writer.change(.bucket(name), abort)
+    }
+
+    /// The record of the bucket with an id, in a generation that is not paused; nil if it is gone.
+    ///
+    /// A cached record will do if it is active, and has at least the generation `least`.
+    package func bucket(withID id: BucketID, atLeast least: UInt64 = .max)
+        async throws(ClusterError) -> BucketRecord?
+    {
+        if let name = self.buckets.name(of: id) {
+            if let cached = self.buckets.value(for: name), cached.id == id, cached.state == .active,
+                cached.generation >= least
+            {
+                return cached
+            }
+            if let record = try await self.bucket(name, ifID: id) { return record }
+        }
+        // Only a list shows that a bucket is gone.
+        guard let name = try await self.listing().buckets().first(where: { $0.1.id == id })?.0
+        else { return nil }
+        return try await self.bucket(name, ifID: id)
+    }
+
+    private func bucket(_ name: BucketName, ifID id: BucketID) async throws(ClusterError)
+        -> BucketRecord?
+    {
+        do throws(ClusterError) {
+            var record = try await self.storedBucket(name)
+            if record.state == .paused { record = try await self.unpausedBucket(name) }
+            return record.id == id ? record : nil
+        } catch {
+            guard error.code == .bucketNotFound else { throw error }
+            return nil
+        }
+    }
+
+    /// Reads a bucket after rows of one of its snapshots were read, which may have been pruned.
+    ///
+    /// - Throws: `snapshotNotFound` unless it is still listed (rule S6 of docs/protocol/snapshots.md).
+    package func checkSnapshot(_ generation: UInt64, of name: BucketName, id: BucketID)
+        async throws(ClusterError)
+    {
+        #if INJECTED_BUGS
+        if self.settings.injects(.snapshotNotCheckedAfterRead) { return }
+        #endif
+        let bucket = try await self.storedBucket(name)
+        guard bucket.id == id, bucket.snapshot(closing: generation)?.isSealed == true else {
+            throw ClusterError(.snapshotNotFound)
+        }
+    }
+
+    /// A record of a bucket that has a snapshot, for reading its rows.
+    package func bucket(_ name: BucketName, withSnapshot generation: UInt64)
+        async throws(ClusterError) -> BucketRecord
+    {
+        let cached = self.freshCachedBucket(of: name)
+        if let cached, cached.snapshot(closing: generation)?.isSealed == true { return cached }
+        let bucket = try await self.bucketRecord(name)
+        guard bucket.snapshot(closing: generation)?.isSealed == true else {
+            throw ClusterError(.snapshotNotFound)
+        }
+        return bucket
     }
 
     /// A listing of buckets, and for checks whether one is empty.

@@ -18,6 +18,7 @@ package final class RegisterWriter: Sendable {
 
     private struct Observer {
         weak var compactor: (any RecordCompactor)?
+        weak var client: MetadataClient?
     }
 
     init(
@@ -36,6 +37,12 @@ package final class RegisterWriter: Sendable {
     package var compactor: (any RecordCompactor)? {
         get { self.observer.withLock { $0.compactor } }
         set { self.observer.withLock { $0.compactor = newValue } }
+    }
+
+    /// The client that this writer belongs to, which reads buckets; held weakly.
+    var client: MetadataClient? {
+        get { self.observer.withLock { $0.client } }
+        set { self.observer.withLock { $0.client = newValue } }
     }
 
     private var now: MonotonicInstant { self.environment.time.now }
@@ -70,7 +77,12 @@ package final class RegisterWriter: Sendable {
         defer { self.instruments.finished("change", key, in: self.now.elapsed(since: started)) }
         let deadline = started.advanced(by: terms.deadline ?? self.settings.changeDeadline)
         #if INJECTED_BUGS
-        let queued = QueuedChange(self.withBugs(change), terms, deadline: deadline)
+        let queued = QueuedChange(
+            self.withRevisionBugs(change, at: key, generation: terms.generation)
+                ?? self.withBugs(change),
+            terms,
+            deadline: deadline
+        )
         #else
         let queued = QueuedChange(change, terms, deadline: deadline)
         #endif
@@ -122,12 +134,18 @@ package final class RegisterWriter: Sendable {
             let rest = await RequestContext.$current.withValue(open[0].context) {
                 var batch = Batch(key, open)
                 let own = self.ballots.takeOwnChange(of: key, at: now)
-                let options = ChangeOptions(
+                var options = ChangeOptions(
                     prepared: await self.preparedBallot(for: batch, after: own),
                     deadline: now.duration(to: deadline),
                     ownLastOperation: own?.operation,
                     lostMax: batch.mayYield ? self.lostMax : nil
                 )
+                if let id = key.bucket {
+                    options.generationBehindFence = { least in
+                        let bucket = try? await self.client?.bucket(withID: id, atLeast: least)
+                        return bucket?.state == .active ? bucket?.generation : nil
+                    }
+                }
                 let result = await self.proposer.change(
                     key,
                     operation: self.newOperation(),

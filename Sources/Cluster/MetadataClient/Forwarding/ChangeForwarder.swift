@@ -57,7 +57,8 @@ package struct ChangeForwarder: Sendable {
         _ key: RegisterKey,
         change: Change,
         as kind: ChangeRequest.Kind,
-        terms: WriteTerms
+        terms: WriteTerms,
+        closed: UInt64
     ) async throws(RegisterError) -> Change.Outcome? {
         let bytes = change.encoded
         guard let node = self.affinityNode(of: key), bytes.count <= ChangeRequest.changeBytesMax
@@ -78,6 +79,7 @@ package struct ChangeForwarder: Sendable {
             change: bytes
         )
         request.receiver = receiver
+        request.closed = closed
         request.number = self.incarnations.nextNumber()
         request.ceiling = terms.reference?.ceiling
         switch try await self.send(request, to: node, within: left) {

@@ -1,3 +1,4 @@
+import Content
 import ObjectStore
 import Runtime
 import StoreModel
@@ -6,10 +7,11 @@ import StoreModel
 ///
 /// The change is built anew for each retry, from the bucket as it is then.
 struct ChangeRetries {
-    /// Retries after a fence, because the bucket's generation has changed.
-    private static let fencesMax = 5
+
     /// Retries after a pending rename was ended.
     private static let renamesMax = 10
+    /// Retries after revisions were pruned from a full record.
+    private static let prunesMax = 3
 
     let location: ObjectLocation
     /// The bucket whose generation the next accept carries.
@@ -22,6 +24,7 @@ struct ChangeRetries {
     /// Start time of the change, from which ``MetadataSettings/changeDeadline`` is measured.
     private(set) var began: MonotonicInstant
     private var fences = 0
+    private var prunes = 0
     private(set) var renames = 0
 
     init(_ location: ObjectLocation, _ terms: WriteTerms, at now: MonotonicInstant) {
@@ -49,7 +52,22 @@ struct ChangeRetries {
         at now: MonotonicInstant
     ) throws(ClusterError) {
         self.fences += 1
-        guard self.fences < Self.fencesMax else { throw ClusterError(.busy) }
+        guard self.fences < MetadataClient.fencesMax else { throw ClusterError(.busy) }
+        self.bucket = bucket
+        self.restart(at: now)
+    }
+
+    /// What the next attempt knows of snapshots.
+    var boundary: SnapshotBoundary {
+        SnapshotBoundary(generation: self.bucket.generation, closed: self.bucket.closedGeneration)
+    }
+
+    /// Starts again after the record has been pruned, by this record of the bucket.
+    mutating func pruned(by bucket: BucketRecord, at now: MonotonicInstant) throws(ClusterError) {
+        self.prunes += 1
+        guard self.prunes < Self.prunesMax else {
+            throw ClusterError(.tooManyVersions, "snapshots keep too much of this key: delete some")
+        }
         self.bucket = bucket
         self.restart(at: now)
     }

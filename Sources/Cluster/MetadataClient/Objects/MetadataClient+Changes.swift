@@ -81,10 +81,11 @@ extension MetadataClient {
                 guard case .object = target.key else {
                     return try await self.writer.change(target.key, change, retries.terms).outcome
                 }
-                let aware = RenameAwareChange(change)
+                let aware = RenameAwareChange(change, retries.boundary)
                 switch try await self.writer.change(target.key, aware, retries.terms).outcome {
                 case .executed(let outcome): return outcome
                 case .pending(let rename): try await self.end(rename, before: &retries)
+                case .full: try await self.prune(before: &retries)
                 }
             } catch { try await self.recover(&retries, from: error) }
         }
@@ -100,7 +101,7 @@ extension MetadataClient {
         var retries = ChangeRetries(target, terms, at: self.environment.time.now)
         while true {
             do {
-                let change = RenameAwareChange(try await make(retries.bucket))
+                let change = RenameAwareChange(try await make(retries.bucket), retries.boundary)
                 var outcome = try await self.forwardIfContended(change, as: kind, retries: retries)
                 if outcome == nil {
                     retries.propose(
@@ -113,6 +114,7 @@ extension MetadataClient {
                 switch outcome {
                 case .executed(let outcome)?: return outcome
                 case .pending(let rename)?: try await self.end(rename, before: &retries)
+                case .full?: try await self.prune(before: &retries)
                 case nil: preconditionFailure("A proposed change has an outcome.")
                 }
             } catch { try await self.recover(&retries, from: error) }
@@ -136,9 +138,27 @@ extension MetadataClient {
         contended.insert(key, at: now)
         var terms = retries.terms
         terms.deadline = self.timeLeft(retries)
-        let outcome = try await self.forwarder.forward(key, change: change, as: kind, terms: terms)
+        let outcome = try await self.forwarder.forward(
+            key,
+            change: change,
+            as: kind,
+            terms: terms,
+            closed: retries.boundary.closed
+        )
         if outcome != nil { contended.insert(key, at: self.environment.time.now) }
         return outcome
+    }
+
+    /// Makes room for a revision, so that the change can be tried again.
+    private func prune(before retries: inout ChangeRetries) async throws(ClusterError) {
+        let bucket = try await self.sameBucket(retries.location)
+        await self.makeRoom(at: retries.location)
+        try await self.changeDespiteFence(
+            retries.location.key,
+            change: PruneChange(by: bucket),
+            generation: bucket.generation
+        )
+        try retries.pruned(by: bucket, at: self.environment.time.now)
     }
 
     /// Forwarding and all proposals share one ``MetadataSettings/changeDeadline``.

@@ -4,8 +4,6 @@ package import Register
 package import StoreModel
 
 extension MetadataClient {
-    /// Maximum attempts to read an object; a read is retried if the bucket's generation changes.
-    private static let fencesMax = 5
 
     /// Reads an object's record, with a pending incoming rename shown as either done or not done.
     package func record(_ target: ObjectLocation) async throws(ClusterError) -> ObjectRecord {

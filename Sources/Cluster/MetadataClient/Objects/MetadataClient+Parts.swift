@@ -106,16 +106,6 @@ extension MetadataClient {
 
     /// Reads a register, whether its bucket still exists or not.
     package func completed(_ key: RegisterKey) async throws(ClusterError) -> RegisterState {
-        do {
-            return try await self.completing(key) { generation throws(RegisterError) in
-                try await self.readRegister(key, generation: generation)
-            }
-        } catch let error as RegisterError {
-            throw ClusterError(error)
-        } catch let error as ClusterError {
-            throw error
-        } catch {
-            throw ClusterError(.internalError, cause: error)
-        }
+        try await self.read(key)
     }
 }

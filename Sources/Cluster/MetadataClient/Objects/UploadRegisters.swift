@@ -142,16 +142,11 @@ package struct UploadRegisters: Sendable {
             return try await self.metadata.state(target)
         }
         #endif
-        do throws(RegisterError) {
-            return try await self.metadata.proposer.recommit(
-                target.key,
-                generation: target.bucket.generation,
-                above: completion.ceiling,
-                deadline: self.metadata.settings.changeDeadline
-            )
-        } catch {
-            throw ClusterError(error)
-        }
+        return try await self.metadata.recommit(
+            target.key,
+            generation: target.bucket.generation,
+            above: completion.ceiling
+        )
     }
 
     private func change(_ id: UploadID, of target: ObjectLocation, change: UploadRegisterChange)

@@ -18,7 +18,8 @@ package struct CompactionThresholds: Hashable, Sendable {
     package func mayBeExceeded(by body: [UInt8]) -> Bool {
         // Changes report a record that cannot be decoded.
         guard let outline = try? RecordOutline(of: body) else { return false }
-        return outline.versions > self.versions || outline.versions > 1 && body.count > self.bytes
+        return outline.versions > self.versions
+            || outline.versions > 1 && body.count - outline.revisionBytes > self.bytes
             || outline.archive.map { self.areExceeded(by: $0.masks) } ?? false
     }
 

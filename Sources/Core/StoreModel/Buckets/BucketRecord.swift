@@ -1,16 +1,20 @@
 /// The record of one bucket.
 ///
-///     version u8 = 1 | state u8 (1 active, 2 deleting) | id u64 | generation u64 | created u64
-///     | settings
+///     version u8 = 1 or 2 | state u8 | id u64 | generation u64 | created u64 | settings
+///     | version 2: origin? | deleted snapshots u64 | snapshots: u32 count, each
 ///
-/// The generation grows with each attempt to delete the bucket and with each change of its
-/// versioning, lifecycle rules or object lock. Every accept of an object carries the generation
+/// The generation grows with each snapshot, each attempt to delete the bucket and each change of
+/// its versioning, lifecycle rules or object lock. Every accept of an object carries the generation
 /// that its coordinator has read; replicas refuse it if they know a newer one (fencing). Source:
 /// docs/protocol/registers.md, "Deleting a bucket".
 package struct BucketRecord: Hashable, Sendable, BinaryRecord {
     package enum State: UInt8, Hashable, Sendable {
         case active = 1
         case deleting = 2
+        /// All nodes are being fenced for a snapshot; writes wait.
+        case paused = 3
+        /// The bucket is a fork that its job still fills; clients are refused.
+        case filling = 4
     }
 
     package var state: State
@@ -18,6 +22,12 @@ package struct BucketRecord: Hashable, Sendable, BinaryRecord {
     package var generation: UInt64
     package var created: HybridTime
     package var settings: BucketSettings
+    /// Oldest first; at most ``Limit/snapshots`` protected ones, and as many others.
+    package var snapshots: [Snapshot] = []
+    /// Counts deleted snapshots, so that nodes know when revisions can be pruned.
+    package var deletedSnapshots: UInt64 = 0
+    /// Nil unless the bucket is a fork.
+    package var origin: ForkOrigin?
 
     /// Whether a new version leaves the existing ones in place.
     package var keepsVersions: Bool { self.settings.versioning == .enabled }
@@ -38,7 +48,7 @@ package struct BucketRecord: Hashable, Sendable, BinaryRecord {
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         let version: UInt8 = try reader.read()
-        guard version == 1 else { throw .unsupportedVersion(version) }
+        guard version == 1 || version == 2 else { throw .unsupportedVersion(version) }
         let tag: UInt8 = try reader.read()
         guard let state = State(rawValue: tag) else { throw .unknownTag(tag) }
         self.state = state
@@ -46,14 +56,29 @@ package struct BucketRecord: Hashable, Sendable, BinaryRecord {
         self.generation = try reader.read()
         self.created = try HybridTime(from: &reader)
         self.settings = try BucketSettings(from: &reader)
+        if version == 2 {
+            self.origin = try reader.readOptional(ForkOrigin.init(from:))
+            self.deletedSnapshots = try reader.read()
+            self.snapshots = try reader.readList(limit: 2 * Limit.snapshots, Snapshot.init(from:))
+        }
+        guard version == self.formatVersion else { throw .invalid("version of a bucket") }
+    }
+
+    /// Buckets that never had a snapshot keep the bytes of release 0.2.0.
+    private var formatVersion: UInt8 {
+        self.snapshots.isEmpty && self.deletedSnapshots == 0 && self.origin == nil ? 1 : 2
     }
 
     package func encode(into writer: inout ByteWriter) {
-        writer.write(UInt8(1))
+        writer.write(self.formatVersion)
         writer.write(self.state.rawValue)
         self.id.encode(into: &writer)
         writer.write(self.generation)
         self.created.encode(into: &writer)
         self.settings.encode(into: &writer)
+        guard self.formatVersion == 2 else { return }
+        writer.writeOptional(self.origin) { $1.encode(into: &$0) }
+        writer.write(self.deletedSnapshots)
+        writer.writeList(self.snapshots) { $1.encode(into: &$0) }
     }
 }

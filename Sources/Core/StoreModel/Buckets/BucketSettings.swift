@@ -22,6 +22,8 @@ package struct BucketDocument: Hashable, Sendable, BinaryRecord {
         case objectLock = 7
         /// A ``BucketEncryption``; only under ``ClusterFormat/second``.
         case encryption = 8
+        /// A ``SnapshotSchedule``; only under ``ClusterFormat/second``.
+        case snapshotSchedule = 9
     }
 
     package let kind: Kind

@@ -36,6 +36,10 @@ package struct JobDefinition: Hashable, Sendable, BinaryRecord {
         case copy = 1
         case move = 2
         case delete = 3
+        /// Restores keys of a bucket to what a snapshot shows.
+        case rollback = 4
+        /// Fills a new bucket with the objects of a snapshot.
+        case fork = 5
     }
 
     /// What happens to an object that a target key has when the job starts.
@@ -48,7 +52,7 @@ package struct JobDefinition: Hashable, Sendable, BinaryRecord {
 
     package let operation: Operation
     package let source: KeyPrefix
-    /// Nil exactly for a deletion.
+    /// Nil exactly for a deletion and a rollback.
     package let target: KeyPrefix?
     /// Whether the prefixes are whole keys: the job concerns one object.
     package var isSingleKey = false
@@ -60,9 +64,12 @@ package struct JobDefinition: Hashable, Sendable, BinaryRecord {
     /// Nil keeps the storage class of each source.
     package var storageClass: StorageClass?
 
-    /// - Precondition: there is a target unless the operation is a deletion.
+    /// The snapshot that a rollback or a fork reads; nil for other jobs.
+    package var snapshot: JobSnapshot?
+
+    /// - Precondition: there is a target exactly if the operation has one.
     package init(_ operation: Operation, _ source: KeyPrefix, to target: KeyPrefix? = nil) {
-        precondition((operation == .delete) == (target == nil), "Only a deletion has no target.")
+        precondition(operation.hasTarget == (target != nil), "The operation decides on a target.")
         self.operation = operation
         self.source = source
         self.target = target
@@ -87,12 +94,13 @@ package struct JobDefinition: Hashable, Sendable, BinaryRecord {
     package init(from reader: inout ByteReader) throws(RecordError) {
         self.operation = try Operation(from: &reader)
         self.source = try KeyPrefix(from: &reader)
-        self.target = self.operation == .delete ? nil : try KeyPrefix(from: &reader)
+        self.target = self.operation.hasTarget ? try KeyPrefix(from: &reader) : nil
         self.isSingleKey = try reader.readBool()
         self.includesVersions = try reader.readBool()
         self.isDryRun = try reader.readBool()
         self.existing = try Existing(from: &reader)
         self.storageClass = try reader.readOptional(StorageClass.init(from:))
+        if self.operation.readsSnapshot { self.snapshot = try JobSnapshot(from: &reader) }
     }
 
     package func encode(into writer: inout ByteWriter) {
@@ -104,7 +112,52 @@ package struct JobDefinition: Hashable, Sendable, BinaryRecord {
         writer.write(self.isDryRun)
         self.existing.encode(into: &writer)
         writer.writeOptional(self.storageClass) { $1.encode(into: &$0) }
+        assert(self.operation.readsSnapshot == (self.snapshot != nil), "The operation decides.")
+        self.snapshot?.encode(into: &writer)
     }
+}
+
+extension JobDefinition.Operation {
+    fileprivate var hasTarget: Bool { self != .delete && self != .rollback }
+    fileprivate var readsSnapshot: Bool { self == .rollback || self == .fork }
+}
+
+/// The snapshot of a rollback or a fork.
+///
+///     generation u64 | time u64 | last generation before the job u64 | is temporary flag
+package struct JobSnapshot: Hashable, Sendable, BinaryRecord {
+    /// The generation that it closes.
+    package let generation: UInt64
+    package let created: HybridTime
+    /// A rollback spares the keys that have changed after this generation; at least ``generation``.
+    package let through: UInt64
+    /// Whether it was created for the job, and is deleted with its end.
+    package let isTemporary: Bool
+
+    package init(_ snapshot: Snapshot, through: UInt64? = nil, isTemporary: Bool = false) {
+        (self.generation, self.created) = (snapshot.generation, snapshot.created)
+        (self.through, self.isTemporary) = (through ?? snapshot.generation, isTemporary)
+    }
+
+    package init(from reader: inout ByteReader) throws(RecordError) {
+        self.generation = try reader.read()
+        self.created = try HybridTime(from: &reader)
+        self.through = try reader.read()
+        self.isTemporary = try reader.readBool()
+        guard self.generation <= self.through, self.through < .max else {
+            throw .invalid("generations of a job")
+        }
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.generation)
+        self.created.encode(into: &writer)
+        writer.write(self.through)
+        writer.write(self.isTemporary)
+    }
+
+    /// The generations whose changes a rollback undoes.
+    package var undone: Range<UInt64> { self.generation + 1..<self.through + 1 }
 }
 
 /// The sender of the request that has started a job, whose rights the job has.

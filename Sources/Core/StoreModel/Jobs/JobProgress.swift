@@ -58,10 +58,14 @@ package enum JobProblem: UInt8, Error, Hashable, Sendable, BinaryRecord, CaseIte
     case targetNotVersioned = 16
     /// A retention or a legal hold protects a version of the source.
     case locked = 17
+    /// A client has written the key after a rollback had started.
+    case writtenLater = 18
+    /// The snapshot was deleted before the job could begin to read it.
+    case noSuchSnapshot = 19
 
     /// Whether the request has asked for this outcome, so that it is no failure.
     package var isSkip: Bool {
-        self == .targetExists || self == .targetIdentical || self == .targetIsBucket
+        [.targetExists, .targetIdentical, .targetIsBucket, .writtenLater].contains(self)
     }
 }
 

@@ -162,3 +162,12 @@ package struct JobsRecord: Hashable, Sendable, BinaryRecord {
         writer.writeList(self.jobs) { $1.encode(into: &$0) }
     }
 }
+
+extension [JobRecord] {
+    /// The active rollback or fork that writes to a bucket.
+    package func restoring(_ bucket: BucketID) -> JobRecord? {
+        self.first {
+            $0.state.isActive && $0.definition.snapshot != nil && $0.targetBucket == bucket
+        }
+    }
+}

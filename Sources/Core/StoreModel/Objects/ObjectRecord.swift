@@ -66,13 +66,14 @@ package struct Garbage: Hashable, Sendable, BinaryRecord {
 /// The record of one object key.
 ///
 ///     version u8 = 6 | flags u8 | if bit 0: fence u64, pending rename? | if bit 1: archive root
+///     | if bit 2: since u64, revisions: bytes with a list
 ///     | versions: u32 count, each | garbage: u32 count, each | last modified u64
 ///
 /// In a record with an archive root each version follows its sequence number.
 ///
 /// Versions are newest first and include delete markers; at most one is the null version, and a
 /// bucket that was never versioned has no other. A record without versions exists only
-/// while it has garbage or a pending rename; then the register becomes a tombstone.
+/// while it has garbage, revisions or a pending rename.
 package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
     package var versions: [Version]
     /// At most ``Limit/garbage``, oldest first.
@@ -87,6 +88,10 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
     package var pending: Optional<PendingRename>
     /// The pages of older versions; nil if ``versions`` are all.
     package var archive: Optional<ArchiveRoot>
+    /// The generation of the last change of the current version; 0 if no snapshot existed then.
+    package var since: UInt64 = 0
+    /// Oldest first, at most ``Limit/revisions``; there are none while ``since`` is 0.
+    package var revisions: [Revision] = []
 
     package init(
         versions: [Version],
@@ -127,30 +132,54 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
             pending: head.pending,
             archive: head.archive
         )
+        self.since = head.since
+        if let bytes = head.revisions { self.revisions = try [Revision](decoding: bytes) }
     }
 
     static let formatVersion: UInt8 = 6
     private static let renameFlag: UInt8 = 1
     private static let archiveFlag: UInt8 = 2
+    private static let snapshotFlag: UInt8 = 4
 
     /// The fields of an encoded record that precede its versions.
     struct Head {
         var fence: UInt64 = 0
         var pending: PendingRename?
         var archive: ArchiveRoot?
+        var since: UInt64 = 0
+        /// Encoded, since most readers of a head do not need them.
+        var revisions: [UInt8]?
 
         init(from reader: inout ByteReader) throws(RecordError) {
             let version: UInt8 = try reader.read()
             guard version == ObjectRecord.formatVersion else { throw .unsupportedVersion(version) }
             let flags: UInt8 = try reader.read()
-            guard flags <= renameFlag | archiveFlag else { throw .unknownTag(flags) }
+            guard flags <= renameFlag | archiveFlag | snapshotFlag else { throw .unknownTag(flags) }
             if flags & renameFlag != 0 {
                 self.fence = try reader.read()
                 self.pending = try reader.readOptional(PendingRename.init(from:))
                 guard self.fence > 0 || self.pending != nil else { throw .invalid("no rename") }
             }
             if flags & archiveFlag != 0 { self.archive = try ArchiveRoot(from: &reader) }
+            if flags & snapshotFlag != 0 {
+                self.since = try reader.read()
+                guard self.since > 0 else { throw .invalid("generation of a record") }
+                self.revisions = try reader.readBytes(limit: Limit.registerValueBytes)
+            }
         }
+    }
+
+    /// Whether ``since`` of an encoded record is above 0.
+    package static func hasGeneration(in body: [UInt8]?) -> Bool {
+        body.map { $0.count > 1 && $0[1] & Self.snapshotFlag != 0 } ?? false
+    }
+
+    /// Whether an encoded record has revisions; false if it cannot be read.
+    package static func hasRevisions(in body: [UInt8]?) -> Bool {
+        guard let body, Self.hasGeneration(in: body) else { return false }
+        var reader = ByteReader(body)
+        // An empty list is its count alone.
+        return (try? Head(from: &reader).revisions?.count) ?? 0 > 4
     }
 
     /// The pending rename of an encoded record, without decoding its versions.
@@ -166,13 +195,19 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
         writer.write(Self.formatVersion)
         writer.write(
             (isRenaming ? Self.renameFlag : 0) | (self.archive == nil ? 0 : Self.archiveFlag)
+                | (self.since == 0 ? 0 : Self.snapshotFlag)
         )
         if isRenaming {
             writer.write(self.fence)
             writer.writeOptional(self.pending) { $1.encode(into: &$0) }
         }
-        if let archive = self.archive {
-            archive.encode(into: &writer)
+        self.archive?.encode(into: &writer)
+        assert(self.since > 0 || self.revisions.isEmpty, "A revision ends in a generation.")
+        if self.since > 0 {
+            writer.write(self.since)
+            writer.writeBytes(self.revisions.encoded)
+        }
+        if self.archive != nil {
             writer.writeNumbered(self.versions)
         } else {
             writer.writeList(self.versions) { $1.encode(into: &$0) }

@@ -80,8 +80,16 @@ extension ObjectRecord {
         return incoming
     }
 
-    /// All that references manifests: the record's versions, that of a pending rename, and pages.
+    /// All that references manifests: ``liveHolders``, and the versions that only snapshots show.
     package var holders: [Version] {
+        let live = self.liveHolders
+        guard !self.revisions.isEmpty else { return live }
+        return live
+            + self.revisions.ownedVersions.filter { old in !live.contains { $0.id == old.id } }
+    }
+
+    /// The record's versions, that of a pending rename, and its pages.
+    package var liveHolders: [Version] {
         var holders = self.versions
         if let incoming = self.incoming { holders.append(incoming.version) }
         if let archive = self.archive { holders += archive.pages.map(\.holder) }

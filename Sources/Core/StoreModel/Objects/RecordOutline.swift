@@ -3,15 +3,20 @@ package struct RecordOutline: Sendable {
     package let archive: ArchiveRoot?
     /// Versions in the record.
     package let versions: Int
+    private let revisions: [UInt8]?
     /// At the first version.
     private let reader: ByteReader
 
     package init(of body: [UInt8]) throws(RecordError) {
         var reader = ByteReader(body)
-        self.archive = try ObjectRecord.Head(from: &reader).archive
+        let head = try ObjectRecord.Head(from: &reader)
+        (self.archive, self.revisions) = (head.archive, head.revisions)
         self.versions = Int(try reader.read(UInt32.self))
         self.reader = reader
     }
+
+    /// Bytes of the record that its revisions take.
+    package var revisionBytes: Int { self.revisions?.count ?? 0 }
 
     /// The sizes of the key's versions; for most records it needs no memory.
     func usage() throws(RecordError) -> Usage {
@@ -36,6 +41,13 @@ package struct RecordOutline: Sendable {
         }
         (usage.oldVersions, usage.oldBytes) = (all.count &- usage.objects, all.bytes &- usage.bytes)
         usage.markers = entries &- all.count
+        guard let revisions = self.revisions else { return usage }
+        // Otherwise each snapshot would multiply a quota (rule S9).
+        for version in try [Revision](decoding: revisions).ownedVersions {
+            usage.oldVersions &+= 1
+            usage.oldBytes &+= Int64(version.size)
+            if case .inline = version.content { usage.ownedBytes &+= Int64(version.size) }
+        }
         return usage
     }
 }

@@ -12,6 +12,10 @@ package enum WriteCondition: Hashable, Sendable {
     ///
     /// Jobs use it, under ``ClusterFormat/second`` only. The version is ``Version/comparable``.
     indirect case unchanged(Version?)
+    /// The current version was last changed in one of these generations: ``ObjectRecord/since``.
+    ///
+    /// Rollbacks use it. Only ``refusal(in:)`` evaluates it.
+    case changed(in: Range<UInt64>)
 }
 
 /// The expected state of the version that a deletion removes or hides.
@@ -46,6 +50,12 @@ package struct ExpectedVersion: Hashable, Sendable {
 }
 
 extension WriteCondition {
+    /// The refusal by a condition on the whole record; nil if it holds, or is of another kind.
+    package func refusal(in record: ObjectRecord) -> WriteRefusal? {
+        guard case .changed(let generations) = self else { return nil }
+        return generations.contains(record.since) ? nil : .preconditionFailed
+    }
+
     /// The refusal of a write that follows, removes or hides `version`; nil if the condition holds.
     ///
     /// A delete marker counts as no object, except for ``unchanged(_:)``.
@@ -68,7 +78,7 @@ extension WriteCondition {
         modified: HybridTime?
     ) -> WriteRefusal? {
         switch self {
-        case .none: return nil
+        case .none, .changed: return nil
         case .unchanged: return .preconditionFailed
         case .absent: return current == nil ? nil : .preconditionFailed
         case .matches(let etag):

@@ -84,6 +84,12 @@ extension AdminError {
         case .bucketAlreadyOwned: self.init(.conflict, "the bucket already exists")
         case .lockNeedsVersioning: self.init(.conflict, "\(error)")
         case .noClusterKeys: self.init(.conflict, "set encryption.key_file on all nodes first")
+        case .snapshotNotFound:
+            self.init(.unknown, "no such snapshot (list all with: triolet snapshot list)")
+        case .snapshotUnavailable:
+            self.init(.unavailable, "\(error.detail) (check with: triolet status)")
+        case .snapshotConflict, .quotaExceeded, .tooManyBuckets: self.init(.conflict, error.detail)
+        case .bucketNotEmpty where !error.detail.isEmpty: self.init(.conflict, error.detail)
         case .bucketNotEmpty:
             self.init(
                 .conflict,

@@ -117,7 +117,8 @@ package enum Endpoints {
     ]
 
     package static let all: [any AnyEndpoint] =
-        Self.ofCluster + Self.ofNodes + Self.ofAccess + Self.reports.map { $0.anyEndpoint }
+        Self.ofCluster + Self.ofNodes + Self.ofAccess + Self.ofSnapshots
+        + Self.reports.map { $0.anyEndpoint }
 }
 
 extension CommandReport {

@@ -35,6 +35,9 @@ struct RecoverCommand: AsyncParsableCommand {
     )
     var from: [String]
 
+    @Option(help: "BUCKET/NAME: take that bucket from its snapshot. May be repeated.")
+    var snapshot: [String] = []
+
     @Flag(help: "Accept that the writes which the command names may be missing.")
     var acceptDataLoss = false
 
@@ -45,7 +48,8 @@ struct RecoverCommand: AsyncParsableCommand {
         var configuration = try self.options.load()
         let salvage = try await Salvage(
             directories: self.from,
-            keys: configuration.coordinator.metadata.clusterKeys
+            keys: configuration.coordinator.metadata.clusterKeys,
+            snapshots: self.snapshot
         )
         for line in salvage.statement { Terminal.print(line) }
         guard self.acceptDataLoss else {

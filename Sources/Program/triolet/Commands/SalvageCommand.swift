@@ -30,6 +30,9 @@ struct SalvageCommand: AsyncParsableCommand {
     @Option(help: "The URL of the server of s3://. Default: AWS_ENDPOINT_URL.")
     var endpoint: String?
 
+    @Option(help: "BUCKET/NAME: take that bucket from its snapshot. May be repeated.")
+    var snapshot: [String] = []
+
     @Option(help: "The file of the cluster keys, to decrypt objects and access keys.")
     var keyFile: String?
     @Option(
@@ -43,7 +46,11 @@ struct SalvageCommand: AsyncParsableCommand {
         do throws(SecretFile.Refused) {
             if let path = self.keyFile { keys = try KeyFile.read(path) }
         } catch { throw Failure("--key-file: \(error)", .usage) }
-        let salvage = try await Salvage(directories: self.directories, keys: keys)
+        let salvage = try await Salvage(
+            directories: self.directories,
+            keys: keys,
+            snapshots: self.snapshot
+        )
         let target: any SalvageTarget = if let bucket { bucket } else { try FolderTarget(self.to) }
         for line in salvage.statement { Terminal.print(line) }
         let output = SalvageOutput()

@@ -24,7 +24,7 @@ struct JobStatus: Encodable {
     let id: String
     /// counting, running, cancelling, done, cancelled or failed.
     let state: String
-    /// copy, move or delete.
+    /// copy, move, delete, rollback or fork.
     let operation: String
     let user: String
     let source: String
@@ -93,7 +93,8 @@ struct JobStatus: Encodable {
     /// "copied 1000 keys (4 MiB) in 1.2 s, 3 skipped".
     var result: String {
         guard !self.isDryRun else { return "would \(self.operation) \(Self.text(self.total))" }
-        let verb = self.operation == "copy" ? "copied" : self.operation + "d"
+        let verbs = ["copy": "copied", "fork": "copied", "rollback": "restored"]
+        let verb = verbs[self.operation] ?? self.operation + "d"
         let hundredths = Int((self.elapsedSeconds * 100).rounded())
         var text = "\(verb) \(Self.text(self.done)) in \(Double(hundredths) / 100) s"
         if self.skipped.keys > 0 { text += ", \(self.skipped.keys) skipped" }

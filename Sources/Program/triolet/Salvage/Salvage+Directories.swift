@@ -16,7 +16,7 @@ extension Salvage {
     ///
     /// - Throws: ``Failure`` if one is no data directory, is in use or of another cluster, or if
     ///   none has metadata.
-    init(directories paths: [String], keys: ClusterKeys) async throws {
+    init(directories paths: [String], keys: ClusterKeys, snapshots: [String] = []) async throws {
         let progress = ProgressLine()
         defer { progress.clear() }
         var sources: [SalvageSource] = []
@@ -39,6 +39,18 @@ extension Salvage {
             )
         }
         await self.init(sources, keys: keys)
+        for text in snapshots {
+            let parts = text.split(separator: "/").map(String.init)
+            guard parts.count == 2, self.select(snapshot: parts[1], of: parts[0]) else {
+                let known = self.buckets.flatMap { name, record in
+                    record.snapshots.filter(\.isSealed).map { "\(name)/\($0.label)" }
+                }
+                throw Failure(
+                    "no such snapshot: \(text) (valid: \(known.joined(separator: ", ")))",
+                    .usage
+                )
+            }
+        }
         guard self.strangers.isEmpty else {
             throw Failure(
                 "directories of another cluster: \(self.strangers.joined(separator: ", "))",
@@ -135,6 +147,18 @@ extension Salvage {
             lines.append(
                 "- Missing, because they are encrypted: \(self.encryptedAccessKeys) access keys."
             )
+        }
+        for (name, record) in self.buckets where !record.snapshots.isEmpty {
+            let labels = record.snapshots.filter(\.isSealed).map(\.label)
+            let chosen = self.snapshots[record.id].flatMap(record.snapshot(closing:))?.label
+            if let chosen { lines.append("- \(name) is taken from its snapshot \(chosen).") }
+            let others = labels.filter { $0 != chosen }.joined(separator: ", ")
+            if !others.isEmpty {
+                lines.append("- Not restored, but see --snapshot: of \(name) \(others).")
+            }
+        }
+        for (name, record) in self.buckets where record.state == .filling {
+            lines.append("- \(name) is a fork that was not complete.")
         }
         lines += self.undecodable.map { "- Missing, because the record is damaged: \($0)." }
         return lines + ["- Open multipart uploads are not restored."]

@@ -15,10 +15,12 @@ extension Inspection {
     func leaks(keys: Int) async -> [String] {
         var holders: [ManifestID: [ReferenceOwner]] = [:]
         var chunks: Set<ChunkName> = []
+        var revised: [String] = []
         for (register, upload) in await self.openUploads() {
             holders[upload.manifest, default: []].append(.upload(register, upload.id))
         }
         for (_, register, record) in await self.objects(keys: keys, isChosen: true) {
+            if !record.revisions.isEmpty { revised.append("\(register) still has revisions") }
             let archive = await self.archive(of: record)
             chunks.formUnion(archive.pages.map { $0.segment.chunk(0) })
             for version in record.holders + archive.versions {
@@ -32,7 +34,7 @@ extension Inspection {
             }
         }
         return await self.wrongReferences(holders) + self.leakedChunks(chunks.sorted())
-            + self.remainingGarbage() + self.leakedParts() + self.leakedObjects()
+            + self.remainingGarbage() + self.leakedParts() + self.leakedObjects() + revised
     }
 
     /// The segments of all manifests that one borrows from, directly or not.
@@ -60,7 +62,7 @@ extension Inspection {
             nil, bucket, await self.bucket(VersionWorkload.copies.bucket),
             await self.bucket(ExpiryClient.name("-").bucket),
         ]
-        for name in JobClient.buckets + [LockClient.bucket] {
+        for name in JobClient.buckets + SnapshotClient.buckets + [LockClient.bucket] {
             existing.append(await self.bucket(name))
         }
         for key in self.keys(where: { !existing.contains($0.bucket) }) {

@@ -23,6 +23,11 @@ extension Inspection {
                 (first + $0, .object(bucket, LockClient.key(of: $0).key))
             }
         }
+        for name in SnapshotClient.buckets {
+            guard let bucket = await self.bucket(name) else { continue }
+            let first = keys + registers.count
+            registers += SnapshotClient.keys.enumerated().map { (first + $0, .object(bucket, $1)) }
+        }
         return registers
     }
 

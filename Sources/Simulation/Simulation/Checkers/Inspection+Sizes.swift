@@ -67,7 +67,8 @@ extension Inspection {
 
     private func sizes(of record: ObjectRecord) async -> Usage {
         var usage = Usage.zero
-        for version in record.versions + (await self.archive(of: record)).versions {
+        let kept = record.revisions.ownedVersions
+        for version in record.versions + kept + (await self.archive(of: record)).versions {
             if version.isMarker {
                 usage.markers += 1
             } else if version.id == record.current?.id {
@@ -77,7 +78,7 @@ extension Inspection {
                 usage.oldBytes += Int64(version.size)
             }
         }
-        for case .inline(let bytes) in record.versions.map(\.content) {
+        for case .inline(let bytes) in (record.versions + kept).map(\.content) {
             usage.ownedBytes += Int64(bytes.count)
         }
         return usage

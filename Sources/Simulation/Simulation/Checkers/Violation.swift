@@ -33,6 +33,8 @@ package struct Violation: Hashable, Sendable, CustomStringConvertible {
         case lockBroken
         /// A cluster key was retired although something needs it.
         case keyRetiredEarly
+        /// A snapshot changes or is no consistent cut, or a rollback or a fork is wrong.
+        case wrongSnapshot
         /// A live version has too few replicas, or no reference that protects its chunks.
         case contentAtRisk
         /// After repair, a chunk is not on exactly its primary replicas.
@@ -75,6 +77,7 @@ extension Violation.Kind {
         case .forgottenAccept: "an object loses its content if another node misses it, too"
         case .wronglyExpired: "an object that no lifecycle rule expires is deleted"
         case .wrongJob: "a job loses or replaces a write of a client"
+        case .wrongSnapshot: "a snapshot, a rollback or a fork has the wrong objects"
         case .keyRetiredEarly: "a retired key is still needed"
         case .lockBroken: "a locked version is destroyed"
         case .wrongBytes: "a client reads wrong bytes"

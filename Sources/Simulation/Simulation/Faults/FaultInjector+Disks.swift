@@ -156,9 +156,9 @@ extension ObjectRecord {
     /// The deletion that brings a version back may also remove the last page, so the archives of
     /// both records count.
     fileprivate func countOfNewVersions(since earlier: ObjectRecord?) -> Int {
-        let known = Set(earlier?.holders.map(\.id) ?? [])
+        let known = Set(earlier?.liveHolders.map(\.id) ?? [])
         let archived = [earlier, self].compactMap { $0?.archive?.highestArchived }.max()
-        return self.holders.count { version in
+        return self.liveHolders.count { version in
             !version.isMarker && !known.contains(version.id)
                 && archived.map { version.sequence > $0 } ?? true
         }

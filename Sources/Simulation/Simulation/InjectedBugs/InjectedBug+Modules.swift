@@ -73,6 +73,23 @@ extension InjectedBug {
         case .batchIgnoresRetention: .batchIgnoresRetention
         case .expiryIgnoresRetention: .expiryIgnoresRetention
         case .rotationSkipsPages: .rotationSkipsPages
+        case .generationUsedWhilePaused: .generationUsedWhilePaused
+        case .barrierByMajority: .barrierByMajority
+        case .snapshotNotSealed: .snapshotNotSealed
+        case .sealComparesMajority: .sealComparesMajority
+        case .sealTrustsLowerBallot: .sealTrustsLowerBallot
+        case .changeKeepsNoRevision: .changeKeepsNoRevision
+        case .revisionOfClosedGenerationLost: .revisionOfClosedGenerationLost
+        case .dropIgnoresRevisions: .dropIgnoresRevisions
+        case .orphanSearchIgnoresRevisions: .orphanSearchIgnoresRevisions
+        case .pruneIgnoresNewerSnapshots: .pruneIgnoresNewerSnapshots
+        case .pruneReleasesLiveVersion: .pruneReleasesLiveVersion
+        case .pruneReleasesSharedVersion: .pruneReleasesSharedVersion
+        case .moveInNewerGeneration: .moveInNewerGeneration
+        case .arrivalInOwnGeneration: .arrivalInOwnGeneration
+        case .snapshotNotCheckedAfterRead: .snapshotNotCheckedAfterRead
+        case .rollbackReplacesLaterWrite: .rollbackReplacesLaterWrite
+        case .jobBeginsWithoutFence: .jobBeginsWithoutFence
         case .jobBypassesGovernance: .jobBypassesGovernance
         case .editIgnoresRetention: .editIgnoresRetention
         case .lockTrustsOwnClock: .lockTrustsOwnClock
@@ -126,6 +143,8 @@ extension InjectedBug {
         case .incarnationByNumber: .incarnationsByNumber
         case .progressNotCompared: .progressNotCompared
         case .rowsIgnoreReserve: .rowsIgnoreReserve
+        case .joinedWithoutFences: .joinedWithoutFences
+        case .fenceLostByRestart: .fenceLostByRestart
         case .repairBelowPromises: .repairBelowPromises
         case .startForgetsPromises: .startForgetsPromises
         case .attachmentsNotReplayed: .attachmentsNotReplayed

@@ -36,6 +36,32 @@ extension InjectedBug {
         case .batchIgnoresRetention: "a batch of deletions takes every retention for ended (K1)"
         case .expiryIgnoresRetention: "lifecycle expiry takes every retention for ended (K1)"
         case .rotationSkipsPages: "a rotation of cluster keys skips archived versions (E3)"
+        case .generationUsedWhilePaused: "writers use the generation of a paused bucket (B1)"
+        case .barrierByMajority: "a snapshot fences only a majority of the nodes (B1)"
+        case .snapshotNotSealed: "a snapshot is visible without its seal (B2)"
+        case .sealComparesMajority: "the seal compares only a majority of the replicas (B2)"
+        case .sealTrustsLowerBallot: "the seal trusts a value below the highest ballot (B3)"
+        case .changeKeepsNoRevision: "a change keeps no revision (S1, S7)"
+        case .revisionOfClosedGenerationLost:
+            "a version of the closed generation itself gets no revision (S1)"
+        case .dropIgnoresRevisions: "a version becomes garbage although a revision has it (S2)"
+        case .orphanSearchIgnoresRevisions: "the orphan search ignores revisions (S3)"
+        case .pruneIgnoresNewerSnapshots:
+            "pruning ignores snapshots that are newer than its list (S4)"
+        case .pruneReleasesLiveVersion: "pruning releases a version that the key still has (S4)"
+        case .pruneReleasesSharedVersion:
+            "pruning releases a version that another revision has (S4)"
+        case .moveInNewerGeneration: "a rename moves in a later generation than its offer (S5)"
+        case .arrivalInOwnGeneration:
+            "a renamed version arrives in a later generation than its offer (S5)"
+        case .snapshotNotCheckedAfterRead:
+            "a read does not check that its snapshot still exists (S6)"
+        case .rollbackReplacesLaterWrite:
+            "a rollback replaces a write that has followed its start (J2)"
+        case .jobBeginsWithoutFence: "a rollback begins without a fence (J3)"
+        case .fenceLostByRestart: "a node forgets the fences of buckets when it restarts (B1)"
+        case .joinedWithoutFences:
+            "a node that joins a partition accepts writes before it has the fences (B4)"
         case .jobBypassesGovernance: "a job bypasses GOVERNANCE retentions (K1)"
         case .editIgnoresRetention: "a retention in force is shortened (K2)"
         case .lockTrustsOwnClock: "a retention ends by the coordinator's own clock (K3)"

@@ -37,6 +37,14 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
     case jobBypassesGovernance, editIgnoresRetention, lockTrustsOwnClock
     // Encryption.
     case rotationSkipsPages
+    // Snapshots.
+    case generationUsedWhilePaused, barrierByMajority, snapshotNotSealed
+    case sealComparesMajority, sealTrustsLowerBallot, changeKeepsNoRevision
+    case revisionOfClosedGenerationLost, dropIgnoresRevisions, orphanSearchIgnoresRevisions
+    case pruneIgnoresNewerSnapshots, pruneReleasesLiveVersion, pruneReleasesSharedVersion
+    case moveInNewerGeneration, arrivalInOwnGeneration, snapshotNotCheckedAfterRead
+    case rollbackReplacesLaterWrite, jobBeginsWithoutFence, fenceLostByRestart
+    case joinedWithoutFences
     // Layout changes.
     case fenceIgnored, migrationBeforeSwitch, noRowMigration, jointQuorumOfNewSet
     case migrationIgnoresPromises, noContentMigration, contentNotReplicated, creationNotRepeated

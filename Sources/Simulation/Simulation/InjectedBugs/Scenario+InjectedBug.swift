@@ -14,7 +14,7 @@ extension Scenario {
         self.workload.retryPermille = 0
         self.workload.versions.clients = 0
         self.expiresObjects = false
-        self.hasJobs = false
+        (self.hasJobs, self.hasSnapshots) = (false, false)
         (self.hasLocks, self.faults.hasFastClock) = (false, false)
         let isExposed =
             self.exposeRegisterBug(bug) || self.exposeDiskBug(bug) || self.exposeReferenceBug(bug)
@@ -23,6 +23,7 @@ extension Scenario {
             || self.exposeRetryBug(bug) || self.exposeArchiveBug(bug)
             || self.exposeRegisterRangeBug(bug) || self.exposeExpiryBug(bug)
             || self.exposeJobBug(bug) || self.exposeLockBug(bug) || self.exposeEncryptionBug(bug)
+            || self.exposeSnapshotBug(bug)
         precondition(isExposed, "\(bug) has no scenario.")
     }
 

@@ -54,6 +54,10 @@ package struct Scenario: Sendable {
     package var hasLocks = false
     /// Whether nodes encrypt objects, and their key is rotated: see ``KeyOperator``.
     package var encrypts = false
+    /// Whether a further bucket has snapshots, rollbacks and forks: see ``SnapshotClient``.
+    package var hasSnapshots = false
+    /// Longest pause in the slow bodies of that client.
+    package var slowBodyMicroseconds = 200_000
     /// Whether every operation must succeed, or be refused for a reason of its own.
     package var expectsNoFailure = false
     /// Length of each of the three phases, in virtual time.
@@ -97,6 +101,7 @@ package struct Scenario: Sendable {
         }
         if jobs.chance(permille: 120) { self.lockVersions() }
         self.encrypts = jobs.chance(permille: 150)
+        if jobs.chance(permille: 150) { self.takeSnapshots() }
     }
 
     /// Whether the wall clocks of all nodes agree at all times.

@@ -203,6 +203,7 @@ extension Scenario {
             "scenario.hasJobs = \(self.hasJobs)",
             "scenario.hasLocks = \(self.hasLocks)",
             "scenario.encrypts = \(self.encrypts)",
+            "scenario.hasSnapshots = \(self.hasSnapshots)",
             "scenario.faults.hasFastClock = \(self.faults.hasFastClock)",
             "scenario.workload.abortPercent = \(workload.abortPercent)",
             "scenario.workload.weights = [\(weights)]",

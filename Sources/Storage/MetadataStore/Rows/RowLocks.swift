@@ -43,7 +43,16 @@ final class RowLocks: Sendable {
     }
 
     /// Waits for all tasks that hold a lock at the time of the call.
+    ///
+    /// It waits for all at once, since each may wait for a sync.
     func drain() async {
-        for lock in self.locks { await lock.run {} }
+        let held = self.locks.filter { lock in
+            guard lock.tryAcquire() else { return true }
+            lock.release()
+            return false
+        }
+        await withDiscardingTaskGroup { group in
+            for lock in held { group.addTask { await lock.run {} } }
+        }
     }
 }

@@ -49,11 +49,17 @@ extension MetadataStore {
         guard case .object = key else { return isMuchLonger || old == nil && !value.hasGarbage }
         guard let record = try? ObjectRecord(decoding: body) else { return true }
         let known = old.flatMap { try? ObjectRecord(decoding: $0) }
-        let versions = Set(known?.holders.map(\.id) ?? [])
+        let versions = Set(known?.liveHolders.map(\.id) ?? [])
         let archived = known?.archive?.highestArchived ?? 0
-        let added = record.holders.filter { !$0.isMarker && !versions.contains($0.id) }
+        // A deletion keeps its version in a revision, which may double the record.
+        let isRevised =
+            record.revisions.count > known?.revisions.count ?? 0
+            && record.current?.id != known?.current?.id
+        let added = record.liveHolders.filter { !$0.isMarker && !versions.contains($0.id) }
         // A deletion of the newest version brings the next one back from the archive.
-        guard archived > 0, !added.isEmpty else { return isMuchLonger || !added.isEmpty }
+        guard archived > 0, !added.isEmpty else {
+            return isMuchLonger && !isRevised || !added.isEmpty
+        }
         return added.contains { $0.sequence > archived }
     }
 }

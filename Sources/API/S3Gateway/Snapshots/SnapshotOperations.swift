@@ -1,0 +1,179 @@
+import HTTPServer
+import NIOHTTP1
+import ObjectStore
+import Runtime
+import S3Protocol
+import StoreModel
+
+// swift-format-ignore
+/// Operations that the headers of snapshots select; their handlers authorize them.
+extension S3Operation {
+    static let createSnapshot = S3Operation(
+        "CreateSnapshot", route: .bucket(.PUT),
+        action: "s3:CreateSnapshot", authority: .authenticatedUsers, effect: .none
+    ) { gateway, request, _ throws(S3Error) in try await gateway.snapshots.create(request) }
+
+    static let listSnapshots = S3Operation(
+        "ListSnapshots", route: Route(resource: .service, method: .GET),
+        action: "s3:ListSnapshots", authority: .authenticatedUsers, effect: .none
+    ) { gateway, request, _ throws(S3Error) in try await gateway.snapshots.list(request) }
+
+    static let deleteSnapshot = S3Operation(
+        "DeleteSnapshot", route: .bucket(.DELETE),
+        action: "s3:DeleteSnapshot", authority: .authenticatedUsers, effect: .none
+    ) { gateway, request, _ throws(S3Error) in try await gateway.snapshots.delete(request) }
+
+    static let createFork = S3Operation(
+        "CreateFork", route: .bucket(.PUT),
+        action: "s3:CreateBucket", authority: .authenticatedUsers, effect: .none
+    ) { gateway, request, _ throws(S3Error) in try await gateway.snapshots.fork(request) }
+}
+
+/// Creates, lists and deletes snapshots, and creates forks: for the owner of a bucket, and for root.
+final class SnapshotOperations: StoreClient {
+    /// How long the request for a fork waits for its job; clients wait for 60 s.
+    private static let forkWaitMax = Duration.seconds(30)
+
+    let store: any ObjectStore
+    let snapshots: (any SnapshotStore)?
+    private let jobs: (any JobStore)?
+    private let time: any TimeSource
+
+    init(
+        store: any ObjectStore,
+        snapshots: (any SnapshotStore)?,
+        jobs: (any JobStore)?,
+        time: any TimeSource
+    ) {
+        (self.store, self.snapshots, self.jobs, self.time) = (store, snapshots, jobs, time)
+    }
+
+    func create(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
+        let text = request.snapshotParameter(SnapshotHeaders.snapshot) ?? ""
+        let given = ["true; name=", "true;name="].first(where: text.hasPrefix).map {
+            String(text.dropFirst($0.count))
+        }
+        let name = given.flatMap(SnapshotName.init)
+        guard text == "true" || name?.isReserved == false else {
+            throw .invalidArgument(
+                "Expected true, or true; name=NAME. A name has \(SnapshotName.rule), and does not "
+                    + "begin with auto-, undo- or fork-.",
+                SnapshotHeaders.snapshot,
+                text
+            )
+        }
+        let (snapshots, _) = try await self.owned(request.bucket, by: request)
+        var creation = SnapshotRequest(of: request.bucket, name: name)
+        creation.token = request.invocationID
+        let created = try await self.withS3Errors(request.subject) { () throws(ClusterError) in
+            try await snapshots.create(creation)
+        }
+        return .empty(.ok, headers: [SnapshotHeaders.version: created.snapshot.version])
+    }
+
+    /// Lists the snapshots as buckets, newest first.
+    func list(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
+        let (_, bucket) = try await self.owned(
+            try request.bucket(in: SnapshotHeaders.snapshot),
+            by: request
+        )
+        let document = XMLWriter.document("ListAllMyBucketsResult") { writer in
+            writer.element("Buckets") { writer in
+                for snapshot in bucket.snapshots.reversed() {
+                    writer.element("Bucket") { writer in
+                        writer.element(
+                            "Name",
+                            snapshot.version + (snapshot.name.map { "; name=\($0)" } ?? "")
+                        )
+                        writer.element("CreationDate", snapshot.created.calendarTime.iso8601)
+                    }
+                }
+            }
+        }
+        return .xml(document)
+    }
+
+    func delete(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
+        let (snapshots, _) = try await self.owned(request.bucket, by: request)
+        let label = request.snapshotParameter(SnapshotHeaders.version) ?? ""
+        try await self.withS3Errors(request.subject) { () throws(ClusterError) in
+            try await snapshots.delete(label, of: request.bucket, asAdministrator: false)
+        }
+        return .empty(.noContent)
+    }
+
+    /// Answers when the fork has all its objects, or with 503; the same request then waits again.
+    func fork(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
+        let (snapshots, source) = try await self.owned(
+            try request.bucket(in: SnapshotHeaders.forkSource),
+            by: request
+        )
+        guard case .user(let verified, let user) = request.sender,
+            let sender = JobSender(accessKey: verified.accessKey, user: user.recordID)
+        else { throw S3Error(.accessDenied) }
+        guard request.headers.first("x-amz-bucket-object-lock-enabled")?.lowercased() != "true"
+        else { throw .notImplemented("A fork with object lock") }
+        let label = request.snapshotParameter(SnapshotHeaders.forkVersion)
+        let job = try await self.withS3Errors(request.subject) { () throws(ClusterError) in
+            try await self.waitForEnd(
+                of: try await snapshots.fork(
+                    source.name,
+                    at: label,
+                    as: request.bucket,
+                    for: sender
+                ),
+                request.bucket
+            )
+        }
+        guard job.state == .done, job.progress.failed.keys == 0 else {
+            let reason =
+                (job.failure ?? job.progress.report.first?.problem)?.text.message
+                ?? "It was cancelled."
+            throw S3Error(
+                .invalidBucketState,
+                "The fork is incomplete: see the job \(job.id). \(reason)"
+            )
+        }
+        return .empty(.ok, headers: ["Location": "/\(request.bucket)"])
+    }
+
+    /// - Throws: `forkInProgress` unless the job ends in time, and its bucket opens.
+    private func waitForEnd(of started: JobRecord, _ name: BucketName) async throws(ClusterError)
+        -> JobRecord
+    {
+        let began = self.time.now
+        while self.time.now.elapsed(since: began) < Self.forkWaitMax, !Task.isCancelled {
+            if let job = try await self.jobs?.jobs().first(where: { $0.id == started.id }),
+                !job.state.isActive
+            {
+                guard job.state == .done, try await self.store.bucket(name).isFilling else {
+                    return job
+                }
+            }
+            await self.time.sleep(for: .milliseconds(5) + self.time.now.elapsed(since: began) / 50)
+        }
+        throw ClusterError(.forkInProgress)
+    }
+
+    /// - Throws: `AccessDenied` unless the sender owns the bucket, or is root.
+    private func owned(_ name: BucketName, by request: GatewayRequest) async throws(S3Error) -> (
+        any SnapshotStore, BucketSummary
+    ) {
+        guard let snapshots = self.snapshots else { throw .notImplemented("A snapshot") }
+        let bucket = try await self.withS3Errors(ErrorSubject(bucket: name.text)) {
+            () throws(ClusterError) in try await self.store.bucket(name)
+        }
+        guard request.sender.isRoot || bucket.settings.access.owner == request.sender.recordID
+        else { throw S3Error(.accessDenied) }
+        return (snapshots, bucket)
+    }
+}
+
+extension GatewayRequest {
+    fileprivate func bucket(in header: String) throws(S3Error) -> BucketName {
+        guard let name = self.snapshotParameter(header).flatMap(BucketName.init) else {
+            throw S3Error(.invalidBucketName)
+        }
+        return name
+    }
+}

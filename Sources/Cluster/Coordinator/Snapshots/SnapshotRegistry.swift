@@ -1,0 +1,298 @@
+import Content
+import MetadataClient
+import Metrics
+package import ObjectStore
+import Runtime
+package import StoreModel
+
+/// Creates and deletes snapshots, and starts rollbacks and forks.
+///
+/// Source: docs/protocol/snapshots.md.
+package final class SnapshotRegistry: SnapshotStore {
+    /// Least time between two snapshots of a bucket, so that its writers make progress (rule B7).
+    private static let spacing = Duration.milliseconds(100)
+    /// For how long the request for a fork that has ended counts as a retry.
+    private static let retrySeconds = Limit.recentRequestSeconds
+
+    let buckets: BucketRegistry
+    let jobs: JobRegistry
+    private let idempotency: Idempotency
+
+    init(jobs: JobRegistry) {
+        self.jobs = jobs
+        self.buckets = jobs.operations.buckets
+        self.idempotency = jobs.operations.writer.idempotency
+    }
+
+    var metadata: MetadataClient { self.buckets.metadata }
+
+    package func snapshot(behind name: BucketName) async throws(ClusterError) -> (
+        bucket: BucketName, snapshot: Snapshot
+    )? {
+        try await self.buckets.snapshot(behind: name)
+    }
+
+    // MARK: - Creating and deleting
+
+    package func create(_ request: SnapshotRequest) async throws(ClusterError) -> CreatedSnapshot {
+        func count(_ result: String) {
+            Counter(label: "snapshots_total", dimensions: [("result", result)]).increment()
+        }
+        do throws(ClusterError) {
+            let created = try await self.execute(request)
+            count("created")
+            return created
+        } catch {
+            if error.code == .snapshotUnavailable { count("unavailable") }
+            throw error
+        }
+    }
+
+    private func execute(_ request: SnapshotRequest) async throws(ClusterError) -> CreatedSnapshot {
+        try await self.buckets.checkFormat()
+        let attempt = ObjectKey("snapshot").flatMap { key in
+            self.idempotency.attempt(
+                request.token,
+                operation: .createSnapshot,
+                name: ObjectName(request.bucket, key)
+            ) { $0.writeString(request.name?.text ?? "") }
+        }
+        for _ in 0..<BucketRegistry.attemptsMax {
+            let bucket = try await self.metadata.writableBucket(request.bucket)
+            if let key = attempt?.retriedKey,
+                let first = bucket.snapshots.last(where: { $0.request == key })
+            {
+                if first.isSealed { return CreatedSnapshot(first, pause: .zero) }
+                try await self.buckets.change(.delete(first), of: request.bucket, id: bucket.id)
+                continue
+            }
+            try await self.check(request, in: bucket)
+            let last = bucket.snapshots.last?.created.microseconds ?? 0
+            let elapsed = Duration.microseconds(
+                self.metadata.ballots.now().microseconds.elapsed(since: last)
+            )
+            if elapsed < Self.spacing {
+                await self.metadata.environment.time.sleep(for: Self.spacing - elapsed)
+            }
+            let barrier = try SnapshotBarrier(
+                of: bucket,
+                name: request.bucket,
+                registry: self.buckets
+            )
+            if let created = try await barrier.run(request, key: attempt?.key) { return created }
+        }
+        throw ClusterError(.busy, "other snapshots of the bucket are being created")
+    }
+
+    /// Throws unless the bucket has room for the snapshot, and its name is free.
+    private func check(_ request: SnapshotRequest, in bucket: BucketRecord)
+        async throws(ClusterError)
+    {
+        guard
+            bucket.snapshots.count(where: { $0.isProtected == request.isProtected })
+                < Limit.snapshots
+        else {
+            throw ClusterError(
+                .snapshotConflict,
+                "the bucket has \(Limit.snapshots) snapshots of this kind: delete one first"
+            )
+        }
+        if !request.isProtected { try self.metadata.checkRoom(in: .system) }
+        guard let name = request.name else { return }
+        if let other = bucket.snapshots.first(where: { $0.name == name }) {
+            guard other.isSealed else {
+                throw ClusterError(
+                    .snapshotUnavailable,
+                    "an earlier try to create \(name) has yet to end"
+                )
+            }
+            throw ClusterError(.snapshotConflict, "the bucket has a snapshot \(name) already")
+        }
+        // No user stops a schedule or a rollback by creating a bucket.
+        guard !name.isReserved, let alias = BucketName("\(request.bucket)--\(name)"),
+            try await self.buckets.existingBucket(alias) != nil
+        else { return }
+        throw ClusterError(.snapshotConflict, "a bucket has the name \(alias)")
+    }
+
+    package func delete(_ label: String, of name: BucketName, asAdministrator: Bool)
+        async throws(ClusterError)
+    {
+        for _ in 0..<BucketRegistry.attemptsMax {
+            let bucket = try await self.metadata.bucketRecord(name)
+            let snapshot = try bucket.sealedSnapshot(label)
+            guard asAdministrator || !snapshot.isProtected else {
+                throw ClusterError(.snapshotProtected)
+            }
+            // A job that starts after this read changes the snapshot before it writes anything.
+            let reader = try await self.jobs.jobs().first {
+                $0.state.isActive && $0.sourceBucket == bucket.id
+                    && $0.definition.snapshot?.generation == snapshot.generation
+            }
+            if let reader {
+                throw ClusterError(.snapshotConflict, "the job \(reader.id) reads the snapshot")
+            }
+            if try await self.buckets.change(.delete(snapshot), of: name, id: bucket.id) != nil {
+                return
+            }
+        }
+        throw ClusterError(.busy, "jobs keep starting on the snapshot")
+    }
+
+    // MARK: - Rollbacks and forks
+
+    /// Starts the job that restores keys to what a snapshot shows; it spares all later writes.
+    ///
+    /// - Parameters:
+    ///   - keys: The bucket, and the prefix of the keys.
+    ///   - isSingleKey: Whether the prefix is a whole key.
+    ///   - label: The name or version of the snapshot.
+    ///   - keepsUndo: Whether a new snapshot keeps the present state; that needs all nodes.
+    /// - Returns: the job, and that snapshot.
+    /// - Throws: `snapshotNotFound`; `snapshotConflict` during another rollback; and as ``create(_:)``.
+    package func rollBack(
+        _ keys: KeyPrefix,
+        isSingleKey: Bool = false,
+        to label: String,
+        keepsUndo: Bool = true
+    ) async throws(ClusterError) -> (job: JobRecord, undo: Snapshot?) {
+        let bucket = try await self.metadata.writableBucket(keys.bucket)
+        let snapshot = try bucket.sealedSnapshot(label)
+        if let other = try await self.jobs.jobs().restoring(bucket.id) {
+            throw ClusterError(.snapshotConflict, "the job \(other.id) still rolls the bucket back")
+        }
+        let undo =
+            keepsUndo ? try await self.create("undo-", of: keys.bucket, isProtected: true) : nil
+        var through = undo?.generation
+        for _ in 0..<BucketRegistry.attemptsMax where through == nil {
+            _ = try await self.metadata.writableBucket(keys.bucket)
+            through = try await self.buckets.advance(keys.bucket, id: bucket.id, from: .active).map
+            { $0 - 1 }
+        }
+        guard let through else { throw ClusterError(.busy, "the bucket is paused again and again") }
+        var definition = JobDefinition(.rollback, keys)
+        definition.isSingleKey = isSingleKey
+        definition.snapshot = JobSnapshot(snapshot, through: through)
+        return (
+            try await self.start(definition, for: .administrator, buckets: (bucket.id, bucket.id)),
+            undo
+        )
+    }
+
+    package func fork(
+        _ name: BucketName,
+        at label: String?,
+        as target: BucketName,
+        for sender: JobSender
+    ) async throws(ClusterError) -> JobRecord {
+        let source = try await self.metadata.writableBucket(name)
+        let named = try label.map(source.sealedSnapshot)
+        if let existing = try await self.buckets.existingBucket(target) {
+            let now = self.metadata.ballots.now().seconds
+            let first = try await self.jobs.jobs().first { job in
+                job.targetBucket == existing.id && job.sourceBucket == source.id
+                    && job.definition.operation == .fork
+                    && named?.generation
+                        == job.definition.snapshot.flatMap { $0.isTemporary ? nil : $0.generation }
+                    && (job.state.isActive
+                        || sender != .administrator
+                            && now < job.updated.seconds + Self.retrySeconds)
+            }
+            guard let first else { throw ClusterError(.bucketAlreadyOwned) }
+            return first
+        }
+        try self.metadata.checkRoom(in: .system)
+        try await self.checkQuotas(ofFork: target, source)
+        guard let from = KeyPrefix("", in: name) else {
+            preconditionFailure("The prefix is short.")
+        }
+        return try await self.buckets.withRoom(for: target, of: source.settings.access.owner) {
+            () throws(ClusterError) in
+            let snapshot =
+                if let named { named } else {
+                    try await self.create("fork-", of: name, isProtected: sender == .administrator)
+                }
+            var definition = JobDefinition(.fork, from, to: KeyPrefix("", in: target))
+            let read = JobSnapshot(snapshot, isTemporary: named == nil)
+            definition.snapshot = read
+            let id = BucketID(self.metadata.environment.random.next())
+            do throws(ClusterError) {
+                let job = try await self.start(definition, for: sender, buckets: (source.id, id))
+                // The job's first step does the same, and reports what goes wrong.
+                _ = try? await self.buckets.buckets(of: job, read)
+                return job
+            } catch {
+                if named == nil, error.code != .outcomeUnknown {
+                    _ = try? await self.buckets.change(.delete(snapshot), of: name, id: source.id)
+                }
+                throw error
+            }
+        }
+    }
+
+    /// Creates the snapshot of a job, and names it after the time.
+    private func create(_ prefix: String, of name: BucketName, isProtected: Bool)
+        async throws(ClusterError) -> Snapshot
+    {
+        let number = String(self.metadata.environment.random.next() % 9_000 + 1_000)
+        let label = SnapshotName(
+            prefix,
+            at: self.metadata.ballots.now().seconds,
+            suffix: "-" + number
+        )
+        return try await self.create(
+            SnapshotRequest(of: name, name: label, isProtected: isProtected)
+        ).snapshot
+    }
+
+    private func start(
+        _ definition: JobDefinition,
+        for sender: JobSender,
+        buckets: (source: BucketID, target: BucketID)
+    ) async throws(ClusterError) -> JobRecord {
+        switch try await self.jobs.create(definition, for: sender, buckets: buckets) {
+        case .success(let job): return job
+        case .failure(.conflict):
+            throw ClusterError(.snapshotConflict, "another job rolls the bucket back")
+        case .failure: throw ClusterError(.snapshotUnavailable, "too many jobs are active")
+        }
+    }
+
+    /// Throws unless the present size of the source fits into the quotas of a fork (rule J5).
+    private func checkQuotas(ofFork name: BucketName, _ source: BucketRecord)
+        async throws(ClusterError)
+    {
+        let owner = source.settings.access.owner
+        for quota in try await self.metadata.quotas()
+        where [.bucket(name), .user(owner)].contains(quota.subject) && quota.limitsSizes {
+            let owned =
+                quota.subject == .user(owner)
+                ? try await self.metadata.listing().buckets().map(\.1).filter {
+                    $0.settings.access.owner == owner
+                } : []
+            let sizes = try await self.metadata.usage(of: [source.id] + owned.map(\.id)).buckets
+            let used = sizes.dropFirst().reduce(Usage.zero, +)
+            guard
+                UInt64(clamping: sizes[0].bytes &+ used.bytes &+ used.oldBytes &+ used.uploadBytes)
+                    <= quota.bytes ?? .max,
+                UInt64(clamping: sizes[0].objects &+ used.objects &+ used.oldVersions) <= quota
+                    .objects ?? .max
+            else {
+                throw ClusterError(
+                    .quotaExceeded,
+                    "the source of the fork does not fit into a quota"
+                )
+            }
+        }
+    }
+}
+
+extension BucketRecord {
+    /// - Throws: `snapshotNotFound`.
+    fileprivate func sealedSnapshot(_ label: String) throws(ClusterError) -> Snapshot {
+        guard let snapshot = self.snapshot(labelled: label) else {
+            throw ClusterError(.snapshotNotFound)
+        }
+        return snapshot
+    }
+}

@@ -1,0 +1,146 @@
+import Content
+import Logging
+import Maintenance
+import MetadataClient
+import Metrics
+import ObjectStore
+import PeerProtocol
+package import Runtime
+import StoreModel
+
+/// Follows the snapshot schedules of buckets, and cleans up after coordinators that have crashed.
+///
+/// It reads the node's own rows, and sends messages only for a bucket that needs something. Every
+/// step may run on several nodes at once. Source: docs/protocol/snapshots.md, "Schedules".
+struct SnapshotScheduler: Worker {
+    /// Age at which a snapshot that is not sealed is deleted, in seconds.
+    private static let unsealedSeconds: UInt64 = 60
+    /// Delay of each further replica of a bucket's record, in seconds: the first one acts at once.
+    private static let turnSeconds: UInt64 = 10
+    /// How far the clock of a node that follows a schedule may be from a majority's, in seconds.
+    private static let skewSecondsMax: UInt64 = 60
+
+    let name = "schedule-snapshots"
+    let registry: SnapshotRegistry
+    let local: any LocalStorage
+    let interval: Duration
+    private let overdue = Gauge(label: "snapshot_overdue_seconds")
+
+    init(registry: SnapshotRegistry, local: any LocalStorage, interval: Duration) {
+        (self.registry, self.local, self.interval) = (registry, local, interval)
+    }
+
+    var firstPause: Duration { self.interval }
+    var retryPauseMax: Duration { self.interval }
+    private var metadata: MetadataClient { self.registry.metadata }
+
+    /// - Throws: the last error, after all other buckets have had their turn.
+    func step() async throws -> NextStep {
+        var (after, overdue): ([UInt8]?, UInt64) = (nil, 0)
+        var failure: (any Error)?
+        repeat {
+            let page = try await self.local.scan(
+                ScanRequest(.buckets, after: after, limit: Limit.scanRows)
+            )
+            for row in page.rows {
+                guard case .bucket(let name) = row.key, case .live(let body) = row.content,
+                    let own = try? BucketRecord(decoding: body), self.hasWork(own, name)
+                else { continue }
+                do throws(ClusterError) { try await self.maintain(name) } catch {
+                    overdue = max(overdue, self.overdueSeconds(of: own))
+                    if error.code != .bucketNotFound { failure = error }
+                }
+            }
+            after = page.next
+        } while after != nil
+        self.overdue.record(overdue)
+        if let failure { throw failure }
+        return .after(self.interval)
+    }
+
+    private func hasWork(_ bucket: BucketRecord, _ name: BucketName) -> Bool {
+        if bucket.state == .paused || bucket.state == .filling
+            || !self.abandoned(in: bucket).isEmpty
+        {
+            return true
+        }
+        guard let schedule = bucket.settings.snapshotSchedule else { return false }
+        let turn = UInt64(self.metadata.turn(of: .bucket(name)))
+        let isDue =
+            schedule.dueTime(among: bucket.snapshots, at: self.metadata.ballots.now()) != nil
+        return isDue && self.overdueSeconds(of: bucket) >= turn * Self.turnSeconds
+            || turn == 0 && !schedule.expired(among: bucket.snapshots).isEmpty
+    }
+
+    /// For how long a scheduled snapshot has been due; 0 if none is.
+    private func overdueSeconds(of bucket: BucketRecord) -> UInt64 {
+        let now = self.metadata.ballots.now()
+        guard let schedule = bucket.settings.snapshotSchedule,
+            let due = schedule.dueTime(among: bucket.snapshots, at: now)
+        else { return 0 }
+        let seconds = UInt64(schedule.seconds)
+        let missed = SnapshotSchedule.own(bucket.snapshots).last.map {
+            ($0.created.seconds / seconds + 1) * seconds
+        }
+        return now.seconds - min(due, missed ?? due)
+    }
+
+    private func abandoned(in bucket: BucketRecord) -> [Snapshot] {
+        let now = self.metadata.ballots.now().seconds
+        return bucket.snapshots.filter {
+            !$0.isSealed
+                && max(now, $0.created.seconds) - min(now, $0.created.seconds)
+                    > Self.unsealedSeconds
+        }
+    }
+
+    private func maintain(_ name: BucketName) async throws(ClusterError) {
+        let stored = try await self.metadata.storedBucket(name)
+        if stored.state == .filling {
+            if try await self.registry.jobs.jobs().restoring(stored.id) == nil {
+                try await self.registry.buckets.advance(name, id: stored.id, from: .filling)
+            }
+            return
+        }
+        let bucket = try await self.metadata.writableBucket(name)
+        for snapshot in self.abandoned(in: bucket) {
+            try await self.registry.buckets.change(.delete(snapshot), of: name, id: bucket.id)
+        }
+        guard let schedule = bucket.settings.snapshotSchedule else { return }
+        var snapshots = bucket.snapshots
+        if let due = schedule.dueTime(among: snapshots, at: self.metadata.ballots.now()) {
+            // A snapshot from the future would push all later ones into its own hour.
+            guard
+                try await self.metadata.confirmedTime().begunSecond + Self.skewSecondsMax
+                    >= self.metadata.ballots.now().seconds
+            else { throw ClusterError(.timeUnconfirmed) }
+            let request = SnapshotRequest(
+                of: name,
+                name: SnapshotSchedule.name(dueAt: due),
+                isProtected: true
+            )
+            snapshots.append(try await self.registry.create(request).snapshot)
+        }
+        for snapshot in schedule.expired(among: snapshots) {
+            do throws(ClusterError) {
+                try await self.registry.delete(snapshot.version, of: name, asAdministrator: true)
+            } catch {
+                // A job reads it, or another node has deleted it.
+                guard error.code == .snapshotConflict || error.code == .snapshotNotFound else {
+                    throw error
+                }
+            }
+        }
+    }
+}
+
+extension Coordinator {
+    /// The background job that follows the snapshot schedules of buckets.
+    package var snapshotScheduler: any Worker {
+        SnapshotScheduler(
+            registry: self.snapshots,
+            local: self.metadata.local,
+            interval: self.settings.maintenance.collectionInterval
+        )
+    }
+}

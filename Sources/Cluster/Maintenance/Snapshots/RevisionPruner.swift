@@ -1,0 +1,113 @@
+import Content
+import MetadataClient
+import Metrics
+import ObjectStore
+import PeerProtocol
+import Runtime
+import StoreModel
+
+/// Prunes the revisions that no snapshot shows any more; garbage collection then frees the content.
+///
+/// It passes over the node's rows with revisions in each bucket that has lost a snapshot, until a
+/// pass finds nothing, and daily. Source: docs/protocol/snapshots.md, rule S4.
+struct RevisionPruner: MaintenancePart, Worker {
+    /// A slow write may add a revision long after its snapshot was deleted.
+    private static let repeatInterval = Duration.seconds(86_400)
+
+    /// The passes over one bucket since it has last lost a snapshot.
+    private struct Passes {
+        /// ``BucketRecord/deletedSnapshots``; nil for a bucket that is gone.
+        let deletions: UInt64?
+        /// When a pass after the first one has found nothing to prune.
+        var cleanSince: MonotonicInstant?
+    }
+
+    let name = "prune-revisions"
+    let context: MaintenanceContext
+    private let pruned = Counter(label: "snapshot_revisions_pruned_total")
+    /// One entry for each bucket of which the node has rows with revisions.
+    private var passes: [BucketID: Passes] = [:]
+
+    init(_ context: MaintenanceContext) { self.context = context }
+
+    var firstPause: Duration { self.settings.collectionInterval * 4 }
+
+    /// - Throws: the last error, after all other buckets have had their turn.
+    mutating func step() async throws -> NextStep {
+        var (after, seen): ([UInt8]?, Set<BucketID>) = (nil, [])
+        var failure: (any Error)?
+        while let id = try await self.local.scan(ScanRequest(.revised(nil), after: after, limit: 1))
+            .rows.first?.key.bucket, seen.insert(id).inserted
+        {
+            do { try await self.visit(id) } catch { failure = error }
+            // No key has this byte, so the next row is one of another bucket.
+            after = [0x10] + id.encoded + [0xFF]
+        }
+        self.passes = self.passes.filter { seen.contains($0.key) }
+        if let failure { throw failure }
+        return .after(self.firstPause)
+    }
+
+    private mutating func visit(_ id: BucketID) async throws {
+        let (bucket, now) = (try await self.metadata.bucket(withID: id), self.environment.time.now)
+        let isFirst =
+            self.passes[id] == nil || self.passes[id]?.deletions != bucket?.deletedSnapshots
+        let clean =
+            isFirst || bucket?.snapshots.isEmpty != false ? nil : self.passes[id]?.cleanSince
+        if let clean, now.elapsed(since: clean) < Self.repeatInterval { return }
+        self.passes[id] = Passes(deletions: bucket?.deletedSnapshots)
+        // At first each row is left to its first replica; later passes find what that has missed.
+        let found = try await self.prune(id, by: bucket, ownOnly: isFirst)
+        if !isFirst, found == 0 { self.passes[id]?.cleanSince = now }
+    }
+
+    /// - Returns: the number of rows that had something to prune.
+    private func prune(_ id: BucketID, by bucket: BucketRecord?, ownOnly: Bool) async throws -> Int
+    {
+        let change = self.change(by: bucket)
+        var (after, found): ([UInt8]?, Int) = (nil, 0)
+        repeat {
+            try Task.checkCancellation()
+            let page = try await self.local.scan(
+                ScanRequest(.revised(id), after: after, limit: self.settings.lifecycleRows)
+            )
+            let due = page.rows.filter { row in
+                guard case .live(let bytes) = row.content,
+                    !ownOnly || self.metadata.turn(of: row.key) == 0
+                else { return false }
+                return (try? [Revision](decoding: bytes))?.contains(where: change.removes) == true
+            }
+            found += due.count
+            let outcomes = await self.metadata.inBatches(due.map(\.key)) { key in
+                await self.logger.attempt("prune \(key)") {
+                    try await self.prune(key, change, generation: bucket?.generation ?? 0)
+                }
+            }
+            self.pruned.increment(by: outcomes.reduce(0) { $0 + ($1.outcome ?? 0) })
+            after = page.next
+            if after != nil { await self.environment.time.sleep(for: self.settings.lifecyclePause) }
+        } while after != nil
+        return found
+    }
+
+    private func prune(_ key: RegisterKey, _ change: PruneChange, generation: UInt64)
+        async throws(ClusterError) -> Int
+    {
+        await self.environment.failpoint(.prune)
+        return try await self.metadata.changeDespiteFence(
+            key,
+            change: change,
+            generation: generation
+        )
+    }
+
+    private func change(by bucket: BucketRecord?) -> PruneChange {
+        #if INJECTED_BUGS
+        if self.metadata.settings.injects(.pruneIgnoresNewerSnapshots), var bucket {
+            bucket.generation = .max
+            return PruneChange(by: bucket)
+        }
+        #endif
+        return PruneChange(by: bucket)
+    }
+}

@@ -1,0 +1,63 @@
+package import StoreModel
+
+/// Snapshots and forks of buckets. Errors are those of ``ObjectStore``, which reads snapshots.
+///
+/// Source: docs/protocol/snapshots.md.
+package protocol SnapshotStore: Sendable {
+    /// Creates a snapshot that has all writes which were acknowledged before the call.
+    ///
+    /// - Throws: `snapshotUnavailable`, `snapshotConflict`, `olderRelease`.
+    func create(_ request: SnapshotRequest) async throws(ClusterError) -> CreatedSnapshot
+
+    /// The snapshot that a name of the form `BUCKET--LABEL` stands for.
+    ///
+    /// - Returns: nil if there is none, or if a bucket has that name.
+    func snapshot(behind name: BucketName) async throws(ClusterError) -> (
+        bucket: BucketName, snapshot: Snapshot
+    )?
+
+    /// Deletes a snapshot by its name or version; a protected one only `asAdministrator`.
+    ///
+    /// - Throws: `snapshotNotFound`, `snapshotProtected`; `snapshotConflict` while a job reads it.
+    func delete(_ label: String, of bucket: BucketName, asAdministrator: Bool)
+        async throws(ClusterError)
+
+    /// Creates a bucket, and starts the job that fills it from a snapshot: a new one if `label` is nil.
+    ///
+    /// - Returns: the job; that of an earlier request if it fills this bucket, or just has.
+    /// - Throws: `bucketAlreadyOwned`, `quotaExceeded`, `tooManyBuckets`, and as ``create(_:)``.
+    func fork(_ source: BucketName, at label: String?, as target: BucketName, for sender: JobSender)
+        async throws(ClusterError) -> JobRecord
+}
+
+package struct SnapshotRequest: Sendable {
+    package let bucket: BucketName
+    package let name: SnapshotName?
+    /// Whether no access key may delete the snapshot.
+    package let isProtected: Bool
+    package var token: ClientToken?
+
+    package init(of bucket: BucketName, name: SnapshotName? = nil, isProtected: Bool = false) {
+        (self.bucket, self.name, self.isProtected) = (bucket, name, isProtected)
+    }
+}
+
+package struct CreatedSnapshot: Sendable {
+    package let snapshot: Snapshot
+    /// How long the writes of the bucket had to wait, at most; zero for a repeated request.
+    package let pause: Duration
+
+    package init(_ snapshot: Snapshot, pause: Duration) {
+        (self.snapshot, self.pause) = (snapshot, pause)
+    }
+}
+
+extension JobSender {
+    /// The admin API, whose jobs no access key can cancel.
+    package static let administrator: JobSender = {
+        guard let sender = JobSender(accessKey: "", user: "") else {
+            preconditionFailure("Empty texts are short.")
+        }
+        return sender
+    }()
+}

@@ -1,0 +1,67 @@
+import Register
+import StoreModel
+
+/// What a change of an object knows of snapshots, by the bucket record that its accept carries.
+///
+/// Source: docs/protocol/snapshots.md, rule S1.
+package struct SnapshotBoundary: Hashable, Sendable {
+    /// The generation of the change.
+    package var generation: UInt64
+    /// The generation that the newest snapshot closes; 0 if there is none.
+    package var closed: UInt64
+
+    package init(generation: UInt64 = 0, closed: UInt64 = 0) {
+        (self.generation, self.closed) = (generation, closed)
+    }
+
+    /// The decision of a change, with the old current version as a revision if a snapshot shows it.
+    ///
+    /// - Returns: nil if the record has no room for that revision.
+    func revise<Outcome>(
+        _ decision: ChangeDecision<Outcome>,
+        after value: RegisterValue?,
+        at ballot: Ballot
+    ) throws(RecordError) -> ChangeDecision<Outcome>? {
+        guard case .write(let body, _, let nextAbove, let requests, let outcome) = decision else {
+            return decision
+        }
+        let old = try ObjectRecord(value)
+        var record = try ObjectRecord(body: body)
+        // The offer of a rename stands for its arrival, which knows no bucket (rule S5).
+        guard record.incoming != nil || !Self.isSame(old.current, record.current) else {
+            return decision
+        }
+        guard self.closed < self.generation else { throw .invalid("generation of a change") }
+        record.modified = max(record.modified, old.modified)
+        if let version = old.current, self.closed > 0, old.since <= self.closed {
+            let isDropped = !record.versions.contains { $0.id == version.id }
+            if isDropped {
+                record.garbage.removeAll { $0.entry == .version(version.id) && $0.fence == ballot }
+            }
+            record.revisions.append(
+                Revision(version, in: old.since..<self.generation, isOwner: isDropped)
+            )
+        }
+        let isNeeded = self.closed > 0 || !record.revisions.isEmpty
+        record.since = isNeeded ? max(old.since, self.generation) : 0
+
+        guard record.revisions.count <= Limit.revisions,
+            case .write(let revised, let hasGarbage, _, _, _) = record.decision(())
+        else { return nil }
+        // A deletion may use the reserve of the record.
+        let bytesMax = record.current == nil ? Limit.registerValueBytes : Limit.objectRecordBytes
+        guard revised?.count ?? 0 <= bytesMax else { return nil }
+        return ChangeDecision.write(
+            body: revised,
+            hasGarbage: hasGarbage,
+            nextAbove: nextAbove,
+            requests: requests,
+            outcome
+        ).checked(after: value, at: ballot)
+    }
+
+    /// Whether clients see the same version; a compaction and a rotation of keys change none.
+    private static func isSame(_ old: Version?, _ new: Version?) -> Bool {
+        old?.id == new?.id && old?.comparable == new?.comparable
+    }
+}

@@ -1,0 +1,74 @@
+package import Register
+package import StoreModel
+
+/// The steps of snapshots, rollbacks and forks in the register of a bucket.
+///
+///     active(g) ─pause─► paused(g+1) ─resume─► active(g+2), snapshot listed ─seal─► visible
+///
+/// Source: docs/protocol/snapshots.md.
+package struct SnapshotChange: RegisterChange {
+    package enum Step: Hashable, Sendable {
+        /// Pauses the bucket if it is active in that generation.
+        case pause(generation: UInt64)
+        /// Ends the pause of that generation, and lists the snapshot if there is one.
+        case resume(generation: UInt64, Snapshot?)
+        /// Makes the snapshot that closes a generation visible.
+        case seal(UInt64)
+        /// Records that a job begins to read the snapshot that closes a generation.
+        case startJob(UInt64)
+        /// Deletes a snapshot if it is unchanged.
+        case delete(Snapshot)
+        /// Starts the next generation if the bucket is in that state, and makes it active.
+        case advance(from: BucketRecord.State)
+    }
+
+    private let bucket: BucketID
+    private let step: Step
+
+    package init(_ step: Step, of bucket: BucketID) { (self.step, self.bucket) = (step, bucket) }
+
+    /// - Returns: the record after the step; nil if the bucket is not in the state for it.
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError)
+        -> ChangeDecision<BucketRecord?>
+    {
+        guard let body = value?.body else { return .keep(nil) }
+        var record = try BucketRecord(decoding: body)
+        guard record.generation < .max - 1 else { throw .invalid("generation") }
+        guard record.id == self.bucket, self.apply(to: &record) else { return .keep(nil) }
+        return .write(body: record.encoded, hasGarbage: false, record)
+    }
+
+    private func apply(to record: inout BucketRecord) -> Bool {
+        switch self.step {
+        case .pause(let generation):
+            guard record.state == .active, record.generation == generation else { return false }
+            (record.state, record.generation) = (.paused, generation + 1)
+        case .resume(let generation, let snapshot):
+            guard record.state == .paused, record.generation == generation else { return false }
+            (record.state, record.generation) = (.active, generation + 1)
+            guard let snapshot else { break }
+            assert(
+                snapshot.generation + 1 == generation,
+                "A snapshot closes the paused generation."
+            )
+            assert(record.snapshots.count < 2 * Limit.snapshots, "Only a pause adds a snapshot.")
+            record.snapshots.append(snapshot)
+        case .seal(let generation), .startJob(let generation):
+            guard let index = record.snapshots.firstIndex(where: { $0.generation == generation })
+            else { return false }
+            if self.step == .seal(generation) {
+                record.snapshots[index].isSealed = true
+            } else {
+                record.snapshots[index].jobStarts &+= 1
+            }
+        case .delete(let snapshot):
+            guard let index = record.snapshots.firstIndex(of: snapshot) else { return false }
+            record.snapshots.remove(at: index)
+            record.deletedSnapshots &+= 1
+        case .advance(let state):
+            guard record.state == state else { return false }
+            (record.state, record.generation) = (.active, record.generation + 1)
+        }
+        return true
+    }
+}

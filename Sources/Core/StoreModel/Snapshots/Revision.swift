@@ -1,0 +1,92 @@
+/// A former current version of a key that a snapshot may show (multi-version concurrency control).
+///
+///     first generation u64 | end u64 | is owner flag | version
+///
+/// Source: docs/protocol/snapshots.md, "Revisions".
+package struct Revision: Hashable, Sendable, BinaryRecord {
+    /// The generations at whose end the version was current; never empty.
+    package let generations: Range<UInt64>
+    /// Whether the key has dropped the version, so that its revisions keep its content.
+    package var isOwner: Bool
+    /// Never a delete marker; its sequence number is 0.
+    package var version: Version
+
+    package init(_ version: Version, in generations: Range<UInt64>, isOwner: Bool) {
+        assert(!generations.isEmpty && !version.isMarker, "A revision was a current version.")
+        self.generations = generations
+        self.isOwner = isOwner
+        self.version = version
+        self.version.sequence = 0
+    }
+
+    package init(from reader: inout ByteReader) throws(RecordError) {
+        self.generations = try reader.readGenerations()
+        self.isOwner = try reader.readBool()
+        self.version = try Version(from: &reader)
+        guard !self.version.isMarker else { throw .invalid("revision of a delete marker") }
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(generations: self.generations)
+        writer.write(self.isOwner)
+        self.version.encode(into: &writer)
+    }
+}
+
+extension [Revision] {
+    /// Decodes a list of revisions, which takes all of the bytes.
+    package init(decoding bytes: [UInt8]) throws(RecordError) {
+        var reader = ByteReader(bytes)
+        self = try reader.readList(limit: Limit.revisions, Revision.init(from:))
+        try reader.finish()
+    }
+
+    package var encoded: [UInt8] {
+        var writer = ByteWriter()
+        writer.writeList(self) { $1.encode(into: &$0) }
+        return writer.bytes
+    }
+
+    /// The versions that only these revisions have, each once.
+    package var ownedVersions: [Version] {
+        var seen: Set<VersionID> = []
+        return self.filter { $0.isOwner && seen.insert($0.version.id).inserted }.map(\.version)
+    }
+}
+
+extension ObjectRecord {
+    /// The version that the snapshot which closes a generation shows; nil if it has none.
+    ///
+    /// - Precondition: the caller has resolved a pending rename to this key.
+    package func version(at generation: UInt64) -> Version? {
+        guard self.since > generation else { return self.current }
+        return self.revisions.first { $0.generations.contains(generation) }?.version
+    }
+
+    /// What a rollback to a snapshot has to know of this key; nil if it has nothing to restore.
+    ///
+    /// The bytes are the size of the snapshot's version, or none if the snapshot lacks the key.
+    package func difference(from generation: UInt64) -> [UInt8]? {
+        guard self.since > generation else { return nil }
+        guard let old = self.version(at: generation) else { return self.current == nil ? nil : [] }
+        var writer = ByteWriter()
+        writer.write(old.size)
+        return writer.bytes
+    }
+}
+
+extension ByteReader {
+    /// Reads a range of generations that is not empty: its first one and its end, `u64` each.
+    package mutating func readGenerations() throws(RecordError) -> Range<UInt64> {
+        let (first, end): (UInt64, UInt64) = (try self.read(), try self.read())
+        guard first < end else { throw .invalid("range of generations") }
+        return first..<end
+    }
+}
+
+extension ByteWriter {
+    package mutating func write(generations: Range<UInt64>) {
+        self.write(generations.lowerBound)
+        self.write(generations.upperBound)
+    }
+}

@@ -1,0 +1,162 @@
+/// The name of a snapshot: 1 to 40 lower-case letters and digits, with single hyphens between them.
+///
+/// `BUCKET--NAME` is then a bucket name that splits in one way only.
+package struct SnapshotName: Hashable, Sendable, BinaryRecord, CustomStringConvertible {
+    package static let bytesMax = 40
+    /// The rule, for error messages.
+    package static let rule =
+        "1 to \(Self.bytesMax) of a-z, 0-9 and single hyphens, not only digits"
+
+    /// The SDKs of AWS take buckets with these endings for other services.
+    private static let endingsOfAWS = ["x-s3", "ol-s3", "table-s3"]
+
+    package let text: String
+
+    /// Nil for an invalid name; digits alone are the version of a snapshot.
+    package init?(_ text: String) {
+        let words = text.utf8.split(separator: 0x2D, omittingEmptySubsequences: false)
+        guard text.utf8.count <= Self.bytesMax, !Self.endingsOfAWS.contains(text),
+            words.allSatisfy({ word in
+                !word.isEmpty && word.allSatisfy { (0x61...0x7A).contains($0) || Self.isDigit($0) }
+            }),
+            !text.utf8.allSatisfy(Self.isDigit)
+        else { return nil }
+        self.text = text
+    }
+
+    package init(from reader: inout ByteReader) throws(RecordError) {
+        guard let name = Self(try reader.readString(limit: Self.bytesMax)) else {
+            throw .invalid("name of a snapshot")
+        }
+        self = name
+    }
+
+    package func encode(into writer: inout ByteWriter) { writer.writeString(self.text) }
+
+    /// Whether only the cluster gives such names: to the snapshots of schedules and of jobs.
+    package var isReserved: Bool {
+        ["auto-", "undo-", "fork-"].contains(where: self.text.hasPrefix)
+    }
+
+    package var description: String { self.text }
+
+    private static func isDigit(_ byte: UInt8) -> Bool { (0x30...0x39).contains(byte) }
+}
+
+/// A read-only view of the current versions of all keys of a bucket, at the end of a generation.
+///
+///     generation u64 | created u64 | flags u8 (bit 0 sealed, bit 1 protected) | job starts u32
+///     | name text? | idempotency key?
+///
+/// Source: docs/protocol/snapshots.md.
+package struct Snapshot: Hashable, Sendable, BinaryRecord {
+    /// The generation of its bucket that the snapshot closes; at least 1.
+    package let generation: UInt64
+    /// Later than that of all older snapshots of the bucket.
+    package var created: HybridTime
+    package let name: SnapshotName?
+    /// Whether all writes of its generation are decided; clients see only sealed snapshots.
+    package var isSealed = false
+    /// Whether only the admin API can delete it, and no access key.
+    package let isProtected: Bool
+    /// Grows whenever a job begins to read the snapshot, which fails a deletion in progress.
+    package var jobStarts: UInt32 = 0
+    /// Identifies the request that has created it.
+    package let request: IdempotencyKey?
+
+    package init(
+        closing generation: UInt64,
+        created: HybridTime,
+        name: SnapshotName?,
+        isProtected: Bool,
+        request: IdempotencyKey? = nil
+    ) {
+        self.generation = generation
+        self.created = created
+        self.name = name
+        self.isProtected = isProtected
+        self.request = request
+    }
+
+    package init(from reader: inout ByteReader) throws(RecordError) {
+        self.generation = try reader.read()
+        self.created = try HybridTime(from: &reader)
+        let flags: UInt8 = try reader.read()
+        guard flags < 4 else { throw .unknownTag(flags) }
+        (self.isSealed, self.isProtected) = (flags & 1 != 0, flags & 2 != 0)
+        self.jobStarts = try reader.read()
+        self.name = try reader.readOptional(SnapshotName.init(from:))
+        self.request = try reader.readOptional(IdempotencyKey.init(from:))
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.generation)
+        self.created.encode(into: &writer)
+        writer.write(UInt8(self.isSealed ? 1 : 0) | UInt8(self.isProtected ? 2 : 0))
+        writer.write(self.jobStarts)
+        writer.writeOptional(self.name) { $1.encode(into: &$0) }
+        writer.writeOptional(self.request) { $1.encode(into: &$0) }
+    }
+
+    /// What identifies it for clients: its time in nanoseconds since 1970, as at Tigris.
+    package var version: String { self.created.snapshotVersion }
+
+    /// Its name, or its version if it has none.
+    package var label: String { self.name?.text ?? self.version }
+}
+
+extension HybridTime {
+    /// The ``Snapshot/version`` of a snapshot with this time.
+    package var snapshotVersion: String { "\(self.microseconds)000" }
+}
+
+/// The snapshot that a fork has started with.
+///
+///     bucket name text | time of the snapshot u64
+package struct ForkOrigin: Hashable, Sendable, BinaryRecord {
+    package let bucket: BucketName
+    package let created: HybridTime
+
+    package init(bucket: BucketName, created: HybridTime) {
+        (self.bucket, self.created) = (bucket, created)
+    }
+
+    package init(from reader: inout ByteReader) throws(RecordError) {
+        self.bucket = try BucketName(from: &reader)
+        self.created = try HybridTime(from: &reader)
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        self.bucket.encode(into: &writer)
+        self.created.encode(into: &writer)
+    }
+}
+
+extension BucketRecord {
+    /// The generation that the newest snapshot closes, sealed or not; 0 without snapshots.
+    package var closedGeneration: UInt64 { self.snapshots.last?.generation ?? 0 }
+
+    /// The sealed snapshot with this name or version.
+    package func snapshot(labelled label: String) -> Snapshot? {
+        self.snapshots.first { $0.isSealed && ($0.name?.text == label || $0.version == label) }
+    }
+
+    /// The snapshot that closes a generation, sealed or not.
+    package func snapshot(closing generation: UInt64) -> Snapshot? {
+        self.snapshots.first { $0.generation == generation }
+    }
+}
+
+extension BucketName {
+    /// The parts of `BUCKET--LABEL`, the name under which clients read a snapshot as a bucket.
+    package var asSnapshot: (bucket: BucketName, label: String)? {
+        let bytes = self.text.utf8
+        var (previous, cut): (UInt8, Int?) = (0, nil)
+        for (index, byte) in bytes.enumerated() {
+            if byte == 0x2D, previous == 0x2D { cut = index - 1 }
+            previous = byte
+        }
+        guard let cut, let bucket = BucketName(String(self.text.prefix(cut))) else { return nil }
+        return (bucket, String(self.text.dropFirst(cut + 2)))
+    }
+}

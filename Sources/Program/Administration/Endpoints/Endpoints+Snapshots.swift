@@ -1,0 +1,65 @@
+import AdminAPI
+import NIOHTTP1
+
+// swift-format-ignore
+/// Snapshots, rollbacks and forks. A snapshot is named by its name or its version.
+extension Endpoints {
+    static let ofSnapshots: [any AnyEndpoint] = [
+        Self.snapshots, Self.createSnapshot, Self.deleteSnapshot, Self.setSchedule,
+        Self.deleteSchedule, Self.rollBack, Self.fork, Self.restoreJob, Self.cancelRestore,
+    ]
+
+    package static let snapshots = Endpoint<EmptyBody, SnapshotList>(
+        .GET, "/v1/buckets/{bucket}/snapshots", access: .token,
+        .init("listSnapshots", "List the snapshots of a bucket, and get its schedule.")
+    ) { admin, call in try await admin.access.snapshots(of: call.names[0]) }
+
+    package static let createSnapshot = Endpoint<NewSnapshot, SnapshotReport>(
+        .POST, "/v1/buckets/{bucket}/snapshots", access: .token,
+        .init("createSnapshot", "Create a snapshot that no key can delete.", statuses: [.created])
+    ) { admin, call in try await admin.access.create(call.body, of: call.names[0]) }
+
+    package static let deleteSnapshot = Endpoint<EmptyBody, EmptyBody>(
+        .DELETE, "/v1/buckets/{bucket}/snapshots/{snapshot}", access: .token,
+        .init("deleteSnapshot", "Delete a snapshot.", statuses: [.noContent])
+    ) { admin, call in
+        try await admin.access.deleteSnapshot(call.names[1], of: call.names[0])
+        return EmptyBody()
+    }
+
+    package static let setSchedule = Endpoint<ScheduleReport, EmptyBody>(
+        .PUT, "/v1/buckets/{bucket}/schedule", access: .token,
+        .init("setSchedule", "Create and delete snapshots regularly.", statuses: [.noContent])
+    ) { admin, call in
+        try await admin.access.set(call.body, of: call.names[0])
+        return EmptyBody()
+    }
+
+    package static let deleteSchedule = Endpoint<EmptyBody, EmptyBody>(
+        .DELETE, "/v1/buckets/{bucket}/schedule", access: .token,
+        .init("deleteSchedule", "End a schedule; its snapshots stay.", statuses: [.noContent])
+    ) { admin, call in
+        try await admin.access.set(nil, of: call.names[0])
+        return EmptyBody()
+    }
+
+    package static let rollBack = Endpoint<RollbackRequest, RestoreReport>(
+        .POST, "/v1/buckets/{bucket}/rollback", access: .token,
+        .init("rollBack", "Start a job that restores keys from a snapshot.", statuses: [.accepted])
+    ) { admin, call in try await admin.access.rollBack(call.names[0], by: call.body) }
+
+    package static let fork = Endpoint<ForkRequest, RestoreReport>(
+        .POST, "/v1/buckets/{bucket}/forks", access: .token,
+        .init("fork", "Start a job that fills a new bucket from this one.", statuses: [.accepted])
+    ) { admin, call in try await admin.access.fork(call.names[0], by: call.body) }
+
+    package static let restoreJob = Endpoint<EmptyBody, RestoreReport>(
+        .GET, "/v1/buckets/{bucket}/job", access: .token,
+        .init("getRestoreJob", "Get the last rollback or fork that has written to a bucket.")
+    ) { admin, call in try await admin.access.restoreJob(of: call.names[0], cancels: false) }
+
+    package static let cancelRestore = Endpoint<EmptyBody, RestoreReport>(
+        .DELETE, "/v1/buckets/{bucket}/job", access: .token,
+        .init("cancelRestoreJob", "Ask that job to stop; what it has done stays.")
+    ) { admin, call in try await admin.access.restoreJob(of: call.names[0], cancels: true) }
+}

@@ -1,0 +1,118 @@
+import AdminAPI
+import Coordinator
+import ObjectStore
+import StoreModel
+
+/// Snapshots, rollbacks and forks, for the admin port.
+extension NodeAccess {
+    func snapshots(of bucket: String) async throws -> SnapshotList {
+        let bucket = try await self.store.bucket(try Self.bucketName(bucket, kind: .unknown))
+        return SnapshotList(
+            snapshots: bucket.snapshots.map(SnapshotReport.init),
+            schedule: bucket.settings.snapshotSchedule.map(ScheduleReport.init)
+        )
+    }
+
+    func create(_ request: NewSnapshot, of bucket: String) async throws -> SnapshotReport {
+        let name = request.name.flatMap(SnapshotName.init)
+        guard request.name == nil || name?.isReserved == false else {
+            throw AdminError(
+                .invalid,
+                "invalid name of a snapshot (valid: \(SnapshotName.rule); auto-, undo- and fork-"
+                    + " begin the names that the cluster gives)"
+            )
+        }
+        let created = try await self.store.snapshots.create(
+            SnapshotRequest(
+                of: try Self.bucketName(bucket, kind: .unknown),
+                name: name,
+                isProtected: true
+            )
+        )
+        var report = SnapshotReport(created.snapshot)
+        report.pauseSeconds = created.pause / .seconds(1)
+        return report
+    }
+
+    func deleteSnapshot(_ label: String, of bucket: String) async throws {
+        try await self.store.snapshots.delete(
+            label,
+            of: try Self.bucketName(bucket, kind: .unknown),
+            asAdministrator: true
+        )
+    }
+
+    /// Sets the schedule of a bucket; nil removes it.
+    func set(_ request: ScheduleReport?, of bucket: String) async throws {
+        let schedule = request.flatMap {
+            SnapshotSchedule(
+                seconds: UInt32(clamping: $0.everySeconds),
+                last: $0.keepLast ?? 0,
+                hourly: $0.keepHourly ?? 0,
+                daily: $0.keepDaily ?? 0,
+                weekly: $0.keepWeekly ?? 0
+            )
+        }
+        guard request == nil || schedule != nil else {
+            throw AdminError(
+                .invalid,
+                "invalid schedule (valid: every second or less often, and 1 to"
+                    + " \(SnapshotSchedule.keptMax) snapshots to keep in all)"
+            )
+        }
+        try await self.store.set(
+            .document(.snapshotSchedule, schedule?.encoded),
+            of: try Self.bucketName(bucket, kind: .unknown)
+        )
+    }
+
+    func rollBack(_ bucket: String, by request: RollbackRequest) async throws -> RestoreReport {
+        let name = try Self.bucketName(bucket, kind: .unknown)
+        guard request.key == nil || request.prefix == nil, request.key != "",
+            let keys = KeyPrefix(request.key ?? request.prefix ?? "", in: name)
+        else {
+            throw AdminError(
+                .invalid,
+                "expected a key or a prefix of at most 1,024 bytes, not both"
+            )
+        }
+        let (job, undo) = try await self.store.snapshots.rollBack(
+            keys,
+            isSingleKey: request.key != nil,
+            to: request.snapshot,
+            keepsUndo: request.undo ?? true
+        )
+        var report = RestoreReport(job)
+        report.undo = undo?.label
+        return report
+    }
+
+    func fork(_ bucket: String, by request: ForkRequest) async throws -> RestoreReport {
+        RestoreReport(
+            try await self.store.snapshots.fork(
+                try Self.bucketName(bucket, kind: .unknown),
+                at: request.snapshot,
+                as: try Self.bucketName(request.name, kind: .invalid),
+                for: .administrator
+            )
+        )
+    }
+
+    /// The last rollback or fork of a bucket; a fork counts as running until its bucket is open.
+    func restoreJob(of bucket: String, cancels: Bool) async throws -> RestoreReport {
+        let name = try Self.bucketName(bucket, kind: .unknown)
+        guard
+            let job = try await self.store.jobs.jobs().last(where: {
+                $0.definition.snapshot != nil
+                    && ($0.definition.target ?? $0.definition.source).bucket == name
+            })
+        else {
+            throw AdminError(.unknown, "the bucket has had no rollback or fork lately")
+        }
+        var report = RestoreReport(cancels ? try await self.store.jobs.cancel(job.id) ?? job : job)
+        if job.state == .done, (try? await self.store.bucket(name))?.isFilling == true {
+            report.state = "running"
+        }
+        return report
+    }
+}

@@ -1,0 +1,281 @@
+import Administration
+import ArgumentParser
+import Configuration
+import NodeProcess
+
+struct SnapshotCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "snapshot",
+        abstract: "Keep a whole bucket as it is now, and roll it back.",
+        discussion: "Any S3 client reads a snapshot as the bucket BUCKET--NAME.",
+        subcommands: [
+            Create.self, List.self, Delete.self, Schedule.self, Rollback.self, Cancel.self,
+        ]
+    )
+
+    struct Create: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Create a snapshot that no access key can delete; it needs all nodes."
+        )
+
+        @Argument(help: "The bucket.")
+        var bucket: String
+        @Option(help: "Lower-case letters, digits and hyphens. Default: it has only its version.")
+        var name: String?
+        @OptionGroup var port: AdminOption
+
+        func run() async throws {
+            let report = try await self.port.send(
+                NewSnapshot(name: self.name),
+                to: Endpoints.createSnapshot,
+                of: self.bucket
+            ).response
+            let pause = DurationText.text(.seconds(report.pauseSeconds ?? 0))
+            let alias = "\(self.bucket)--\(report.name ?? report.version)"
+            let place =
+                alias.utf8.count > 63
+                ? "\(alias), which is too long for a bucket's name" : "s3://\(alias)"
+            try self.port.print(report, ["created \(place); writes waited for at most \(pause)"])
+        }
+    }
+
+    struct List: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "List the snapshots of a bucket, oldest first, and show its schedule."
+        )
+
+        @Argument(help: "The bucket.")
+        var bucket: String
+        @OptionGroup var port: AdminOption
+
+        func run() async throws {
+            let list = try await self.port.call(Endpoints.snapshots, of: self.bucket)
+            let rows = list.snapshots.map {
+                [
+                    $0.name ?? "-", $0.version, KeyText.time($0.created),
+                    $0.isProtected ? "yes" : "no",
+                ]
+            }
+            try self.port.print(
+                list.snapshots,
+                [["name", "version", "created", "protected"]] + rows,
+                empty: "no snapshots"
+            )
+            if let schedule = list.schedule, !self.port.json { Terminal.print(schedule.text) }
+        }
+    }
+
+    struct Delete: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Delete a snapshot, and the content that only it has."
+        )
+
+        @Argument(help: "The bucket.")
+        var bucket: String
+        @Argument(help: "The name or version of the snapshot.")
+        var snapshot: String
+        @Flag(help: "Confirm the deletion.")
+        var yes = false
+        @OptionGroup var port: AdminOption
+
+        func run() async throws {
+            guard self.yes else {
+                throw Failure(
+                    "this deletes \(self.snapshot) for good (add --yes to confirm)",
+                    .usage
+                )
+            }
+            _ = try await self.port.call(Endpoints.deleteSnapshot, of: self.bucket, self.snapshot)
+            try self.port.print(["deleted": self.snapshot], ["deleted \(self.snapshot)"])
+        }
+    }
+
+    struct Schedule: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Create snapshots regularly, and delete the old ones among them."
+        )
+
+        @Argument(help: "The bucket.")
+        var bucket: String
+        @Option(help: "The interval, for example 15m or 24h.")
+        var every: String?
+        @Option(help: "Keep so many newest snapshots.")
+        var keepLast = 0
+        @Option(help: "Keep the newest one of each of so many hours.")
+        var keepHourly = 0
+        @Option(help: "Keep the newest one of each of so many days (UTC).")
+        var keepDaily = 0
+        @Option(help: "Keep the newest one of each of so many weeks.")
+        var keepWeekly = 0
+        @Flag(help: "End the schedule; its snapshots stay.")
+        var off = false
+        @OptionGroup var port: AdminOption
+
+        func run() async throws {
+            guard self.off == (self.every == nil) else {
+                throw Failure("expected either --every or --off", .usage)
+            }
+            guard let every = self.every else {
+                _ = try await self.port.call(Endpoints.deleteSchedule, of: self.bucket)
+                return try self.port.print(["schedule": "off"], ["no schedule; its snapshots stay"])
+            }
+            guard let interval = DurationText.duration(every) else {
+                throw Failure("invalid --every \"\(every)\" (expected for example 24h)", .usage)
+            }
+            var schedule = ScheduleReport(everySeconds: Int(interval.components.seconds))
+            (schedule.keepLast, schedule.keepHourly) = (self.keepLast, self.keepHourly)
+            (schedule.keepDaily, schedule.keepWeekly) = (self.keepDaily, self.keepWeekly)
+            try await self.port.send(schedule, to: Endpoints.setSchedule, of: self.bucket)
+            try self.port.print(schedule, [schedule.text])
+        }
+    }
+
+    struct Rollback: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Restore keys to what a snapshot has; keys that it lacks are deleted.",
+            discussion: "Writes that follow the start stay. The job goes on if this command ends."
+        )
+
+        @Argument(help: "The bucket.")
+        var bucket: String
+        @Argument(help: "The name or version of the snapshot.")
+        var snapshot: String
+        @Option(help: "Only the keys with this prefix.")
+        var prefix: String?
+        @Option(help: "Only this key.")
+        var key: String?
+        @Flag(help: "Keep no snapshot of the present state; this works while a node is down.")
+        var noUndo = false
+        @Flag(help: "Confirm the rollback.")
+        var yes = false
+        @OptionGroup var port: AdminOption
+
+        func run() async throws {
+            guard self.yes else {
+                throw Failure(
+                    "this replaces and deletes objects of \(self.bucket) (add --yes to confirm)",
+                    .usage
+                )
+            }
+            var request = RollbackRequest(snapshot: self.snapshot)
+            (request.prefix, request.key, request.undo) = (self.prefix, self.key, !self.noUndo)
+            let job = try await self.port.send(request, to: Endpoints.rollBack, of: self.bucket)
+                .response
+            if let undo = job.undo, !self.port.json {
+                Terminal.print("the state before is the snapshot \(undo)")
+            }
+            try await self.port.watch(job, writingTo: self.bucket)
+        }
+    }
+
+    struct Cancel: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Stop the rollback or the fork that writes to a bucket; what is done stays."
+        )
+
+        @Argument(help: "The bucket that is written.")
+        var bucket: String
+        @OptionGroup var port: AdminOption
+
+        func run() async throws {
+            let job = try await self.port.call(Endpoints.cancelRestore, of: self.bucket)
+            try self.port.print(
+                job,
+                ["job \(job.id) \(job.isActive ? "stops" : "has ended already")"]
+            )
+        }
+    }
+}
+
+struct ForkCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "fork",
+        abstract: "Create a writable copy of a bucket that shares its content.",
+        subcommands: [Create.self]
+    )
+
+    struct Create: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Create a bucket with the objects of another; it has the same owner."
+        )
+
+        @Argument(help: "The bucket that is forked.")
+        var source: String
+        @Argument(help: "The new bucket.")
+        var target: String
+        @Option(help: "The name or version of a snapshot. Default: the present state.")
+        var snapshot: String?
+        @OptionGroup var port: AdminOption
+
+        func run() async throws {
+            let request = ForkRequest(name: self.target, snapshot: self.snapshot)
+            let job = try await self.port.send(request, to: Endpoints.fork, of: self.source)
+                .response
+            try await self.port.watch(job, writingTo: self.target)
+        }
+    }
+}
+
+extension ScheduleReport {
+    fileprivate var text: String {
+        let kept = [
+            ("last", self.keepLast), ("hourly", self.keepHourly), ("daily", self.keepDaily),
+            ("weekly", self.keepWeekly),
+        ]
+        .compactMap { kind, count in count ?? 0 > 0 ? "\(count ?? 0) \(kind)" : nil }
+        return "a snapshot every \(DurationText.setting(.seconds(self.everySeconds)));"
+            + " kept: \(kept.joined(separator: ", "))"
+    }
+}
+
+extension AdminOption {
+    /// How long a watched job may be out of reach.
+    private static let outageMax = Duration.seconds(60)
+
+    /// Shows the progress of a job until it ends, and then its result.
+    ///
+    /// - Throws: ``Failure`` unless it has done all its keys.
+    fileprivate func watch(_ started: RestoreReport, writingTo bucket: String) async throws {
+        let line = ProgressLine()
+        defer { line.clear() }
+        var (job, pause, answered) = (started, Duration.milliseconds(10), ContinuousClock.now)
+        while job.isActive {
+            let processed = job.doneKeys + job.skippedKeys + job.failedKeys
+            line.show(
+                ProgressLine.bar(Double(processed) / Double(max(1, job.totalKeys)))
+                    + ", \(processed) of \(job.totalKeys) keys"
+            )
+            try await Task.sleep(for: pause)
+            pause = min(pause * 1.5, .milliseconds(250))
+            do {
+                (job, answered) = (try await self.call(Endpoints.restoreJob, of: bucket), .now)
+            } catch let failure as Failure where failure.kind == .degraded {
+                guard .now - answered < Self.outageMax else {
+                    throw Failure(
+                        "\(failure); the job goes on: triolet job watch \(job.id)",
+                        .degraded
+                    )
+                }
+            }
+            guard job.id == started.id else {
+                throw Failure("the job has ended, and another one has begun: triolet job list")
+            }
+        }
+        line.clear()
+        job.undo = started.undo
+        var result = "\(job.operation == "fork" ? "forked" : "restored") \(job.doneKeys) keys"
+        result += " in \(DurationText.text(.seconds(job.seconds)))"
+        if job.skippedKeys > 0 { result += ", \(job.skippedKeys) skipped" }
+        try self.print(
+            job,
+            job.problems.map { "\(LogRecord.printable($0.key)): \($0.message)" } + [result]
+        )
+        guard job.state == "done", job.failedKeys == 0 else {
+            throw Failure(
+                job.failure
+                    ?? (job.failedKeys > 0
+                        ? "\(job.failedKeys) keys have failed" : "the job was cancelled")
+            )
+        }
+    }
+}
