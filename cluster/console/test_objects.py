@@ -288,3 +288,32 @@ def test_encryption_of_a_bucket_is_turned_on_shown_and_turned_off(tabs, tmp_path
         tab.open("object", bucket="secret", key="Turn on")
         tab.sees("AES256")
         tab.page.close()
+
+
+def test_a_snapshot_is_created_browsed_restored_forked_and_deleted(admin, cluster):
+    s3 = cluster.s3(1)
+    s3.create_bucket(Bucket="album")
+    for key in ("trip/one", "two"):
+        s3.put_object(Bucket="album", Key=key, Body=b"old")
+    admin.open("settings", bucket="album")
+    admin.click("Create snapshot")
+    admin.page.get_by_label("Name", exact=True).fill("monday")
+    admin.click("Create")
+    admin.sees("protected")
+    s3.delete_objects(Bucket="album", Delete={"Objects": [{"Key": "trip/one"}, {"Key": "two"}]})
+    admin.page.get_by_role("link", name="monday").click()
+    admin.click("Restore trip/")
+    admin.click("Restore")
+    admin.sees(r"Restored: 1\sobject")
+    assert [entry["Key"] for entry in s3.list_objects_v2(Bucket="album")["Contents"]] == ["trip/one"]
+    admin.page.keyboard.press("Escape")
+    admin.open("settings", bucket="album")
+    admin.click("Fork monday")
+    admin.page.get_by_label("New bucket").fill("album-test")
+    admin.click("Fork")
+    admin.sees("two")
+    assert s3.get_object(Bucket="album-test", Key="two")["Body"].read() == b"old"
+    admin.open("settings", bucket="album")
+    admin.click("Delete monday")
+    admin.click("Delete")
+    wait_until(lambda: code(s3.head_bucket, Bucket="album--monday") == "404", "the snapshot is deleted")

@@ -10,7 +10,7 @@ extension = pytest.importorskip("duckdb_extension_httpfs")
 
 def test_duckdb(store):
     """`COPY` to Parquet, in parts, partitioned and as CSV; `read_parquet` with wildcards and filters;
-    an aggregate over a join of files in two buckets; `glob`"""
+    an aggregate over a join of files in two buckets; `glob`; a query of a snapshot"""
     store.note("DuckDB with httpfs", duckdb.__version__)
     one, two = store.make_bucket("one"), store.make_bucket("two")
     found = next(Path(extension.__path__[0]).rglob("httpfs.duckdb_extension"))
@@ -42,3 +42,7 @@ def test_duckdb(store):
     assert sorted(entry["Key"] for entry in store.listed(one)) == [
         name.removeprefix(f"s3://{one}/") for (name,) in files
     ]
+    store.cluster.command("snapshot", "create", one, "--name", "nightly")
+    query(f"COPY ({rows} LIMIT 1) TO 's3://{one}/all.parquet' (FORMAT parquet)")
+    assert query(f"SELECT count(*), sum(n) FROM 's3://{one}--nightly/all*.parquet'") == [expected]
+    store.cluster.command("snapshot", "delete", one, "nightly", "--yes")

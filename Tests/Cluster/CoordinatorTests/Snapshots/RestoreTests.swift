@@ -1,0 +1,158 @@
+import Coordinator
+import MetadataClient
+import NIOCore
+import ObjectStore
+import Runtime
+import SimulatedRuntime
+import StoreModel
+import Testing
+
+/// Rollbacks and forks: the rules J1 to J5 of docs/protocol/snapshots.md.
+struct RestoreTests {
+    private static let fork = bucket("fork")
+
+    @Test(
+        "A rollback and its undoing restore all keys, and store no chunk",
+        arguments: [Versioning.never, .enabled, .suspended]
+    )
+    func thereAndBack(versioning: Versioning) throws {
+        try TestCluster.runWithSnapshots { cluster in
+            if versioning != .never {
+                try await cluster[0].set(.versioning(versioning), of: photos)
+            }
+            try await cluster.put(["changed": 30_000, "deleted": 40_000, "same": 10])
+            let snapshot = try await cluster.snapshot()
+            try await cluster.put(["changed": 31_000, "new": 20_000])
+            try await cluster[1].delete(object("deleted"))
+            await cluster.wait()
+            let (before, chunks) = (try await cluster.sizes(), cluster.chunks)
+            let (job, undo) = try await cluster.rollBack(to: snapshot)
+            #expect(try await cluster.end(of: job).progress.done.keys == 3)
+            #expect(try await cluster.sizes() == cluster.sizes(in: snapshot))
+            try await cluster.end(of: cluster.rollBack(to: #require(undo)).job)
+            #expect(try await cluster.sizes() == before)
+            #expect(cluster.chunks == chunks)
+        }
+    }
+
+    @Test("A rollback spares later writes and other prefixes, and keeps its snapshot meanwhile")
+    func laterWrite() throws {
+        try TestCluster.runWithSnapshots { cluster in
+            try await cluster.put(["p/a": 1, "q": 2])
+            let snapshot = try await cluster.snapshot()
+            try await cluster.put(["p/a": 3, "q": 4])
+            let failpoints = DelayedFailpoints(of: 0, in: cluster)
+            failpoints.arm(.job)
+            let job = try await cluster.rollBack("p/", to: snapshot, keepsUndo: false).job
+            await failpoints.reached(.job)
+            try await cluster[1].put(object("p/a"), content(5))
+            #expect(await code { try await cluster.delete(snapshot) } == .snapshotConflict)
+            #expect(await code { _ = try await cluster.rollBack(to: snapshot) } == .snapshotConflict)
+            failpoints.open(.job)
+            #expect(try await cluster.end(of: job).progress.skipped.keys == 1)
+            #expect(try await cluster.sizes() == ["p/a": 5, "q": 4])
+        }
+    }
+
+    @Test("A full quota stops no rollback, but a fork that does not fit (J5)")
+    func quota() throws {
+        try TestCluster.runWithSnapshots { cluster in
+            try await cluster.put(["a": 30_000])
+            let snapshot = try await cluster.snapshot()
+            try await cluster.put(["a": 100])
+            for name in [photos, Self.fork] {
+                #expect(try await cluster[0].metadata.set(Quota(of: .bucket(name), bytes: 1_000)))
+            }
+            await cluster.wait()
+            for node in cluster.nodes { try await node.coordinator.metadata.measureQuotas() }
+            #expect(await code { try await cluster.put(["b": 100]) } == .quotaExceeded)
+            try await cluster.end(of: cluster.rollBack(to: snapshot).job)
+            #expect(try await cluster.sizes() == ["a": 30_000])
+            #expect(await code { _ = try await Self.startFork(cluster) } == .quotaExceeded)
+        }
+    }
+
+    @Test("A rollback destroys no locked version, and what it writes gets the default retention")
+    func lock() throws {
+        try TestCluster.runWithSnapshots { cluster in
+            try await cluster[0].set(.versioning(.enabled), of: photos)
+            try await cluster.put(["a": 1])
+            let snapshot = try await cluster.snapshot()
+            let rule = LockConfiguration.DefaultRetention(.compliance, count: 1, isInYears: false)
+            try await cluster[0].set(
+                .document(.objectLock, LockConfiguration(rule).encoded),
+                of: photos
+            )
+            try await cluster.put(["a": 2, "b": 3])
+            try await cluster.end(of: cluster.rollBack(to: snapshot).job)
+            #expect(try await cluster.sizes() == ["a": 1])
+            var sizes: [UInt64] = []
+            let page = try await cluster[0].listVersions(ListVersionsRequest(bucket: photos))
+            for case .version(let version) in page.entries where !version.isMarker {
+                sizes.append(version.size)
+            }
+            #expect(sizes == [1, 2, 1, 3])
+            let restored = try await cluster[0].open(object("a")).summary
+            #expect(restored.lock.retention?.mode == .compliance)
+            try await cluster.end(of: Self.startFork(cluster))
+            #expect(try await cluster[0].open(object("a", in: Self.fork)).summary.lock.isEmpty)
+        }
+    }
+
+    @Test("A fork refuses clients until it is full, and is independent then", arguments: [0, 1])
+    func independent(emptied: Int) throws {
+        try TestCluster.runWithSnapshots { cluster in
+            try await cluster.put(["a": 30_000, "b": 10])
+            await cluster.wait()
+            let (chunks, source) = (cluster.chunks, try await cluster[0].open(object("a")).summary)
+            let failpoints = DelayedFailpoints(of: 0, in: cluster)
+            failpoints.arm(.job)
+            let job = try await Self.startFork(cluster)
+            await failpoints.reached(.job)
+            let name = object("a", in: Self.fork)
+            #expect(await code { _ = try await cluster[1].get(name) } == .forkInProgress)
+            #expect(await code { try await cluster[1].put(name, content(1)) } == .forkInProgress)
+            failpoints.open(.job)
+            try await cluster.end(of: job)
+            #expect(try await cluster[2].open(name).summary.modified == source.modified)
+            #expect(try await cluster[0].bucket(photos).snapshots.isEmpty)
+            let buckets = [photos, Self.fork]
+            for key in ["a", "b"] { try await cluster[0].delete(object(key, in: buckets[emptied])) }
+            try await cluster[0].deleteBucket(buckets[emptied])
+            await cluster.prune()
+            #expect(try await cluster.sizes(of: buckets[1 - emptied]) == ["a": 30_000, "b": 10])
+            #expect(cluster.chunks == chunks)
+        }
+    }
+
+    @Test("A job ends although its node crashes", arguments: [true, false])
+    func crash(forks: Bool) throws {
+        try TestCluster.runWithSnapshots { cluster in
+            for number in 0..<25 { try await cluster[0].put(object("\(number)"), content(number)) }
+            let (snapshot, all) = (try await cluster.snapshot(), try await cluster.sizes())
+            for number in 0..<25 { try await cluster[0].delete(object("\(number)")) }
+            let failpoints = DelayedFailpoints(of: 0, in: cluster)
+            failpoints.arm(.job, after: 13)
+            let job =
+                forks
+                ? try await Self.startFork(cluster, at: snapshot)
+                : try await cluster.rollBack(to: snapshot).job
+            await failpoints.reached(.job)
+            cluster.nodes[0].machine.crash()
+            cluster.network.crashed(cluster.nodes[0].storage.id)
+            #expect(try await cluster.end(of: job).progress.done.keys == 25)
+            #expect(try await cluster.sizes(of: forks ? Self.fork : photos) == all)
+        }
+    }
+
+    private static func startFork(_ cluster: TestCluster, at snapshot: Snapshot? = nil) async throws
+        -> JobRecord
+    {
+        try await cluster[0].snapshots.fork(
+            photos,
+            at: snapshot?.version,
+            as: Self.fork,
+            for: .administrator
+        )
+    }
+}
