@@ -22,7 +22,9 @@ package protocol SnapshotStore: Sendable {
     func delete(_ label: String, of bucket: BucketName, asAdministrator: Bool)
         async throws(ClusterError)
 
-    /// Creates a bucket, and starts the job that fills it from a snapshot: a new one if `label` is nil.
+    /// Creates a bucket, and starts the job that fills it from a snapshot.
+    ///
+    /// If `label` is nil, the job reads a new snapshot.
     ///
     /// - Returns: the job; that of an earlier request if it fills this bucket, or just has.
     /// - Throws: `bucketAlreadyOwned`, `quotaExceeded`, `tooManyBuckets`, and as ``create(_:)``.

@@ -52,7 +52,8 @@ package enum BucketChange: RegisterChange {
         case (.create(let record), nil):
             return Self.write(record, after: current, outcome: .created)
         case (.beginDelete(let generation), var record?)
-        where record.state == .active && record.generation == generation && record.snapshots.isEmpty:
+        where record.state == .active && record.generation == generation
+            && record.snapshots.isEmpty:
             record.state = .deleting
             record.generation += 1
             return Self.write(record, after: current, outcome: .deleting(record))

@@ -128,26 +128,10 @@ extension MetadataStore {
         }
     }
 
-    /// Rows of objects with revisions whose keys begin with `prefix`, found through their index.
-    ///
-    /// - Returns: as ``garbage(after:limit:)``.
-    package func revised(withPrefix prefix: [UInt8], after: [UInt8]?, limit: Int)
-        async throws(MetadataError) -> [StoredRow]
-    {
-        try await self.indexed(
-            from: RevisionRow.key(of: after.map { $0 + [0] } ?? prefix),
-            to: RevisionRow.key(of: PartitionRow.end(of: prefix) ?? [.max]),
-            limit: limit,
-            row: RevisionRow.row
-        ) { content in
-            if case .row(let row) = content { row.hasRevisions } else { false }
-        }
-    }
-
     /// The rows of the entries in a range of a secondary index.
     ///
     /// Rows that have changed since their entry was read are left out.
-    private func indexed(
+    func indexed(
         from start: [UInt8],
         to end: [UInt8],
         limit: Int,

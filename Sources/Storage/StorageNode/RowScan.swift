@@ -70,7 +70,7 @@ struct RowScan: Sendable {
         case .revised(let bucket):
             let prefix = bucket.map(RowRange.objects) ?? RowRange.objects
             return try await self.indexed { [rows] after, limit throws(MetadataError) in
-                try await rows.revised(withPrefix: prefix, after: after, limit: limit)
+                try await RevisionRow.rows(in: rows, withPrefix: prefix, after: after, limit: limit)
             }
         case .tombstones(let round): return try await self.tombstones(before: round)
         case .damaged: return self.damaged()

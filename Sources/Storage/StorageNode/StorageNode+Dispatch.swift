@@ -30,7 +30,9 @@ extension StorageNode {
         case .raiseFences(let fences): return try await self.raise(fences, under: epoch)
         case .floors(let partition): return .floors(self.rows.floors(of: partition))
         case .raiseFloors(let partition, let floors):
-            if floors.isComplete { try await self.ensureFences(for: partition, under: epoch) }
+            if floors.isComplete {
+                try await self.fences.ensureFences(of: self, for: partition, under: epoch)
+            }
             try await self.onRows { () async throws(MetadataError) in
                 try await self.rows.raise(floors, of: partition)
             }
@@ -103,7 +105,7 @@ extension StorageNode {
     ) async throws(PeerFailure) -> PeerReply {
         if key != .layout { try self.checkReplica(of: key.partition) }
         if case .accept(_, _, ..<UInt64.max, _) = request, key.bucket != nil {
-            try await self.ensureFences(for: key.partition, under: epoch)
+            try await self.fences.ensureFences(of: self, for: key.partition, under: epoch)
         }
         let answer = try await self.onRows { () async throws(MetadataError) in
             try await self.rows.execute(request, on: key, under: epoch)

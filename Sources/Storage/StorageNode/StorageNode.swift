@@ -41,9 +41,7 @@ package final class StorageNode: PeerHandler {
     /// Whether a task counts the sizes of the rows.
     let isCounting = Atomic(false)
     let announcement = Mutex(RestartAnnouncement())
-    /// The last layout under which this node has fetched the fences, since it was joining.
-    let fenceEpoch = Atomic<UInt64>(0)
-    let fenceFetches = SingleFlight<UInt64>()
+    let fences = FenceFetcher()
     let reserve: DiskReserve
     /// What this node has exchanged with each other one by heartbeats.
     let peers = Mutex<[NodeID: PeerDisk]>([:])

@@ -51,7 +51,9 @@ struct SnapshotRecordTests {
 
     @Test("A schedule keeps the newest snapshot of each last hour, day and week, and all others'")
     func retention() throws {
-        let schedule = try #require(SnapshotSchedule(seconds: 3_600, hourly: 3, daily: 3, weekly: 3))
+        let schedule = try #require(
+            SnapshotSchedule(seconds: 3_600, hourly: 3, daily: 3, weekly: 3)
+        )
         // Monday, 2024-01-01, 0:00 UTC.
         let start: UInt64 = 1_704_067_200
         var kept = [Self.snapshot(1, at: start - 9, name: SnapshotName("by-hand"))]

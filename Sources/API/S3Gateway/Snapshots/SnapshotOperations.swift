@@ -29,7 +29,7 @@ extension S3Operation {
     ) { gateway, request, _ throws(S3Error) in try await gateway.snapshots.fork(request) }
 }
 
-/// Creates, lists and deletes snapshots, and creates forks: for the owner of a bucket, and for root.
+/// Creates, lists and deletes snapshots, and creates forks: for a bucket's owner, and for root.
 final class SnapshotOperations: StoreClient {
     /// How long the request for a fork waits for its job; clients wait for 60 s.
     private static let forkWaitMax = Duration.seconds(30)

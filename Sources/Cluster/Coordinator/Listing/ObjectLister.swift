@@ -19,10 +19,13 @@ final class ObjectLister: Sendable {
 
     func list(_ request: ListRequest) async throws(ClusterError) -> ListPage {
         if let snapshot = request.snapshot {
-            let bucket = try await self.metadata.bucket(request.bucket, withSnapshot: snapshot)
+            let bucket = try await self.metadata.snapshots.bucket(
+                request.bucket,
+                withSnapshot: snapshot
+            )
             await self.metadata.environment.failpoint(.readSnapshot)
             let page = try await self.page(request, of: bucket)
-            try await self.metadata.checkSnapshot(snapshot, of: request.bucket, id: bucket.id)
+            try await self.metadata.snapshots.check(snapshot, of: request.bucket, id: bucket.id)
             return page
         }
         let found = try await self.metadata.withCachedBucket(

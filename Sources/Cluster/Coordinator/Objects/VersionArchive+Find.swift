@@ -38,7 +38,7 @@ extension VersionArchive {
     {
         await self.metadata.environment.failpoint(.readSnapshot)
         let found = try await self.metadata.record(target).version(at: snapshot)
-        try await self.metadata.checkSnapshot(
+        try await self.metadata.snapshots.check(
             snapshot,
             of: target.name.bucket,
             id: target.bucket.id
@@ -61,7 +61,10 @@ extension VersionArchive {
         version: VersionName?
     ) async throws(ClusterError) -> (ObjectLocation, Version) {
         if let snapshot = name.snapshot {
-            let bucket = try await self.metadata.bucket(name.bucket, withSnapshot: snapshot)
+            let bucket = try await self.metadata.snapshots.bucket(
+                name.bucket,
+                withSnapshot: snapshot
+            )
             let target = ObjectLocation(name: name, bucket: bucket)
             return (target, try await self.version(version, of: target, in: snapshot))
         }

@@ -131,7 +131,7 @@ extension SnapshotBarrier {
         return ballots
     }
 
-    /// Returns once a value is chosen at or above a ballot: none below can be chosen then (rule B3).
+    /// Returns once a value is chosen at or above a ballot: none below can be chosen then (B3).
     private func decide(_ key: RegisterKey, atOrAbove highest: Ballot, generation: UInt64)
         async throws(ClusterError)
     {

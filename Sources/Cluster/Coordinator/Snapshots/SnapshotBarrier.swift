@@ -136,7 +136,8 @@ struct SnapshotBarrier: Sendable {
                 .snapshotUnavailable,
                 isStale
                     ? "the layout has changed meanwhile"
-                    : "a snapshot needs all nodes, and no reply came from \(self.layout.names(of: missing))"
+                    : "a snapshot needs all nodes, and no reply came from "
+                        + self.layout.names(of: missing)
             )
         }
         return replies.compactMap { $0 }

@@ -149,7 +149,8 @@ package final class SnapshotRegistry: SnapshotStore {
     ///   - label: The name or version of the snapshot.
     ///   - keepsUndo: Whether a new snapshot keeps the present state; that needs all nodes.
     /// - Returns: the job, and that snapshot.
-    /// - Throws: `snapshotNotFound`; `snapshotConflict` during another rollback; and as ``create(_:)``.
+    /// - Throws: `snapshotNotFound`; `snapshotConflict` during another rollback; and as
+    ///   ``create(_:)``.
     package func rollBack(
         _ keys: KeyPrefix,
         isSingleKey: Bool = false,

@@ -64,7 +64,7 @@ struct SnapshotRestorer: Sendable {
             return try await self.copy(version, from: target, to: target, if: .changed(in: undone))
         }
         // A key has no revision either if its snapshot is deleted, after the end of this job.
-        try await self.metadata.checkSnapshot(
+        try await self.metadata.snapshots.check(
             self.snapshot.generation,
             of: target.name.bucket,
             id: target.bucket.id

@@ -10,11 +10,6 @@ extension MetadataClient {
     /// deletion counts as abandoned.
     private static let deletionReadsMax = 20
 
-    /// How long a bucket may be paused before a writer ends the pause.
-    private static let pauseMax = Duration.seconds(1)
-    /// Pauses in a row that one operation waits for; they are at least 100 ms apart.
-    private static let pausesMax = 100
-
     /// The record of a bucket that clients may use: see ``storedBucket(_:)``.
     ///
     /// - Throws: `bucketNotFound`, `forkInProgress`.
@@ -86,57 +81,17 @@ extension MetadataClient {
     /// Waits for a deletion or a snapshot in progress, and aborts one that was abandoned.
     package func writableBucket(_ name: BucketName) async throws(ClusterError) -> BucketRecord {
         for _ in 0..<Self.deletionReadsMax {
-            let record = try await self.unpausedBucket(name)
+            let record = try await self.snapshots.unpausedBucket(name)
             if record.state == .active { return record }
             await self.proposer.replicas.pause(upTo: .milliseconds(100))
         }
-        let record = try await self.unpausedBucket(name)
+        let record = try await self.snapshots.unpausedBucket(name)
         guard record.state == .deleting else { return record }
         _ = try await self.writer.change(
             .bucket(name),
             BucketChange.abortDelete(generation: record.generation &+ 1)
         )
-        return try await self.unpausedBucket(name)
-    }
-
-    /// The record of a bucket, after the pause of a snapshot if there is one.
-    private func unpausedBucket(_ name: BucketName) async throws(ClusterError) -> BucketRecord {
-        var record = try await self.bucketRecord(name)
-        for _ in 0..<Self.pausesMax {
-            guard record.state == .paused else { return record }
-            #if INJECTED_BUGS
-            if self.settings.injects(.generationUsedWhilePaused) {
-                (record.state, record.generation) = (.active, record.generation + 1)
-                return record
-            }
-            #endif
-            await self.pauses.run(name) { [record] in await self.waitForEnd(ofPause: record, name) }
-            // A later generation has begun during this call, whichever task has read it.
-            if let cached = self.buckets.value(for: name), cached.id == record.id,
-                cached.state == .active, cached.generation > record.generation
-            {
-                return cached
-            }
-            record = try await self.bucketRecord(name)
-        }
-        throw ClusterError(.busy, "the bucket is paused again and again")
-    }
-
-    /// Reads a paused bucket until it has another generation, and ends a pause that takes too long.
-    ///
-    /// Errors end the wait; the caller's next read reports them.
-    private func waitForEnd(ofPause paused: BucketRecord, _ name: BucketName) async {
-        let (time, began) = (self.environment.time, self.environment.time.now)
-        var pause = Duration.milliseconds(1)
-        while time.now.elapsed(since: began) < Self.pauseMax {
-            await time.sleep(for: pause)
-            pause = min(pause * 2, max(.milliseconds(4), time.now.elapsed(since: began) / 8))
-            guard !Task.isCancelled, let record = try? await self.storedBucket(name),
-                record.isSameGeneration(as: paused)
-            else { return }
-        }
-        let abort = SnapshotChange(.resume(generation: paused.generation &+ 1, nil), of: paused.id)
-        _ = try? await self.writer.change(.bucket(name), abort)
+        return try await self.snapshots.unpausedBucket(name)
     }
 
     /// The record of the bucket with an id, in a generation that is not paused; nil if it is gone.
@@ -164,40 +119,12 @@ extension MetadataClient {
     {
         do throws(ClusterError) {
             var record = try await self.storedBucket(name)
-            if record.state == .paused { record = try await self.unpausedBucket(name) }
+            if record.state == .paused { record = try await self.snapshots.unpausedBucket(name) }
             return record.id == id ? record : nil
         } catch {
             guard error.code == .bucketNotFound else { throw error }
             return nil
         }
-    }
-
-    /// Reads a bucket after rows of one of its snapshots were read, which may have been pruned.
-    ///
-    /// - Throws: `snapshotNotFound` unless it is still listed (rule S6 of docs/protocol/snapshots.md).
-    package func checkSnapshot(_ generation: UInt64, of name: BucketName, id: BucketID)
-        async throws(ClusterError)
-    {
-        #if INJECTED_BUGS
-        if self.settings.injects(.snapshotNotCheckedAfterRead) { return }
-        #endif
-        let bucket = try await self.storedBucket(name)
-        guard bucket.id == id, bucket.snapshot(closing: generation)?.isSealed == true else {
-            throw ClusterError(.snapshotNotFound)
-        }
-    }
-
-    /// A record of a bucket that has a snapshot, for reading its rows.
-    package func bucket(_ name: BucketName, withSnapshot generation: UInt64)
-        async throws(ClusterError) -> BucketRecord
-    {
-        let cached = self.freshCachedBucket(of: name)
-        if let cached, cached.snapshot(closing: generation)?.isSealed == true { return cached }
-        let bucket = try await self.bucketRecord(name)
-        guard bucket.snapshot(closing: generation)?.isSealed == true else {
-            throw ClusterError(.snapshotNotFound)
-        }
-        return bucket
     }
 
     /// A listing of buckets, and for checks whether one is empty.

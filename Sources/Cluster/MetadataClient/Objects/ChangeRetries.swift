@@ -7,7 +7,6 @@ import StoreModel
 ///
 /// The change is built anew for each retry, from the bucket as it is then.
 struct ChangeRetries {
-
     /// Retries after a pending rename was ended.
     private static let renamesMax = 10
     /// Retries after revisions were pruned from a full record.

@@ -4,7 +4,6 @@ package import Register
 package import StoreModel
 
 extension MetadataClient {
-
     /// Reads an object's record, with a pending incoming rename shown as either done or not done.
     package func record(_ target: ObjectLocation) async throws(ClusterError) -> ObjectRecord {
         let record = try await self.recordWithPendingRename(target)

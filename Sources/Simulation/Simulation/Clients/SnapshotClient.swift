@@ -130,7 +130,7 @@ final class SnapshotClient: Sendable {
         )
         // A slow body keeps the generation that its request has read first.
         let pause =
-            self.simulator.draw { $0.chance(permille: 100) }
+            self.simulator.draw { $0.chance(permille: self.scenario.slowBodyPermille) }
             ? self.scenario.slowBodyMicroseconds : 0
         return await self.record(BodyOracle.etag(of: body), at: key, "put \(request.name)") {
             coordinator throws(ClusterError) in

@@ -107,6 +107,10 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
             .expiryTrustsScan, .moveIgnoresSourceChange, .jobReplacesLaterWrite,
             .deletionIgnoresRetention, .batchIgnoresRetention, .expiryIgnoresRetention,
             .jobBypassesGovernance, .editIgnoresRetention, .lockTrustsOwnClock,
+            .barrierByMajority, .snapshotNotSealed, .sealTrustsLowerBallot, .dropIgnoresRevisions,
+            .pruneIgnoresNewerSnapshots, .moveInNewerGeneration, .snapshotNotCheckedAfterRead,
+            .rollbackReplacesLaterWrite,
+
             .rotationSkipsPages:
             true
         default: false

@@ -26,9 +26,9 @@ extension Scenario {
             kinds = [.crashes]
             (self.faults.downMilliseconds, self.slowBodyMicroseconds) = (10...50, 1_500_000)
         case .joinedWithoutFences:
-            self.changeLayouts()
-            self.slowBodyMicroseconds = 1_500_000
-            self.delay(at: .migration, 1_000, 300_000...900_000)
+            self.layoutChanges = LayoutChanges(kinds: [.swap], pauseMicroseconds: 500_000...900_000)
+            (self.slowBodyMicroseconds, self.slowBodyPermille) = (1_000_000, 1_000)
+            self.delay(at: .migration, 1_000, 900_000...1_500_000)
         case .pruneIgnoresNewerSnapshots:
             self.pruneOften()
             self.delay(at: .prune, 500, 100_000...600_000)

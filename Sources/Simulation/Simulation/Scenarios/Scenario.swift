@@ -58,6 +58,8 @@ package struct Scenario: Sendable {
     package var hasSnapshots = false
     /// Longest pause in the slow bodies of that client.
     package var slowBodyMicroseconds = 200_000
+    /// Its bodies per 1,000 that are slow.
+    package var slowBodyPermille = 100
     /// Whether every operation must succeed, or be refused for a reason of its own.
     package var expectsNoFailure = false
     /// Length of each of the three phases, in virtual time.

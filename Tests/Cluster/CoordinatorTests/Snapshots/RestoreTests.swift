@@ -4,6 +4,7 @@ import NIOCore
 import ObjectStore
 import Runtime
 import SimulatedRuntime
+import StorageNode
 import StoreModel
 import Testing
 
@@ -47,7 +48,8 @@ struct RestoreTests {
             await failpoints.reached(.job)
             try await cluster[1].put(object("p/a"), content(5))
             #expect(await code { try await cluster.delete(snapshot) } == .snapshotConflict)
-            #expect(await code { _ = try await cluster.rollBack(to: snapshot) } == .snapshotConflict)
+            let second = await code { _ = try await cluster.rollBack(to: snapshot) }
+            #expect(second == .snapshotConflict)
             failpoints.open(.job)
             #expect(try await cluster.end(of: job).progress.skipped.keys == 1)
             #expect(try await cluster.sizes() == ["p/a": 5, "q": 4])

@@ -5,6 +5,7 @@ import NIOCore
 import ObjectStore
 import Runtime
 import SimulatedRuntime
+import StorageNode
 import StoreModel
 import Synchronization
 import Testing
