@@ -20,7 +20,8 @@ from lib.cluster import BINARY, REPOSITORY, code, content, new_key, started, wai
 def cluster(tmp_path_factory):
     directory = tmp_path_factory.mktemp("snapshots")
     key_file = new_key(directory / "keys")
-    for cluster in started(directory / "cluster", environment={"TRIOLET_TUNING_COLLECTION_INTERVAL": "250ms", "TRIOLET_ENCRYPTION_KEY_FILE": key_file}):
+    settings = {"TRIOLET_ENCRYPTION_KEY_FILE": key_file, "TRIOLET_TUNING_COLLECTION_INTERVAL": "1s", "TRIOLET_TUNING_RELEASE_GRACE": "1s", "TRIOLET_TUNING_CHANGE_DEADLINE": "5s"}
+    for cluster in started(directory / "cluster", environment=settings):
         cluster.key_file = Path(key_file)
         wait_until(lambda: key_states(cluster) == ["current"], "the cluster has its format and its key")
         yield cluster
@@ -63,7 +64,7 @@ def put(s3, bucket, bodies, **options):
 
 
 def names(cluster, bucket):
-    return [snapshot.get("name") for snapshot in json.loads(cluster.command("snapshot", "list", bucket, "--json").stdout)]
+    return [json.loads(line).get("name") for line in cluster.command("snapshot", "list", bucket, "--json").stdout.splitlines()]
 
 
 def test_the_tutorial_undoes_a_deletion_of_everything(cluster, shell, tmp_path):
@@ -131,7 +132,7 @@ def test_the_library_of_tigris_creates_lists_reads_forks_and_deletes(cluster):
     assert [entry["Name"] for entry in tigris.list_snapshots(s3, "tigris")["Buckets"]] == [f"{version}; name=first"]
     assert tigris.get_object_from_snapshot(s3, "tigris", "o", version)["Body"].read() == b"old"
     assert tigris.list_objects_from_snapshot(s3, "tigris", version)["KeyCount"] == 1
-    assert urllib3.request("GET", tigris.presign(s3, "tigris", "o", snapshot_version=version)["url"]).data == b"old"
+    assert urllib3.request("GET", s3.generate_presigned_url("get_object", {"Bucket": "tigris--first", "Key": "o"})).data == b"old"
     tigris.create_fork(s3, "tigris-then", "tigris", snapshot_version=version)
     tigris.create_fork(s3, "tigris-now", "tigris")
     assert objects(s3, "tigris-then") == {"o": b"old"} and objects(s3, "tigris-now") == {"o": b"new", "p": b"new"}

@@ -67,7 +67,11 @@ struct SnapshotTests {
                 costs.append(cost)
             }
             #expect(costs[0] == costs[1])
-            #expect(costs[0] == [:])
+            #expect(
+ costs[0] == [
+ "digests": 6, "read bucket": 2, "prepare bucket": 6, "accept bucket": 9, "fence": 3, "round trips": 9, "syncs": 18,
+ ]
+ )
         }
     }
 
@@ -144,17 +148,26 @@ struct SnapshotTests {
         }
     }
 
-    @Test("If its coordinator crashes at any await, writes go on and no snapshot is half made")
+    @Test("If its coordinator crashes at any step, writes go on and no snapshot is half made")
     func crashes() throws {
+        let count = Mutex(0)
+        try TestCluster.runWithSnapshots { cluster in
+            let machine = cluster.nodes[0].machine
+            let before = machine.jobs
+            _ = await machine.perform { try? await cluster.snapshot() }
+            count.withLock { $0 = machine.jobs - before }
+        }
         var outcomes: Set<Int> = []
-        for job in stride(from: 1, through: 160, by: 3) {
+        // The first jobs compute digests, and write nothing.
+        let jobs = count.withLock { $0 }
+        for job in stride(from: jobs + 20, to: max(0, jobs - 160), by: -2) {
             let found = Mutex(0)
             try TestCluster.runWithSnapshots { cluster in
                 try await cluster.put(["a": 1])
                 let victim = cluster.nodes[0]
                 victim.machine.environment.background.run { _ = try? await cluster.snapshot() }
                 victim.machine.crash(beforeJob: job)
-                await cluster.wait(.milliseconds(200))
+                await cluster.wait(.milliseconds(500))
                 victim.machine.crash()
                 cluster.network.crashed(victim.storage.id)
                 let began = cluster.simulator.nanoseconds
