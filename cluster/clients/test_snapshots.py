@@ -176,6 +176,10 @@ def test_a_snapshot_needs_the_rights_for_old_versions_and_no_key_deletes_a_prote
             assert code(attack) == "AccessDenied"
     assert code(stranger.copy_object, Bucket="loot", Key="o", CopySource="guarded--kept/o") == "AccessDenied"
     assert code(stranger.create_bucket, Bucket="guarded--kept") == "AccessDenied"
+    # Clients would read these buckets instead of later snapshots.
+    for name in ("guarded--nightly", "not-yet--auto-20300101-000000"):
+        assert code(stranger.create_bucket, Bucket=name) == "InvalidBucketState"
+    assert code(owner.create_bucket, Bucket="guarded--auto-parts") is None
     for client in (owner, cluster.s3(1)):
         assert code(lambda: tigris.delete_snapshot(client, "guarded", version)) == "AccessDenied"
     unsigned = owner.generate_presigned_url("get_object", {"Bucket": "guarded", "Key": "o"})
@@ -232,7 +236,7 @@ def test_encrypted_objects_stay_encrypted_and_readable_after_their_key_is_retire
         cluster.restart(node)
     assert objects(s3, f"{bucket}--before") == bodies
     # The rotation has changed no object since the last snapshot.
-    assert "restored 0 keys" in cluster.command("snapshot", "rollback", bucket, "last", "--yes").stdout
+    assert "deleted 0 keys" in cluster.command("snapshot", "rollback", bucket, "last", "--yes").stdout
     cluster.command("snapshot", "rollback", bucket, "before", "--yes")
     cluster.command("fork", "create", bucket, "encrypted")
     for name in (bucket, "encrypted"):

@@ -39,9 +39,7 @@ final class BucketRegistry: Sendable {
         of owner: String,
         _ create: () async throws(ClusterError) -> Value
     ) async throws(ClusterError) -> Value {
-        guard try await self.snapshot(behind: name) == nil else {
-            throw ClusterError(.snapshotConflict, "\(name) is the name of a snapshot")
-        }
+        try await self.checkHidesNoSnapshot(name, of: owner)
         let quota = try await self.metadata.quotas().first { $0.subject == .user(owner) }
         guard let limit = quota?.buckets ?? (owner.isEmpty ? nil : Limit.userBuckets) else {
             return try await create()

@@ -37,6 +37,22 @@ extension BucketRegistry {
         return (bucket, snapshot)
     }
 
+    /// Refuses a new bucket that clients would read instead of a snapshot, now or later.
+    func checkHidesNoSnapshot(_ name: BucketName, of owner: String) async throws(ClusterError) {
+        guard let (bucket, label) = name.asSnapshot else { return }
+        let source = try await self.existingBucket(bucket)
+        let isForeign = !owner.isEmpty && source.map { $0.settings.access.owner != owner } == true
+        guard
+            isForeign || SnapshotName(label)?.isGenerated == true
+                || source?.snapshot(labelled: label) != nil,
+            try await self.existingBucket(name) == nil
+        else { return }
+        throw ClusterError(
+            .snapshotConflict,
+            "the name \(name) is kept for a snapshot of \(bucket)"
+        )
+    }
+
     /// Starts the next generation of a bucket that is in a state, and fences the older ones.
     ///
     /// - Returns: the new generation; nil if the bucket is in another state.

@@ -9,8 +9,8 @@ import StoreModel
 
 /// Creates one snapshot: ends a generation of its bucket on every node, and seals it.
 ///
-///     check the nodes ─► pause ─► fence all ─► resume, listed ─► decide rows ─► visible
-///                        └───── writers wait ─────┘
+///     pause ─► fence all ─► resume, listed ─► decide rows ─► visible
+///     └───── writers wait ─────┘
 ///
 /// Source: docs/protocol/snapshots.md, rules B1 to B5.
 struct SnapshotBarrier: Sendable {
@@ -42,8 +42,6 @@ struct SnapshotBarrier: Sendable {
     func run(_ request: SnapshotRequest, key: IdempotencyKey?) async throws(ClusterError)
         -> CreatedSnapshot?
     {
-        // This also has nodes compute their digests while no writer waits.
-        _ = try await self.digests(of: nil, on: self.layout.members)
         let began = self.metadata.environment.time.now
         guard let paused = try await self.change(.pause(generation: self.bucket.generation)) else {
             return nil

@@ -2,6 +2,7 @@ import Content
 import MetadataClient
 import Metrics
 package import ObjectStore
+import Placement
 import Runtime
 package import StoreModel
 
@@ -11,6 +12,7 @@ package import StoreModel
 package final class SnapshotRegistry: SnapshotStore {
     /// Least time between two snapshots of a bucket, so that its writers make progress (rule B7).
     private static let spacing = Duration.milliseconds(100)
+    private static let protectedAttemptsMax = 100
     /// For how long the request for a fork that has ended counts as a retry.
     private static let retrySeconds = Limit.recentRequestSeconds
 
@@ -57,7 +59,12 @@ package final class SnapshotRegistry: SnapshotStore {
                 name: ObjectName(request.bucket, key)
             ) { $0.writeString(request.name?.text ?? "") }
         }
-        for _ in 0..<BucketRegistry.attemptsMax {
+        for number
+            in 0..<(request.isProtected ? Self.protectedAttemptsMax : BucketRegistry.attemptsMax)
+        {
+            // An administrator's further attempts overtake those of access keys, so that a stolen
+            // key cannot keep a snapshot from being created.
+            let hurries = request.isProtected && number > 0
             let bucket = try await self.metadata.writableBucket(request.bucket)
             if let key = attempt?.retriedKey,
                 let first = bucket.snapshots.last(where: { $0.request == key })
@@ -66,12 +73,12 @@ package final class SnapshotRegistry: SnapshotStore {
                 try await self.buckets.change(.delete(first), of: request.bucket, id: bucket.id)
                 continue
             }
-            try await self.check(request, in: bucket)
+            try await self.check(request, in: bucket, readsAlias: !hurries)
             let last = bucket.snapshots.last?.created.microseconds ?? 0
             let elapsed = Duration.microseconds(
                 self.metadata.ballots.now().microseconds.elapsed(since: last)
             )
-            if elapsed < Self.spacing {
+            if elapsed < Self.spacing, !hurries {
                 await self.metadata.environment.time.sleep(for: Self.spacing - elapsed)
             }
             let barrier = try SnapshotBarrier(
@@ -79,13 +86,15 @@ package final class SnapshotRegistry: SnapshotStore {
                 name: request.bucket,
                 registry: self.buckets
             )
+            // This also has nodes compute their digests while no writer waits.
+            if !hurries { _ = try await barrier.digests(of: nil, on: barrier.layout.members) }
             if let created = try await barrier.run(request, key: attempt?.key) { return created }
         }
         throw ClusterError(.busy, "other snapshots of the bucket are being created")
     }
 
     /// Throws unless the bucket has room for the snapshot, and its name is free.
-    private func check(_ request: SnapshotRequest, in bucket: BucketRecord)
+    private func check(_ request: SnapshotRequest, in bucket: BucketRecord, readsAlias: Bool)
         async throws(ClusterError)
     {
         guard
@@ -108,8 +117,7 @@ package final class SnapshotRegistry: SnapshotStore {
             }
             throw ClusterError(.snapshotConflict, "the bucket has a snapshot \(name) already")
         }
-        // No user stops a schedule or a rollback by creating a bucket.
-        guard !name.isReserved, let alias = BucketName("\(request.bucket)--\(name)"),
+        guard readsAlias, !name.isReserved, let alias = BucketName("\(request.bucket)--\(name)"),
             try await self.buckets.existingBucket(alias) != nil
         else { return }
         throw ClusterError(.snapshotConflict, "a bucket has the name \(alias)")
@@ -162,8 +170,19 @@ package final class SnapshotRegistry: SnapshotStore {
         if let other = try await self.jobs.jobs().restoring(bucket.id) {
             throw ClusterError(.snapshotConflict, "the job \(other.id) still rolls the bucket back")
         }
-        let undo =
-            keepsUndo ? try await self.create("undo-", of: keys.bucket, isProtected: true) : nil
+        // On a full disk it would delete what the snapshot lacks, and restore nothing.
+        for partition in PartitionID.all { try self.metadata.checkRoom(in: partition) }
+        var undo: Snapshot?
+        do throws(ClusterError) {
+            if keepsUndo {
+                undo = try await self.create("undo-", of: keys.bucket, isProtected: true)
+            }
+        } catch {
+            guard [.snapshotUnavailable, .snapshotConflict].contains(error.code) else {
+                throw error
+            }
+            throw ClusterError(error.code, "\(error.detail); --no-undo needs no new snapshot")
+        }
         var through = undo?.generation
         for _ in 0..<BucketRegistry.attemptsMax where through == nil {
             _ = try await self.metadata.writableBucket(keys.bucket)
@@ -203,12 +222,12 @@ package final class SnapshotRegistry: SnapshotStore {
             return first
         }
         try self.metadata.checkRoom(in: .system)
-        try await self.checkQuotas(ofFork: target, source)
         guard let from = KeyPrefix("", in: name) else {
             preconditionFailure("The prefix is short.")
         }
         return try await self.buckets.withRoom(for: target, of: source.settings.access.owner) {
             () throws(ClusterError) in
+            try await self.checkQuotas(ofFork: target, source, isPresent: named == nil)
             let snapshot =
                 if let named { named } else {
                     try await self.create("fork-", of: name, isProtected: sender == .administrator)
@@ -259,8 +278,10 @@ package final class SnapshotRegistry: SnapshotStore {
         }
     }
 
-    /// Throws unless the present size of the source fits into the quotas of a fork (rule J5).
-    private func checkQuotas(ofFork name: BucketName, _ source: BucketRecord)
+    /// Throws unless a fork fits into its quotas (rule J5).
+    ///
+    /// The size of a snapshot is not known; it is at most that of the source with its old versions.
+    private func checkQuotas(ofFork name: BucketName, _ source: BucketRecord, isPresent: Bool)
         async throws(ClusterError)
     {
         let owner = source.settings.access.owner
@@ -271,8 +292,23 @@ package final class SnapshotRegistry: SnapshotStore {
                 ? try await self.metadata.listing().buckets().map(\.1).filter {
                     $0.settings.access.owner == owner
                 } : []
+            let jobs = try await self.jobs.jobs().filter { $0.definition.operation == .fork }
+            guard
+                !jobs.contains(where: { job in
+                    job.state.isActive && owned.contains { $0.id == job.sourceBucket }
+                })
+            else {
+                throw ClusterError(
+                    .snapshotUnavailable,
+                    "a user with a quota has one fork at a time"
+                )
+            }
             let sizes = try await self.metadata.usage(of: [source.id] + owned.map(\.id)).buckets
-            let used = sizes.dropFirst().reduce(Usage.zero, +)
+            var used = sizes.dropFirst().reduce(Usage.zero, +)
+            if !isPresent {
+                used.oldBytes &+= sizes[0].oldBytes
+                used.oldVersions &+= sizes[0].oldVersions
+            }
             guard
                 UInt64(clamping: sizes[0].bytes &+ used.bytes &+ used.oldBytes &+ used.uploadBytes)
                     <= quota.bytes ?? .max,

@@ -51,7 +51,9 @@ extension MetadataClient {
         let amount = QuotaLedger.Amount(bytes: bytes ?? 0, objects: 1)
         return try await self.admit(amount, at: target, mayGrow: bytes == nil) {
             () throws(ClusterError) in
-            guard !target.bucket.keepsVersions, let old = try await self.record(target)[.null]
+            // A snapshot may keep the replaced version, also one that is created during the write.
+            guard !target.bucket.keepsVersions, target.bucket.snapshots.isEmpty,
+                let old = try await self.record(target)[.null]
             else { return QuotaLedger.Amount() }
             return QuotaLedger.Amount(bytes: old.size, objects: 1)
         }

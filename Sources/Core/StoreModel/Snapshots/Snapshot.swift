@@ -38,6 +38,11 @@ package struct SnapshotName: Hashable, Sendable, BinaryRecord, CustomStringConve
         ["auto-", "undo-", "fork-"].contains(where: self.text.hasPrefix)
     }
 
+    /// Whether it has the form of the names that the cluster gives: reserved, with a date.
+    package var isGenerated: Bool {
+        self.isReserved && self.text.utf8.dropFirst(5).prefix(8).count(where: Self.isDigit) == 8
+    }
+
     package var description: String { self.text }
 
     private static func isDigit(_ byte: UInt8) -> Bool { (0x30...0x39).contains(byte) }

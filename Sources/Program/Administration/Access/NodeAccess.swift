@@ -84,6 +84,7 @@ extension AdminError {
         case .bucketAlreadyOwned: self.init(.conflict, "the bucket already exists")
         case .lockNeedsVersioning: self.init(.conflict, "\(error)")
         case .noClusterKeys: self.init(.conflict, "set encryption.key_file on all nodes first")
+        case .storageFull: self.init(.unavailable, "too few nodes have free disk space")
         case .snapshotNotFound:
             self.init(.unknown, "no such snapshot (list all with: triolet snapshot list)")
         case .snapshotUnavailable:

@@ -122,6 +122,14 @@ struct SnapshotCommand: AsyncParsableCommand {
             guard let interval = DurationText.duration(every) else {
                 throw Failure("invalid --every \"\(every)\" (expected for example 24h)", .usage)
             }
+            guard
+                [self.keepLast, self.keepHourly, self.keepDaily, self.keepWeekly] != [0, 0, 0, 0]
+            else {
+                throw Failure(
+                    "expected --keep-last, --keep-hourly, --keep-daily or --keep-weekly",
+                    .usage
+                )
+            }
             var schedule = ScheduleReport(everySeconds: Int(interval.components.seconds))
             (schedule.keepLast, schedule.keepHourly) = (self.keepLast, self.keepHourly)
             (schedule.keepDaily, schedule.keepWeekly) = (self.keepDaily, self.keepWeekly)
@@ -263,7 +271,8 @@ extension AdminOption {
         }
         line.clear()
         job.undo = started.undo
-        var result = "\(job.operation == "fork" ? "forked" : "restored") \(job.doneKeys) keys"
+        var result =
+            "\(job.operation == "fork" ? "copied" : "restored or deleted") \(job.doneKeys) keys"
         result += " in \(DurationText.text(.seconds(job.seconds)))"
         if job.skippedKeys > 0 { result += ", \(job.skippedKeys) skipped" }
         try self.print(
@@ -271,11 +280,14 @@ extension AdminOption {
             job.problems.map { "\(LogRecord.printable($0.key)): \($0.message)" } + [result]
         )
         guard job.state == "done", job.failedKeys == 0 else {
-            throw Failure(
+            let cause =
                 job.failure
-                    ?? (job.failedKeys > 0
-                        ? "\(job.failedKeys) keys have failed" : "the job was cancelled")
-            )
+                ?? (job.failedKeys > 0
+                    ? "\(job.failedKeys) keys have failed" : "the job was cancelled")
+            let state =
+                job.operation == "fork"
+                ? "is an incomplete fork" : "is partly rolled back: repeat the command"
+            throw Failure("\(cause) (\(bucket) \(state))")
         }
     }
 }

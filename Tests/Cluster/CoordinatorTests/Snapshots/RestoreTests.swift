@@ -74,6 +74,19 @@ struct RestoreTests {
         }
     }
 
+    @Test("A fork of a snapshot has to fit into a quota although its source has been emptied")
+    func emptiedSource() throws {
+        try TestCluster.runWithSnapshots { cluster in
+            try await cluster.put(["a": 30_000])
+            let snapshot = try await cluster.snapshot()
+            try await cluster[0].delete(object("a"))
+            #expect(try await cluster[0].metadata.set(Quota(of: .bucket(Self.fork), bytes: 1_000)))
+            await cluster.wait()
+            let refusal = await code { _ = try await Self.startFork(cluster, at: snapshot) }
+            #expect(refusal == .quotaExceeded)
+        }
+    }
+
     @Test("A rollback destroys no locked version, and what it writes gets the default retention")
     func lock() throws {
         try TestCluster.runWithSnapshots { cluster in

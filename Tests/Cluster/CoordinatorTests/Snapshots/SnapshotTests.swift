@@ -68,10 +68,11 @@ struct SnapshotTests {
             }
             #expect(costs[0] == costs[1])
             #expect(
- costs[0] == [
- "digests": 6, "read bucket": 2, "prepare bucket": 6, "accept bucket": 9, "fence": 3, "round trips": 9, "syncs": 18,
- ]
- )
+                costs[0] == [
+                    "digests": 6, "read bucket": 2, "prepare bucket": 6, "accept bucket": 9,
+                    "fence": 3, "round trips": 9, "syncs": 18,
+                ]
+            )
         }
     }
 
@@ -198,6 +199,38 @@ struct SnapshotTests {
             let id = try await cluster[0].metadata.bucketRecord(photos).id
             let usage = try await cluster[0].metadata.usage(of: [id]).buckets[0]
             #expect((usage.bytes, usage.oldBytes, usage.oldVersions) == (5, 30_000, 1))
+        }
+    }
+
+    @Test("With a snapshot an overwrite gets no room from the object that it replaces (S9)")
+    func quota() throws {
+        try TestCluster.runWithSnapshots { cluster in
+            try await cluster.put(["a": 30_000])
+            #expect(try await cluster[0].metadata.set(Quota(of: .bucket(photos), bytes: 40_000)))
+            try await cluster.snapshot()
+            try await cluster[0].metadata.measureQuotas()
+            #expect(await code { try await cluster.put(["a": 30_000]) } == .quotaExceeded)
+        }
+    }
+
+    @Test("Access keys that create snapshots without end do not keep out a protected one")
+    func priority() throws {
+        try TestCluster.runWithSnapshots { cluster in
+            let isDone = Atomic(false)
+            _ = await cluster.simulator.environment().background.map(Array(0...12), width: 13) {
+                role in
+                while role > 0, !isDone.load(ordering: .relaxed) {
+                    try? await cluster.delete(cluster.snapshot(at: role))
+                }
+                guard role == 0 else { return }
+                let request = SnapshotRequest(of: photos, name: nil, isProtected: true)
+                for _ in 0..<5 {
+                    #expect(
+                        await code { _ = try await cluster[0].snapshots.create(request) } == nil
+                    )
+                }
+                isDone.store(true, ordering: .relaxed)
+            }
         }
     }
 
