@@ -113,15 +113,18 @@ def test_one_full_node_of_three_stops_no_write(tmp_path):
 
 
 def test_a_full_disk_refuses_a_rollback_and_has_room_again_without_its_snapshot(tmp_path):
-    with small_disks(Cluster(tmp_path, 1, SETTINGS), "64m") as cluster:
+    with small_disks(Cluster(tmp_path, 1, SETTINGS), "96m") as cluster:
         s3 = cluster.s3(1, attempts=1)
         s3.create_bucket(Bucket="fill")
-        wait_until(lambda: cluster.command("snapshot", "create", "fill", "--name", "empty", check=False).returncode == 0, "the cluster has its format")
-        stored = fill(s3, "large", MIB) | fill(s3, "small", 16_000)
-        wait_until(lambda: code(s3.create_bucket, Bucket="other") == FULL, "the disk is full", within=5)
-        assert "free disk space" in cluster.command("snapshot", "rollback", "fill", "empty", "--yes", check=False).stderr
-        cluster.command("snapshot", "create", "fill", "--name", "full")
-        delete(s3, list(stored))
-        assert s3.get_object(Bucket="fill--full", Key="large0")["Body"].read() == stored["large0"]
-        cluster.command("snapshot", "delete", "fill", "full", "--yes")
+        stored = {str(number): os.urandom(MIB) for number in range(40)}
+        for key, body in stored.items():
+            s3.put_object(Bucket="fill", Key=key, Body=body)
+        wait_until(lambda: cluster.command("snapshot", "create", "fill", "--name", "all", check=False).returncode == 0, "the cluster has its format")
+        fill_from_outside(cluster.data(1))
+        for key in stored:
+            wait_until(lambda: code(s3.delete_object, Bucket="fill", Key=key) is None, "a deletion succeeds")
+        wait_until(lambda: code(s3.put_object, Bucket="fill", Key="small", Body=b"data") == FULL, "the disk is full")
+        assert "free disk space" in cluster.command("snapshot", "rollback", "fill", "all", "--yes", check=False).stderr
+        assert s3.get_object(Bucket="fill--all", Key="0")["Body"].read() == stored["0"]
+        cluster.command("snapshot", "delete", "fill", "all", "--yes")
         wait_for_room(s3)

@@ -11,6 +11,8 @@ import Synchronization
 package final class BucketCache: Sendable {
     private struct Entry {
         let record: BucketRecord
+        /// The register's value, if the record was read from it.
+        let body: [UInt8]?
         /// Start of the read that has returned the record.
         let since: MonotonicInstant
     }
@@ -29,6 +31,12 @@ package final class BucketCache: Sendable {
         self.entries.withLock { $0.value(for: name)?.record }
     }
 
+    /// The bucket if it was last read from these bytes; each write would decode it again otherwise.
+    func value(for name: BucketName, readFrom body: [UInt8]) -> BucketRecord? {
+        let entry = self.entries.withLock { $0.value(for: name) }
+        return entry?.body == body ? entry?.record : nil
+    }
+
     /// The bucket if it was active and read at `oldest` or later.
     func activeBucket(_ name: BucketName, since oldest: MonotonicInstant) -> BucketRecord? {
         guard let entry = self.entries.withLock({ $0.value(for: name) }),
@@ -41,6 +49,7 @@ package final class BucketCache: Sendable {
     package func remember(
         _ name: BucketName,
         record: BucketRecord?,
+        body: [UInt8]? = nil,
         since: MonotonicInstant
     ) {
         if let record { self.names.withLock { $0.insert(name, for: record.id) } }
@@ -49,7 +58,8 @@ package final class BucketCache: Sendable {
                 let bytes = BucketDocument.Kind.allCases.reduce(128 * record.snapshots.count) {
                     $0 + (record.settings[$1]?.count ?? 0)
                 }
-                entries.insert(Entry(record: record, since: since), for: name, cost: bytes)
+                let entry = Entry(record: record, body: body, since: since)
+                entries.insert(entry, for: name, cost: bytes + (body?.count ?? 0))
             } else {
                 entries.remove(name)
             }

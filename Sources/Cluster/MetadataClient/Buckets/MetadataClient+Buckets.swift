@@ -31,10 +31,14 @@ extension MetadataClient {
             self.buckets.remember(name, record: nil, since: began)
             throw ClusterError(.bucketNotFound)
         }
+        if let record = self.buckets.value(for: name, readFrom: body) {
+            self.buckets.remember(name, record: record, body: body, since: began)
+            return record
+        }
         do throws(RecordError) {
             var record = try BucketRecord(decoding: body)
             if record.state == .deleting || record.state == .paused { record.generation &-= 1 }
-            self.buckets.remember(name, record: record, since: began)
+            self.buckets.remember(name, record: record, body: body, since: began)
             return record
         } catch { throw ClusterError(.internalError, cause: error) }
     }
