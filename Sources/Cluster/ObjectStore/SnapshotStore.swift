@@ -1,6 +1,6 @@
 package import StoreModel
 
-/// Snapshots and forks of buckets. Errors are those of ``ObjectStore``, which reads snapshots.
+/// Snapshots and forks of buckets; errors are those of ``ObjectStore``, which reads snapshots.
 ///
 /// Source: docs/protocol/snapshots.md.
 package protocol SnapshotStore: Sendable {

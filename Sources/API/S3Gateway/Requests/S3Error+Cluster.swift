@@ -29,9 +29,10 @@ extension S3Error {
             return
         }
         let (code, message): (Code, String?) = Self.row(error.code)
-        self = S3Error(code, message, Self.elements(error.code, subject: subject))
+        let elements = Self.elements(error.code, subject: subject)
+        self = S3Error(code, message, elements)
         if !error.detail.isEmpty, Self.explained.contains(error.code) {
-            self = S3Error(code, "Nothing was written: \(error.detail).")
+            self = S3Error(code, "Nothing was written: \(error.detail).", elements)
         }
         if self.status >= 500 { self.cause = "\(error)" }
         if let marker = error.marker { self.headers = Self.headers(error.code, marker: marker) }

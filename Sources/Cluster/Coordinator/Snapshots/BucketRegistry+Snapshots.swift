@@ -75,7 +75,7 @@ extension BucketRegistry {
 
     // MARK: - Jobs
 
-    /// The buckets of a rollback or a fork. Idempotent.
+    /// The buckets of a rollback or a fork; the call is idempotent.
     ///
     /// Before the job's first write it keeps the snapshot from being deleted, and creates the fork.
     /// The job's record comes first, so a fork without an active job is never filled again.

@@ -1,7 +1,7 @@
 package import Register
 package import StoreModel
 
-/// Removes the revisions of a key that no snapshot shows. Idempotent.
+/// Removes the revisions of a key that no snapshot shows; it is idempotent.
 ///
 /// Any record of the bucket will do, however old: snapshots that it lacks close its generation or a
 /// later one. Source: docs/protocol/snapshots.md, rule S4.
@@ -34,7 +34,7 @@ package struct PruneChange: RegisterChange {
     }
 }
 
-/// Replaces wrapped keys in the revisions of a key, for a rotation of cluster keys. Idempotent.
+/// Replaces wrapped keys in the revisions of a key, for a rotation of cluster keys; idempotent.
 package struct RewrapRevisionsChange: RegisterChange {
     private let replacements: [WrappedKey: WrappedKey]
 

@@ -6,7 +6,7 @@ package struct SnapshotSchedule: Hashable, Sendable, BinaryRecord {
     package static let keptMax = Limit.snapshots - 10
     private static let prefix = "auto-"
 
-    /// At least 1. Snapshots are due at its multiples since 1970.
+    /// Snapshots are due at the multiples of this interval since 1970; it is at least 1.
     package let seconds: UInt32
     /// So many newest snapshots stay.
     package let last: UInt8

@@ -13,11 +13,11 @@ struct OperationTableTests {
         #expect(Set(routes).count == routes.count)
     }
 
-    @Test("Each kind of document has one type, but lock and encryption have their own operations")
+    @Test("Each kind of document has one type, but lock, encryption and schedule have none")
     func documents() {
         #expect(
-            (BucketDocumentType.all.map(\.kind) + [.objectLock, .encryption]).map(\.rawValue)
-                .sorted()
+            (BucketDocumentType.all.map(\.kind) + [.objectLock, .encryption, .snapshotSchedule])
+                .map(\.rawValue).sorted()
                 == BucketDocument.Kind.allCases.map(\.rawValue).sorted()
         )
     }
