@@ -95,8 +95,9 @@ struct ServerTests {
             async let slow = server.copy("src/o", "/dst/c")
             while await server.store.copies.isEmpty { try await Task.sleep(for: .milliseconds(2)) }
             await server.services.triggerGracefulShutdown()
-            let response = try? await slow
-            #expect(response == nil)
+            // The copy is cancelled. Its error may or may not leave before the connection closes.
+            let status = try? await slow.status
+            #expect(status == nil || status == 503)
         }
     }
 }
