@@ -148,7 +148,11 @@ let base = layer(
     [
         module("Runtime", on: ["StoreModel"], using: [nioCore, logging, metrics]),
         module("Platform", on: ["CPlatform", "Runtime"], using: [nioCore, nioPosix]),
-        module("Wire", on: ["CChecksum", "CLibdeflate", "CZstd", "StoreModel"], using: [nioCore]),
+        module(
+            "Wire",
+            on: ["CChecksum", "CErasure", "CLibdeflate", "CZstd", "StoreModel"],
+            using: [nioCore]
+        ),
         module("Cryptography", on: ["CLibcrypto", "CXxhash"]),
         module(
             "Encryption",
@@ -298,7 +302,7 @@ let cluster = layer(
         module(
             "Salvage",
             on: [
-                "ChunkClient", "ChunkStore", "Content", "Coordinator", "Encryption",
+                "ChunkClient", "ChunkStore", "Content", "Coordinator", "Encryption", "Membership",
                 "MetadataClient", "MetadataStore", "ObjectStore", "Placement", "Runtime",
                 "StoreModel", "Wire",
             ],
@@ -476,6 +480,7 @@ let c = layer(
     [
         .target(name: "CChecksum", linkerSettings: [.linkedLibrary("isal")]),
         .target(name: "CConsoleFiles"),
+        .target(name: "CErasure", linkerSettings: [.linkedLibrary("isal")]),
         .target(name: "CPlatform"),
         .target(name: "CRocksReads", linkerSettings: [.linkedLibrary("rocksdb")]),
         .systemLibrary(

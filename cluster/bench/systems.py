@@ -287,6 +287,8 @@ class MinIO(Peer):
     """Three servers with one drive each: two data shards and one of parity, which also survive the loss of one node."""
 
     name, syncs = "minio", True
+    # Drives of each server; with two the code is 4+2.
+    drives = 1
     ports = [0, 1, 2]
 
     def start(self):
@@ -298,14 +300,15 @@ class MinIO(Peer):
                 # MinIO refuses a key that is followed by an empty line.
                 (certificates / theirs).write_text(Path(self.certificates, ours).read_text().strip() + "\n")
         ports = [self.base_port + offset for offset in self.ports]
-        drives = [f"{self.url(port)}{self.directory}/{port}" for port in ports]
+        drives = [f"{self.url(port)}{self.directory}/{port}-{drive}" for port in ports for drive in range(self.drives)]
         for port in ports:
-            (self.directory / str(port)).mkdir()
+            for drive in range(self.drives):
+                (self.directory / f"{port}-{drive}").mkdir()
             # MINIO_CI_CD permits folders of the root file system as drives.
             self.launch(
                 f"n{port}", *self.outside_container(minio), "server", "--quiet", "--certs-dir", certificates,
                 "--address", f"127.0.0.1:{port}", *drives, MINIO_ROOT_USER=ACCESS_KEY, MINIO_ROOT_PASSWORD=SECRET_KEY,
-                MINIO_CI_CD="1", MINIO_BROWSER="off", MINIO_UPDATE="off",
+                MINIO_CI_CD="1", MINIO_BROWSER="off", MINIO_UPDATE="off", MINIO_STORAGE_CLASS_STANDARD=f"EC:{self.drives}",
             )
         subprocess.run(["curl", "-sfk", "--retry", "60", "--retry-delay", "1", "--retry-all-errors",
                         f"{self.endpoints()[0]}/minio/health/cluster"], check=True)

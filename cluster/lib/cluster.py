@@ -78,6 +78,8 @@ class Cluster:
         self.environment = environment or {}
         # Nodes started with `triolet serve` instead of `triolet cluster`.
         self.served = {}
+        # The directories of `node.disks` by node; only `serve` passes them.
+        self.disks = {}
 
     # Processes
 
@@ -127,7 +129,7 @@ class Cluster:
         with open(self.directory / f"n{node}" / "log", "ab") as log:
             self.served[node] = subprocess.Popen(
                 [self.binary, "serve", "--config", str(settings)],
-                env=self.variables(),
+                env=self.variables() | ({"TRIOLET_NODE_DISKS": ",".join(map(str, self.disks[node]))} if node in self.disks else {}),
                 stdin=subprocess.DEVNULL,
                 stdout=log,
                 stderr=log,

@@ -107,6 +107,10 @@ def test_data_of_a_release_is_read_and_changed(upgraded, version):
     alice.head_object(Bucket="copies", Key="source")  # Allowed by a grant.
 
     clients = [upgraded.s3(node, attempts=4) for node in (1, 2, 3)]
+    # The layout of the release gets a code; its content stays replicated.
+    wait_until(lambda: upgraded.command("code", "enable", "4+2", "--default", check=False).returncode == 0, "the code is enabled")
+    clients[0].create_bucket(Bucket="coded")
+    clients[0].put_object(Bucket="coded", Key="new", Body=content(1, 1 << 20))
     changed = change(clients)
     upgraded.down()
     upgraded.up()
@@ -121,6 +125,7 @@ def test_data_of_a_release_is_read_and_changed(upgraded, version):
         if "upload" not in entry and entry.get("key") not in changed
     ]
     assert untouched == []
+    assert clients[1].get_object(Bucket="coded", Key="new")["Body"].read() == content(1, 1 << 20)
 
     # Chunks are deleted with their last reference: all references of the release were read correctly.
     delete_everything(clients[0])

@@ -19,6 +19,14 @@ persistence:
   size: 10Gi
   # Default: the cluster's default class. Local disks are best: Triolet replicates itself.
   storageClass: ""
+  # Further claims of each pod, which then hold all content; the first claim keeps the metadata. Kubernetes cannot change this later.
+  disks:
+    count: 0
+    size: 100Gi
+    storageClass: ""
+
+# With "4+2" large objects are erasure-coded: 1.5 bytes per byte instead of 3. It needs three replicas from then on.
+code: none
 
 auth:
   # A Secret with the keys peer-secret, root-access-key, root-secret-key and admin-token; it replaces the values below.

@@ -77,6 +77,27 @@ tests:
             exp_annotations: { summary: The disk is full within a week }
   - interval: 1m
     input_series:
+      - { series: 'triolet_disk_in_service{instance="n1",disk="2"}', values: 1 1 0x10 }
+    alert_rule_test:
+      - { alertname: TrioletDiskOutOfService, eval_time: 1m }
+      - alertname: TrioletDiskOutOfService
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { instance: n1, disk: "2", severity: warning }
+            exp_annotations: { summary: A disk has failed or is missing }
+  - interval: 1m
+    input_series:
+      - { series: 'triolet_stripes{instance="n1",spare="0"}', values: 0 0 12x90 }
+      - { series: 'triolet_stripes{instance="n1",spare="2"}', values: 100x92 }
+    alert_rule_test:
+      - { alertname: TrioletStripesWithoutSpare, eval_time: 30m }
+      - alertname: TrioletStripesWithoutSpare
+        eval_time: 70m
+        exp_alerts:
+          - exp_labels: { instance: n1, spare: "0", severity: critical }
+            exp_annotations: { summary: The next loss destroys coded objects }
+  - interval: 1m
+    input_series:
       - { series: 'triolet_chunks_under_replicated{instance="n1"}', values: 0 0 12x150 }
     alert_rule_test:
       - { alertname: TrioletReplicasMissing, eval_time: 1m }

@@ -36,6 +36,16 @@ groups:
         for: 1h
         labels: { severity: warning }
         annotations: { summary: The disk is full within a week }
+      - alert: TrioletDiskOutOfService
+        expr: triolet_disk_in_service == 0
+        for: 2m
+        labels: { severity: warning }
+        annotations: { summary: A disk has failed or is missing }
+      - alert: TrioletStripesWithoutSpare
+        expr: triolet_stripes{spare=~"0|lost"} > 0
+        for: 1h
+        labels: { severity: critical }
+        annotations: { summary: The next loss destroys coded objects }
       - alert: TrioletReplicasMissing
         expr: triolet_chunks_under_replicated > 0
         for: 2h

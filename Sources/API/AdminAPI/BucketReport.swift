@@ -10,6 +10,8 @@ package struct BucketReport: Hashable, Sendable, Codable {
     package var settings: [String]
     /// The default retention, such as `COMPLIANCE for 30 days`; null if there is none.
     package var defaultRetention: String?
+    /// How new content is stored, `4+2` or `replicas`; null in lists.
+    package var code: String?
     /// Grants made by administrators; null in lists.
     package var grants: [GrantReport]?
     /// Null while it is not available.

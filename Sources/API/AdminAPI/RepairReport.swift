@@ -29,6 +29,8 @@ package struct RepairReport: Hashable, Sendable, Codable {
         package var givenUp = 0
         /// Chunks without any replica, which layout changes left behind since the node's start.
         package var chunksLost = 0
+        /// The stripes that the last round has checked; null if there were none.
+        package var stripes: StripeReport?
 
         package init() {}
     }
@@ -53,4 +55,21 @@ package struct RepairReport: Hashable, Sendable, Codable {
     package var scrub = Scrub()
 
     package init() {}
+}
+
+/// Stripes of coded content by their spare chunks, at the end of a repair round.
+package struct StripeReport: Hashable, Sendable, Codable {
+    /// With two spare chunks or more, with one, and with none.
+    package var twoSpares: Int
+    package var oneSpare: Int
+    package var noSpare: Int
+    /// The nodes that respond have too few of their chunks.
+    package var lost: Int
+
+    /// `counts` has the stripes by their spare, and the lost ones under -1; nil if it is empty.
+    package init?(_ counts: [Int: Int]) {
+        guard !counts.isEmpty else { return nil }
+        self.twoSpares = counts.filter { $0.key >= 2 }.values.reduce(0, +)
+        (self.oneSpare, self.noSpare, self.lost) = (counts[1] ?? 0, counts[0] ?? 0, counts[-1] ?? 0)
+    }
 }

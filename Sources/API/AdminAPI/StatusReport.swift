@@ -93,7 +93,7 @@ package struct NodeStatus: Hashable, Sendable, Codable {
     package var version = ""
     /// Why the node is not ready; null if it is.
     package var notReady: String?
-    /// Of the file system of the data directory; free space is that above the reserve.
+    /// Of the file systems that get chunks; free space is that above the reserve.
     package var diskBytes: UInt64 = 0
     package var freeBytes: UInt64 = 0
     /// The setting `tuning.disk_reserve`, and how much of it is free.
@@ -110,6 +110,10 @@ package struct NodeStatus: Hashable, Sendable, Codable {
     package var missingReplicas = 0
     /// Chunks of which no intact copy was found since the node's start.
     package var lostChunks = 0
+    /// The stripes that the node is responsible for; null if there are none.
+    package var stripes: StripeReport?
+    /// Null unless the node has further disks.
+    package var disks: [DiskReport]?
     /// Options of `triolet layout set` that would make the layout agree with the node's settings.
     package var differences: [String] = []
     /// Secrets whose previous value is still valid.

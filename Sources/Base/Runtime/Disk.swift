@@ -68,3 +68,21 @@ extension DiskFile {
         try await self.read(count, at: offset, .kept)
     }
 }
+
+extension DiskError {
+    /// The error in the words of an operator, with the names of the common error numbers of Linux.
+    package var text: String {
+        switch self {
+        case .full: return "no space left"
+        case .notFound(let name): return "\(name) does not exist"
+        case .shortRead: return "a file is too short"
+        case .syncFailed(let text): return "failed \(text)"
+        case .failed(let operation, let number):
+            let names: [Int32: String] = [
+                5: "input/output error", 13: "permission denied", 16: "in use", 20: "no directory",
+                30: "read-only file system",
+            ]
+            return "\(operation) failed: \(names[number] ?? "errno \(number)")"
+        }
+    }
+}

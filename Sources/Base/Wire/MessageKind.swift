@@ -50,6 +50,8 @@ package enum MessageKind: UInt8, Hashable, Sendable, CaseIterable {
     case floors = 24
     /// A partition and its floors on other nodes → done.
     case raiseFloors = 25
+    /// A stripe, the chunks that nodes lack, and the nodes that have others → done.
+    case rebuildChunks = 28
     /// Keys of rows with ballots → whether the node has accepted each at that very ballot.
     case compareRows = 30
     /// Nothing → the cluster formats that the node reads and writes.
@@ -70,6 +72,8 @@ package enum MessageKind: UInt8, Hashable, Sendable, CaseIterable {
     case heartbeat = 38
     /// Nothing → the time since the node's coordinator has got a request of a client.
     case idleTime = 39
+    /// Nothing; the sender has lost a disk, so the node starts a repair round → done.
+    case diskLost = 40
     /// A forwarded change of a register → changeReply.
     case change = 18
 

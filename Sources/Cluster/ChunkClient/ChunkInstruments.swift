@@ -15,6 +15,7 @@ package struct ChunkInstruments: Sendable {
     )
     private let pulled = Counter(label: "copy_chunk_bytes_pulled_total")
     private let pullRetries = Counter(label: "copy_chunk_retries_total")
+    private let degradedReads = Counter(label: "degraded_reads_total")
 
     /// A chunk was sent to one replica.
     func sent(storedBytes: Int) { self.written.increment(by: storedBytes) }
@@ -24,6 +25,9 @@ package struct ChunkInstruments: Sendable {
 
     /// Replicas pulled chunks from one another.
     package func pulled(storedBytes: UInt64) { self.pulled.increment(by: Int64(storedBytes)) }
+
+    /// Blocks of a coded chunk are read without its primary location.
+    func degradedRead() { self.degradedReads.increment() }
 
     /// A chunk of a copy is pulled again after a failure.
     func retriedPull() { self.pullRetries.increment() }

@@ -1,8 +1,11 @@
+import Cryptography
 import Logging
+import NIOCore
 package import ObjectStore
 package import PeerProtocol
 import Runtime
 package import StoreModel
+import Wire
 
 /// The chunks of an independent copy: the target's replicas pull whole chunks unchanged, and
 /// compose others of pieces.
@@ -10,9 +13,13 @@ package import StoreModel
 /// The bytes go from node to node, not through the coordinator. At most
 /// ``ChunkSettings/parallelPulls`` chunks are in flight. A chunk that fails is retried with
 /// exponential backoff, each time from another source first; completed chunks are kept.
+///
+/// Only if the source or the target is coded, the blocks pass through the coordinator (rule E36):
+/// a pull knows one location of a coded chunk, and writes no parity.
 package struct ChunkPulls: Sendable {
     private enum Step: Sendable {
-        /// Pulls the chunks of a source run into a target run with the same chunk size and length.
+        /// Copies a source run into a target run of the same length, and of the same chunk size
+        /// unless that is coded.
         case pull(SegmentRun, as: SegmentRun)
         /// Composes one target chunk from pieces of other chunks.
         case compose([ChunkPiece], as: SegmentRun)
@@ -39,12 +46,27 @@ package struct ChunkPulls: Sendable {
 
     // MARK: - Planning
 
-    /// Adds whole chunks.
+    /// Whether long runs of the target are coded, and then have other chunk sizes than the source.
+    package var isCoded: Bool { self.place.code != nil }
+
+    /// Adds whole chunks; without `mayCode` they keep their sizes and are replicated.
     ///
-    /// - Returns: runs of the same shape with the chunks of the target.
-    package mutating func pull(_ source: [SegmentRun]) -> [SegmentRun] {
+    /// - Returns: runs of the same lengths with the chunks of the target.
+    package mutating func pull(_ source: [SegmentRun], mayCode: Bool = true) -> [SegmentRun] {
         source.map { run in
-            let target = self.nextRun(chunkBytes: Int(run.chunkBytes), length: run.length)
+            var (code, chunkBytes) = (ErasureCode?.none, Int(run.chunkBytes))
+            // Blocks can form other chunks as they are, if only the last one is short.
+            if mayCode, let wanted = self.place.code,
+                run.length > self.chunks.settings.replicatedBytesMax,
+                run.count == 1 || chunkBytes.isMultiple(of: Limit.blockBytes)
+            {
+                code = wanted
+                chunkBytes = wanted.chunkBytes(
+                    for: run.length,
+                    blocksMax: self.chunks.settings.codedChunkBlocks
+                )
+            }
+            let target = self.place.nextRun(of: code, chunkBytes: chunkBytes, length: run.length)
             self.steps.append(.pull(run, as: target))
             return target
         }
@@ -55,7 +77,11 @@ package struct ChunkPulls: Sendable {
     /// - Returns: its run.
     package mutating func compose(_ pieces: [ChunkPiece]) -> SegmentRun {
         let bytes = pieces.reduce(0) { $0 + $1.range.count }
-        let target = self.nextRun(chunkBytes: Limit.chunkBytes, length: UInt64(bytes))
+        let target = self.place.nextRun(
+            of: nil,
+            chunkBytes: Limit.chunkBytes,
+            length: UInt64(bytes)
+        )
         self.steps.append(.compose(pieces, as: target))
         return target
     }
@@ -80,19 +106,6 @@ package struct ChunkPulls: Sendable {
 
     /// Directs the chunks that are added from now on to `place`, for another part of the upload.
     package mutating func move(to place: ChunkPlace) { self.place = place }
-
-    private mutating func nextRun(chunkBytes: Int, length: UInt64) -> SegmentRun {
-        let run = SegmentRun(
-            manifest: self.place.manifest,
-            part: self.place.part,
-            attempt: self.place.attempt,
-            first: self.place.first,
-            chunkBytes: chunkBytes,
-            length: length
-        )
-        self.place.first += UInt32(run.count)
-        return run
-    }
 
     /// The runs of the target.
     package var targets: [SegmentRun] { self.steps.map(\.target) }
@@ -134,7 +147,8 @@ package struct ChunkPulls: Sendable {
                     total.digest = stored.digest ?? total.digest
                 }
                 for step in self.steps {
-                    for index in 0..<step.target.count {
+                    // The chunks of a coded run are stored in order, as one task.
+                    for index in 0..<(step.target.code == nil ? step.target.count : 1) {
                         if inFlight == self.chunks.settings.parallelPulls {
                             add(try await group.next())
                             inFlight -= 1
@@ -153,11 +167,49 @@ package struct ChunkPulls: Sendable {
         }
     }
 
-    /// Stores one chunk on its replicas, and retries transient failures with exponential backoff.
-    private func store(
-        _ index: Int,
-        of step: Step
-    ) async throws(ClusterError) -> ChunkReplicas.Stored {
+    /// Stores one chunk on its replicas, or all chunks of a coded run.
+    private func store(_ index: Int, of step: Step) async throws(ClusterError)
+        -> ChunkReplicas.Stored
+    {
+        guard case .pull(let source, as: let target) = step, target.code != nil else {
+            return try await self.retrying(step.target.chunk(index)) {
+                attempt throws(ClusterError) in
+                try await self.store(index, of: step, attempt: attempt)
+            }
+        }
+        var stored = ChunkReplicas.Stored()
+        let observer = { (_: Stripe) in self.newObserver() }
+        try await self.chunks.store(coded: target, observer: observer) {
+            index throws(ClusterError) in
+            // Only reads are retried: another replica may have other stored bytes (rule E8).
+            let chunk = try await self.retrying(target.chunk(index)) { _ throws(ClusterError) in
+                try await self.chunks.storedChunk(target.range(ofChunk: index), of: source)
+            }
+            stored.bytesMoved += UInt64(chunk.blocks.readableBytes)
+            self.progress.completed(chunks: 1, bytes: UInt64(chunk.contentBytes))
+            return chunk
+        }
+        return stored
+    }
+
+    /// An observer of one write, which ``awaitStragglers()`` waits for.
+    private func newObserver(release: @escaping @Sendable () -> Void = {}) -> ChunkObserver {
+        self.stragglers.enter()
+        let (progress, stragglers) = (self.progress, self.stragglers)
+        return ChunkObserver(
+            stored: { progress.stored(at: $0, bytesMoved: $1) },
+            finished: {
+                release()
+                stragglers.leave()
+            }
+        )
+    }
+
+    /// Retries transient failures of the work for one chunk, with exponential backoff.
+    private func retrying<Value>(
+        _ chunk: ChunkName,
+        _ work: (_ attempt: Int) async throws(ClusterError) -> Value
+    ) async throws(ClusterError) -> Value {
         let settings = self.chunks.settings
         let time = self.chunks.environment.time
         let start = time.now
@@ -165,7 +217,7 @@ package struct ChunkPulls: Sendable {
         var attempt = 0
         while true {
             do throws(ClusterError) {
-                return try await self.store(index, of: step, attempt: attempt)
+                return try await work(attempt)
             } catch {
                 let isTransient = error.code == .quorumUnavailable || error.code == .dataUnavailable
                 let elapsed = time.now.elapsed(since: start)
@@ -174,7 +226,7 @@ package struct ChunkPulls: Sendable {
                 self.chunks.logger.debug(
                     "chunk pull failed: retrying",
                     metadata: [
-                        "chunk": "\(step.target.chunk(index))", "attempt": "\(attempt + 1)",
+                        "chunk": "\(chunk)", "attempt": "\(attempt + 1)",
                         "error": "\(error)",
                     ]
                 )
@@ -193,21 +245,62 @@ package struct ChunkPulls: Sendable {
         attempt: Int
     ) async throws(ClusterError) -> ChunkReplicas.Stored {
         let target = step.target
-        let transfer = try self.transfer(index, of: step, attempt: attempt)
-        self.stragglers.enter()
-        let (progress, stragglers) = (self.progress, self.stragglers)
-        let observer = ChunkObserver(
-            stored: { progress.stored(at: $0, bytesMoved: $1) },
-            finished: { stragglers.leave() }
-        )
-        let stored = try await self.chunks.store(
+        let relayed = try await self.relayed(index, of: step)
+        let transfer: ChunkTransfer
+        if let relayed {
+            transfer = .writeChunk(relayed.chunk)
+        } else {
+            transfer = try self.transfer(index, of: step, attempt: attempt)
+        }
+        let (bytes, uploads) = (relayed?.chunk.blocks.readableBytes, self.chunks.uploads)
+        if let bytes {
+            try await self.chunks.reserveUploadMemory(bytes, within: ChunkSettings.memoryTimeout)
+        }
+        var stored = try await self.chunks.store(
             target.chunk(index),
             as: self.place.storageClass,
             transfer: transfer,
-            observer: observer
+            observer: self.newObserver { if let bytes { uploads.release(bytes) } }
         )
+        if let bytes { (stored.bytesMoved, stored.digest) = (UInt64(bytes), relayed?.digest) }
         self.progress.completed(chunks: 1, bytes: UInt64(target.bytes(ofChunk: index)))
         return stored
+    }
+
+    /// Reads a replicated chunk of the target from a coded source, with the MD5 of composed
+    /// content.
+    ///
+    /// - Returns: nil if the source is replicated, so that the target's replicas read it.
+    private func relayed(_ index: Int, of step: Step) async throws(ClusterError) -> (
+        chunk: StoredChunk, digest: [UInt8]?
+    )? {
+        #if INJECTED_BUGS
+        if self.chunks.settings.stripeBugs.contains(.codedSourcePulled) { return nil }
+        #endif
+        switch step {
+        case .pull(let source, as: let target):
+            guard source.code != nil else { return nil }
+            return (
+                try await self.chunks.storedChunk(target.range(ofChunk: index), of: source), nil
+            )
+        case .compose(let pieces, as: _):
+            guard pieces.contains(where: { $0.source.coded != nil }) else { return nil }
+            var content = ByteBuffer()
+            for piece in pieces {
+                let bytes = try await self.chunks.read(piece.source, blocks: piece.blocks) {
+                    slice in
+                    (try? slice.content()).flatMap(piece.bytes(in:))
+                }
+                content.writeImmutableBuffer(bytes)
+            }
+            let codec = self.chunks.codec()
+            return await self.chunks.environment.threads.run { [content] in
+                (
+                    StoredChunk.encode(content, with: codec),
+                    Digest.md5(of: Array(content.readableBytesView))
+                )
+            }
+        }
     }
 
     private func transfer(
@@ -241,5 +334,13 @@ package struct ChunkPulls: Sendable {
         let sources = try self.chunks.sources(of: chunk)
         let shift = sources.isEmpty ? 0 : attempt % sources.count
         return Array(sources[shift...] + sources[..<shift])
+    }
+}
+
+extension SegmentRun {
+    /// The bytes of the run's content that one of its chunks has.
+    fileprivate func range(ofChunk index: Int) -> Range<UInt64> {
+        let start = UInt64(index) * UInt64(self.chunkBytes)
+        return start..<(start + UInt64(self.bytes(ofChunk: index)))
     }
 }

@@ -20,6 +20,9 @@ extension ChunkReplicas {
         as storageClass: StorageClass
     ) async throws(ClusterError) -> ByteBuffer {
         let chunk = step.chunk
+        guard chunk.coded == nil else {
+            return try await self.read(chunk, blocks: step.blocks) { step.bytes(in: $0) }
+        }
         let holders = try self.holders(of: chunk)
         let own = holders.first { $0 == self.caller.own }
         let (trusted, suspects) = self.health.split(holders.filter { $0 != own }, asking: 1)

@@ -90,13 +90,22 @@ extension ChunkReplicas {
 
     /// Ensures that already stored chunks have a write quorum under the current layout.
     ///
-    /// Each replica verifies its copy, or pulls the chunk.
+    /// Each replica verifies its copy, or pulls the chunk. A coded run must be an own one.
     ///
     /// - Throws: as ``store(_:as:_:)``; `cancelled` in a cancelled task.
     package func ensureReplicated(
         _ run: SegmentRun,
         as storageClass: StorageClass
     ) async throws(ClusterError) {
+        guard run.code == nil else {
+            for stripe in [run].stripes {
+                guard !Task.isCancelled else {
+                    throw ClusterError(.cancelled, "replicate \(stripe.stripe)")
+                }
+                try await self.ensureStored(stripe)
+            }
+            return
+        }
         for first in stride(from: 0, to: run.count, by: self.settings.parallelPulls) {
             let last = min(first + self.settings.parallelPulls, run.count)
             let outcomes = await gather(
@@ -120,7 +129,7 @@ extension ChunkReplicas {
     }
 
     /// Sends one node the request to store a chunk.
-    fileprivate func send(
+    func send(
         _ transfer: ChunkTransfer,
         of chunk: ChunkName,
         to node: NodeID
@@ -278,7 +287,18 @@ private struct ChunkWrite {
     }
 
     private var error: ClusterError {
-        let codes = self.failures.map { failure in
+        ClusterError(
+            ofWrite: "store chunk \(self.chunk)",
+            failures: self.failures,
+            facts: ["stored": "\(self.copies)", "needed": "\(self.needed)"]
+        )
+    }
+}
+
+extension ClusterError {
+    /// The error of a write that too few nodes have executed.
+    init(ofWrite operation: String, failures: [PeerCallError], facts: [String: String]) {
+        let codes = failures.map { failure in
             if case .failure(let failure) = failure { return failure.code as PeerFailure.Code? }
             return nil
         }
@@ -290,11 +310,6 @@ private struct ChunkWrite {
         } else {
             code = .quorumUnavailable
         }
-        return ClusterError(
-            code,
-            "store chunk \(self.chunk)",
-            facts: ["stored": "\(self.copies)", "needed": "\(self.needed)"],
-            cause: self.failures.first
-        )
+        self.init(code, operation, facts: facts, cause: failures.first)
     }
 }

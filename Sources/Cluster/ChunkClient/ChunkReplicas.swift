@@ -4,6 +4,7 @@ package import PeerProtocol
 package import Placement
 package import Runtime
 package import StoreModel
+import Synchronization
 package import Wire
 
 /// The replicas of chunks: stores chunks on as many nodes as their storage class needs, and reads
@@ -29,6 +30,10 @@ package final class ChunkReplicas: Sendable {
     package let instruments = ChunkInstruments()
     /// Memory for the content of all uploads in flight.
     let uploads: MemoryLimiter
+    /// Memory for parity buffers, apart from ``uploads``: one limiter would deadlock (rule E14).
+    let parityMemory: ParityMemory
+    /// The stripe tables of recent degraded reads, which never change.
+    let tables = Mutex(BoundedCache<Stripe, StripeTable>(countMax: 256))
     let logger: Logger
     private let unavailableLog: LogLimiter
 
@@ -56,6 +61,14 @@ package final class ChunkReplicas: Sendable {
         self.repairs = RepairQueue(time: environment.time)
         self.settings = settings
         self.uploads = MemoryLimiter(bytes: settings.uploadBytes)
+        #if INJECTED_BUGS
+        let isShared = settings.stripeBugs.contains(.parityInUploadMemory)
+        self.parityMemory = ParityMemory(
+            isShared ? self.uploads : MemoryLimiter(bytes: settings.parityBytes)
+        )
+        #else
+        self.parityMemory = ParityMemory(MemoryLimiter(bytes: settings.parityBytes))
+        #endif
         self.logger = logger
         self.unavailableLog = LogLimiter(environment.time)
     }
@@ -64,7 +77,7 @@ package final class ChunkReplicas: Sendable {
 
     /// All nodes that may have a chunk, most likely first; leaving nodes included.
     func holders(of chunk: ChunkName) throws(ClusterError) -> [NodeID] {
-        try self.layout(for: chunk).searchList(of: chunk.partition)
+        try self.layout(for: chunk).searchList(of: chunk)
     }
 
     /// All nodes that may have a chunk, suspect ones last: the sources of an independent copy.
@@ -78,6 +91,15 @@ package final class ChunkReplicas: Sendable {
             throw ClusterError(.notReady, "find the replicas of chunk \(chunk)")
         }
         return layout
+    }
+
+    /// Waits for the memory of one more chunk in flight; ``uploads`` has to release it.
+    ///
+    /// - Throws: `busy` if the nodes do not store earlier chunks in time.
+    func reserveUploadMemory(_ bytes: Int, within timeout: Duration) async throws(ClusterError) {
+        guard await self.uploads.take(bytes, within: timeout, self.environment) else {
+            throw ClusterError(.busy, "store a body", facts: ["bytes": "\(bytes)"])
+        }
     }
 
     // MARK: - Requests

@@ -1,9 +1,16 @@
+import StoreModel
+
 #if INJECTED_BUGS
 package import Runtime
 #endif
 
 /// Timeouts and bounds of chunk reads and writes, with defaults for production.
 package struct ChunkSettings: Sendable {
+    /// How long each chunk after the first of a body waits for memory.
+    ///
+    /// This stays within client timeouts. The first chunk waits less, as a retry is then cheap.
+    static let memoryTimeout = Duration.seconds(60)
+
     /// Timeout of one replica that stores, returns or pulls one chunk.
     package var chunkTimeout: Duration = .seconds(10)
     /// Chunks of one request in flight at once.
@@ -16,6 +23,14 @@ package struct ChunkSettings: Sendable {
     package var pullRetryDelay: Duration = .milliseconds(500)
     /// Memory for the content of all uploads in flight, in bytes: 16 chunks.
     package var uploadBytes = 64 << 20
+    /// Memory for the parity buffers of all coded uploads, in bytes: 16 stripes of 4+2.
+    package var parityBytes = 128 << 20
+    /// Longest content that is replicated in a bucket with a code, in bytes (256 KiB).
+    ///
+    /// Up to this length a stripe of 4+2 would take 2.5 bytes for each byte.
+    package var replicatedBytesMax = 256 << 10
+    /// Blocks of a coded data chunk at most; the simulation has fewer, and so more stripes.
+    package var codedChunkBlocks = ErasureCode.chunkBlocksMax
     /// Size above which a body's manifest is created before the body ends, in bytes (64 MiB).
     ///
     /// The chunks of an upload that takes hours need a manifest that owns them.
@@ -31,6 +46,7 @@ package struct ChunkSettings: Sendable {
     var admissionTimeout: Duration = .seconds(10)
     #if INJECTED_BUGS
     package var injectedBugs: CoordinatorBugs = []
+    package var stripeBugs: StripeBugs = []
     #endif
 
     package init() {}

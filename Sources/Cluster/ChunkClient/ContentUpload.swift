@@ -25,17 +25,12 @@ package struct UploadedContent<Receipt: Sendable>: Sendable {
 ///
 /// At most ``ChunkSettings/parallelChunks`` chunks of one body are in flight, and one more is being
 /// gathered. All uploads of a coordinator share ``ChunkReplicas/uploads`` (backpressure): no body
-/// is read faster than the replicas store it.
+/// is read faster than the replicas store it. A body with a code goes to a ``StripeWriter``.
 package struct ContentUpload<Receipt: Sendable>: Sendable {
     /// Maximum size of a chunk that is encoded on the calling thread, in bytes.
     ///
     /// Encoding takes 7 us if incompressible and about 250 us otherwise; a thread hop up to 80 us.
     private static var encodedInlineBytes: Int { 64 << 10 }
-
-    /// How long each chunk after the first of a body waits for memory.
-    ///
-    /// This stays within client timeouts. The first chunk waits less, as a retry is then cheap.
-    private static var memoryTimeout: Duration { .seconds(60) }
 
     private let replicas: ChunkReplicas
     private let place: ChunkPlace
@@ -108,41 +103,120 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
         pieces: inout BodyPieces,
         announced: UInt64?
     ) async throws -> UploadedContent<Receipt> {
+        guard let code = self.place.code else {
+            return try await self.replicate(first, pieces: &pieces, announced: announced)
+        }
+        // The form is decided before the first chunk, which is short in a coded body (rule E37).
+        let bytesMax = self.replicas.settings.replicatedBytesMax
+        let start =
+            announced == nil ? try await pieces.next(upTo: bytesMax + 1, after: first) : first
+        guard announced ?? UInt64(start?.readableBytes ?? 0) > bytesMax else {
+            return try await self.replicate(start, pieces: &pieces, announced: announced)
+        }
+        if let start { pieces.putBack(start) }
+        return try await self.encode(&pieces, with: code, announced: announced)
+    }
+
+    /// Stores the body in stripes, and finishes once all of them are acknowledged.
+    private func encode(_ pieces: inout BodyPieces, with code: ErasureCode, announced: UInt64?)
+        async throws -> UploadedContent<Receipt>
+    {
+        let chunkBytes = code.chunkBytes(
+            for: announced,
+            blocksMax: self.replicas.settings.codedChunkBlocks
+        )
+        let first = self.place.chunk(0).nextStripe(of: code)
+        var writer = StripeWriter(
+            from: first,
+            chunkBytes: chunkBytes,
+            sender: pieces.sender,
+            replicas: self.replicas
+        ) {
+            [writes] stripe in
+            for name in stripe.chunks { writes?.begin(name) }
+            return ChunkObserver(finished: { for _ in stripe.chunks { writes?.end() } })
+        }
+        defer { writer.abandon() }
+        var body = Progress(hasher: BodyHasher(self.replicas.environment))
+        while true {
+            let (piece, offset) = (try await pieces.next(upTo: chunkBytes), body.bytes)
+            if piece.readableBytes == 0 { break }
+            try await self.add(piece, to: &body, announced: announced)
+            try await writer.add(
+                bytes: piece.readableBytes,
+                within: self.memoryTimeout(isFirst: offset == 0),
+                self.encoder(of: piece, at: offset)
+            )
+            #if INJECTED_BUGS
+            if self.replicas.settings.stripeBugs.contains(.codedBodyPiggybacked),
+                body.bytes <= 256 << 10
+            {
+                break
+            }
+            #endif
+        }
+        try await writer.finish()
+        let segments =
+            body.bytes == 0
+            ? [] : [SegmentRun(from: first.first, chunkBytes: chunkBytes, length: body.bytes)]
+        let receipt = try await self.finish(segments, body.manifest)
+        return UploadedContent(
+            bytes: body.bytes,
+            etag: await body.hasher.etag,
+            content: .chunks(segments, receipt)
+        )
+    }
+
+    /// What has been read of a body.
+    private struct Progress {
+        var hasher: BodyHasher
+        var bytes: UInt64 = 0
+        var manifest = ManifestProgress.absent
+    }
+
+    /// Counts and hashes a piece, and creates the manifest once the body is known to be long.
+    private func add(_ piece: ByteBuffer, to body: inout Progress, announced: UInt64?)
+        async throws(ClusterError)
+    {
+        body.bytes += UInt64(piece.readableBytes)
+        guard body.bytes <= self.bytesMax else {
+            throw ClusterError(.entityTooLarge, "store a body", facts: ["bytes": "\(body.bytes)"])
+        }
+        await body.hasher.add(piece)
+        if case .absent = body.manifest,
+            max(announced ?? 0, body.bytes) > self.replicas.settings.openManifestBytes
+        {
+            try await self.open()
+            body.manifest = .open
+        }
+    }
+
+    private func replicate(_ first: ByteBuffer?, pieces: inout BodyPieces, announced: UInt64?)
+        async throws -> UploadedContent<Receipt>
+    {
         try await withThrowingTaskGroup(of: Void.self) { group in
-            var manifest = ManifestProgress.absent
-            var hasher = BodyHasher(self.replicas.environment)
-            var bytes: UInt64 = 0
+            var body = Progress(hasher: BodyHasher(self.replicas.environment))
             var start = first
             var index: UInt32 = 0
             while true {
                 let piece = try await pieces.next(upTo: Limit.chunkBytes, after: start)
                 start = nil
                 if piece.readableBytes == 0 { break }
-                bytes += UInt64(piece.readableBytes)
-                guard bytes <= self.bytesMax else {
-                    throw ClusterError(
-                        .entityTooLarge,
-                        "store a body",
-                        facts: ["bytes": "\(bytes)"]
-                    )
-                }
-                await hasher.add(piece)
-                if case .absent = manifest,
-                    max(announced ?? 0, bytes) > self.replicas.settings.openManifestBytes
-                {
-                    try await self.open()
-                    manifest = .open
-                }
+                let offset = body.bytes
+                try await self.add(piece, to: &body, announced: announced)
                 if index >= self.replicas.settings.parallelChunks { try await group.next() }
-                try await self.reserveMemory(for: piece, isFirst: index == 0)
+                try await self.replicas.reserveUploadMemory(
+                    piece.readableBytes,
+                    within: self.memoryTimeout(isFirst: index == 0)
+                )
                 let name = self.place.chunk(index)
-                let offset = bytes - UInt64(piece.readableBytes)
                 self.writes?.begin(name)
-                if case .absent = manifest, bytes <= self.replicas.settings.piggybackBytes,
-                    let creation = self.creation(self.place.runs(of: bytes))
+                if case .absent = body.manifest,
+                    body.bytes <= self.replicas.settings.piggybackBytes,
+                    let creation = self.creation(self.place.runs(of: body.bytes))
                 {
                     // The body has ended, since the piece is shorter than a chunk.
-                    manifest = .proposed(
+                    body.manifest = .proposed(
                         creation,
                         try await self.store(piece, at: offset, as: name, creation: creation)
                     )
@@ -151,27 +225,28 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
                 group.addTask { _ = try await self.store(piece, at: offset, as: name) }
                 index += 1
             }
-            let segments = self.place.runs(of: bytes)
-            let progress = manifest
+            let segments = self.place.runs(of: body.bytes)
+            let progress = body.manifest
             async let receipt = self.finish(segments, progress)
             try await group.waitForAll()
             return UploadedContent(
-                bytes: bytes,
-                etag: await hasher.etag,
+                bytes: body.bytes,
+                etag: await body.hasher.etag,
                 content: .chunks(segments, try await receipt)
             )
         }
     }
 
-    /// Waits for the memory of one more chunk in flight.
-    ///
-    /// - Throws: `busy` if the replicas do not store earlier chunks in time.
-    private func reserveMemory(for piece: ByteBuffer, isFirst: Bool) async throws(ClusterError) {
-        let timeout = isFirst ? self.replicas.settings.admissionTimeout : Self.memoryTimeout
-        let bytes = piece.readableBytes
-        guard await self.replicas.uploads.take(bytes, within: timeout, self.replicas.environment)
-        else {
-            throw ClusterError(.busy, "store a body", facts: ["bytes": "\(bytes)"])
+    private func memoryTimeout(isFirst: Bool) -> Duration {
+        isFirst ? self.replicas.settings.admissionTimeout : ChunkSettings.memoryTimeout
+    }
+
+    /// The work that compresses and encrypts the content at an offset of the body.
+    private func encoder(of content: ByteBuffer, at offset: UInt64) -> @Sendable () -> StoredChunk {
+        let (codec, key) = (self.replicas.codec(), self.key)
+        return {
+            let chunk = StoredChunk.encode(content, with: codec)
+            return key?.encrypt(chunk, at: offset) ?? chunk
         }
     }
 
@@ -184,11 +259,7 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
         as name: ChunkName,
         creation: ManifestCreation? = nil
     ) async throws(ClusterError) -> ChunkReplicas.Stored {
-        let (bytes, codec) = (content.readableBytes, self.replicas.codec())
-        let encode: @Sendable () -> StoredChunk = {
-            let chunk = StoredChunk.encode(content, with: codec)
-            return self.key?.encrypt(chunk, at: offset) ?? chunk
-        }
+        let (bytes, encode) = (content.readableBytes, self.encoder(of: content, at: offset))
         let threads = self.replicas.environment.threads
         let chunk = bytes <= Self.encodedInlineBytes ? encode() : await threads.run(encode)
         let observer = ChunkObserver(finished: {

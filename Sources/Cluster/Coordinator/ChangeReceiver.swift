@@ -43,6 +43,8 @@ package final class ChangeReceiver: ChangeHandler {
 
     package func foundDamaged(_ chunk: ChunkName) { self.repair.foundDamaged(chunk) }
 
+    package func foundLostDisk() { self.repair.foundLostDisk() }
+
     package func answer(_ request: ChangeRequest, from node: NodeID) async -> ChangeReply {
         // Requests of other nodes than members are not recorded: their number has no bound. The
         // sender may become a member before a duplicate arrives, so this is no certain refusal.

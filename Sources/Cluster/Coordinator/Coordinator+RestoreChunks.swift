@@ -18,24 +18,23 @@ package struct RestoredChunks: Sendable {
 
     let runs: [SegmentRun]
     let copy: @Sendable (ChunkName) -> Copy?
-    let body: @Sendable (SegmentRun) -> any BodySource
-    /// For encrypted content: returns an old chunk as it is stored, and replaces ``body``.
-    package var stored: (@Sendable (ChunkName) async throws -> StoredChunk)?
+    /// Returns an old chunk as it is stored, so that encrypted content needs no key.
+    let stored: @Sendable (ChunkName) async throws -> StoredChunk
     /// The part list of the new manifest, which has the extents of encrypted content.
     package var parts: PartList?
 
     /// - Parameters:
     ///   - runs: The old segments.
     ///   - copy: Returns nil for an old chunk that no restored version has.
-    ///   - body: Returns the content of some old chunks.
+    ///   - stored: Returns an old chunk as it is stored.
     package init(
         _ runs: [SegmentRun],
         copy: @escaping @Sendable (ChunkName) -> Copy?,
-        body: @escaping @Sendable (SegmentRun) -> any BodySource
+        stored: @escaping @Sendable (ChunkName) async throws -> StoredChunk
     ) {
         self.runs = runs
         self.copy = copy
-        self.body = body
+        self.stored = stored
     }
 }
 
@@ -72,14 +71,12 @@ extension Coordinator {
     func store(_ chunks: RestoredChunks, _ writer: ManifestWriter) async throws(ClusterError) -> (
         VersionContent, ManifestReference?
     )? {
-        guard chunks.runs.allSatisfy({ $0.count == 1 || $0.chunkBytes == Limit.chunkBytes }) else {
-            return nil
-        }
         var reference: ManifestReference?
         defer { if reference == nil { self.manifests.discard(writer) } }
         let epoch = self.metadata.layouts.epoch
         try await self.manifests.open(writer)
 
+        var place = ChunkPlace(manifest: writer.manifest, storageClass: writer.storageClass)
         var own: [ChunkName: ChunkName] = [:]
         var written: [SegmentRun] = []
         var segments: [SegmentRun] = []
@@ -89,24 +86,19 @@ extension Coordinator {
                 let old = run.chunk(index)
                 if own[old] == nil, let copy = chunks.copy(old) {
                     lenders[copy.lender] = copy.digest
-                    segments.append(copy.chunk, bytes: run.bytes(ofChunk: index))
+                    segments.append(copy.chunk, as: index, of: run)
                     continue
                 }
                 if own[old] == nil {
                     let end = (index + 1..<run.count).first {
                         own[run.chunk($0)] != nil || chunks.copy(run.chunk($0)) != nil
                     }
-                    let missing = run.chunks(index..<(end ?? run.count))
-                    let new = try await self.upload(
-                        missing,
-                        of: chunks,
-                        first: own.count,
-                        writer: writer
-                    )
+                    let missing = run.chunks(index...((end ?? run.count) - 1))
+                    let new = try await self.upload(missing, of: chunks, to: &place, writer: writer)
                     for place in 0..<new.count { own[missing.chunk(place)] = new.chunk(place) }
                     written.append(new)
                 }
-                if let new = own[old] { segments.append(new, bytes: run.bytes(ofChunk: index)) }
+                if let new = own[old] { segments.append(new, as: index, of: run) }
             }
             let runsMax = chunks.parts == nil ? Limit.segmentRuns : Limit.encryptedRuns
             guard segments.count <= runsMax, lenders.count <= Limit.borrows else {
@@ -127,43 +119,34 @@ extension Coordinator {
         return (sealed.content(segments), sealed)
     }
 
-    /// Stores old chunks as those from index `first` of the writer's open manifest.
+    /// Stores old chunks as the next ones of the writer's open manifest, with the sizes they had.
+    ///
+    /// Coded chunks keep their code if the new cluster has it.
     private func upload(
         _ old: SegmentRun,
         of chunks: RestoredChunks,
-        first: Int,
+        to place: inout ChunkPlace,
         writer: ManifestWriter
-    )
-        async throws(ClusterError) -> SegmentRun
-    {
-        let new = SegmentRun(manifest: writer.manifest, first: UInt32(first), length: old.length)
-        let upload = ContentUpload<Void>(
-            replicas: self.manifests.chunks,
-            place: ChunkPlace(
-                manifest: writer.manifest,
-                storageClass: writer.storageClass,
-                first: UInt32(first)
-            ),
-            inlineBytes: nil,
-            bytesMax: old.length,
-            open: {},
-            finish: { _, _ in }
-        )
-        do {
-            guard let stored = chunks.stored else {
-                _ = try await upload.run(chunks.body(old), announced: old.length)
-                return new
+    ) async throws(ClusterError) -> SegmentRun {
+        let code = old.code.flatMap { self.metadata.layouts.layout?.record.sets(of: $0)?.code }
+        let new = place.nextRun(of: code, chunkBytes: Int(old.chunkBytes), length: old.length)
+        func stored(_ index: Int) async throws(ClusterError) -> StoredChunk {
+            do { return try await chunks.stored(old.chunk(index)) } catch {
+                throw ClusterError(.bodyInvalid, cause: error)
             }
-            for index in 0..<old.count {
-                let transfer = ChunkTransfer.writeChunk(try await stored(old.chunk(index)))
-                _ = try await self.manifests.chunks.store(
-                    new.chunk(index),
-                    as: writer.storageClass,
-                    transfer
-                )
-            }
+        }
+        guard code == nil else {
+            try await self.manifests.chunks.store(coded: new, stored)
             return new
-        } catch { throw error as? ClusterError ?? ClusterError(.bodyInvalid, cause: error) }
+        }
+        for index in 0..<old.count {
+            _ = try await self.manifests.chunks.store(
+                new.chunk(index),
+                as: writer.storageClass,
+                .writeChunk(try await stored(index))
+            )
+        }
+        return new
     }
 
     /// References manifests, given with their digests, as the parts of an upload do.
@@ -192,21 +175,6 @@ extension Coordinator {
     }
 }
 
-extension SegmentRun {
-    /// The run of some of its chunks.
-    fileprivate func chunks(_ range: Range<Int>) -> SegmentRun {
-        SegmentRun(
-            manifest: self.manifest,
-            part: self.part,
-            attempt: self.attempt,
-            first: self.first + UInt32(range.lowerBound),
-            chunkBytes: Int(self.chunkBytes),
-            length: UInt64(range.count - 1) * UInt64(self.chunkBytes)
-                + UInt64(self.bytes(ofChunk: range.upperBound - 1))
-        )
-    }
-}
-
 extension [SegmentRun] {
     /// All chunks in order, each with the bytes of its content.
     fileprivate var chunks: some Sequence<(name: ChunkName, bytes: Int)> {
@@ -215,24 +183,14 @@ extension [SegmentRun] {
         }
     }
 
-    /// Adds a chunk, to the last run if it continues that.
-    fileprivate mutating func append(_ chunk: ChunkName, bytes: Int) {
-        var (first, length) = (chunk.index, UInt64(bytes))
-        if let last = self.last, last.length.isMultiple(of: UInt64(Limit.chunkBytes)),
-            (last.manifest, last.part, last.attempt) == (chunk.manifest, chunk.part, chunk.attempt),
-            Int(last.first) + last.count == Int(chunk.index)
-        {
-            self.removeLast()
-            (first, length) = (last.first, last.length + length)
-        }
-        self.append(
+    /// Adds the new name of a chunk of an old run, to the last run if it continues that.
+    fileprivate mutating func append(_ chunk: ChunkName, as index: Int, of old: SegmentRun) {
+        self.join([
             SegmentRun(
-                manifest: chunk.manifest,
-                part: chunk.part,
-                attempt: chunk.attempt,
-                first: first,
-                length: length
+                from: chunk,
+                chunkBytes: Int(old.chunkBytes),
+                length: UInt64(old.bytes(ofChunk: index))
             )
-        )
+        ])
     }
 }

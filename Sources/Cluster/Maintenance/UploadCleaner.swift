@@ -73,16 +73,11 @@ package final class UploadCleaner: MaintenancePart {
     {
         guard !part.replaced.isEmpty else { return }
         let manifest = try await self.manifests.change(part.manifest, FenceSealChange()).outcome
-        func chunks(of runs: [SegmentRun]) -> [ChunkName] {
-            runs.flatMap { run in (0..<run.count).map(run.chunk) }
-        }
-        let number = part.replaced[0].part
-        let own = (manifest?.segments ?? []).filter {
-            $0.manifest == part.manifest && $0.part == number
-        }
-        let sealed = Set(chunks(of: own))
+        let number = part.replaced[0].partNumber
+        let own = (manifest?.ownRuns(of: part.manifest) ?? []).filter { $0.partNumber == number }
+        let sealed = Set(own.chunksWithParity)
         let isComplete = await self.deleteCopies(
-            of: chunks(of: part.replaced).filter { !sealed.contains($0) }
+            of: part.replaced.chunksWithParity.filter { !sealed.contains($0) }
         )
         guard isComplete || isUrgent else { throw ClusterError(.quorumUnavailable, "free \(key)") }
         try await self.metadata.changeDespiteFence(
@@ -130,8 +125,7 @@ package final class UploadCleaner: MaintenancePart {
 
     /// Deletes the chunks that a final manifest does not list: they have no owner (rule R7).
     package func deleteUnlistedChunks(of manifest: ManifestID, _ record: ManifestRecord) async {
-        let listed = record.segments.filter { $0.manifest == manifest }
-        await self.deleteChunks(of: manifest, keeping: listed)
+        await self.deleteChunks(of: manifest, keeping: record.ownRuns(of: manifest))
     }
 
     /// Has all members delete the chunks of a manifest that are in none of the runs.

@@ -25,6 +25,15 @@ extension ManifestStore {
         )
     }
 
+    /// The names and the code of the chunks of a new manifest.
+    package func place(of writer: ManifestWriter) -> ChunkPlace {
+        ChunkPlace(
+            manifest: writer.manifest,
+            storageClass: writer.storageClass,
+            code: self.chunks.code(in: writer.target.bucket, as: writer.storageClass)
+        )
+    }
+
     /// Registers operations as in flight, so that orphan searches skip them until ``end(_:)``.
     package func begin(_ operations: [InFlightOperation]) {
         for operation in operations { self.inFlightOperations.begin(operation) }

@@ -27,11 +27,12 @@ extension Membership {
         }
     }
 
-    /// Refuses a change that adds a node which may be unable to read the records of the cluster.
+    /// Refuses a change after which a member may be unable to read the records of the cluster.
     func checkFormatsOfNewMembers(_ change: MembershipChange) async throws(ClusterError) {
         guard let layout = self.metadata.layouts.layout, !change.isDone(in: layout.record) else {
             return
         }
+        if case .enable = change { try await self.checkFormatsOfMembers(of: layout) }
         for node in change.members(after: layout.record) where !layout.members.contains(node.id) {
             guard let formats = await self.formats(of: node.id) else {
                 throw ClusterError(.notReady, "node \(node.name) does not respond")
@@ -40,6 +41,17 @@ extension Membership {
                 throw ClusterError(.notReady, "node \(node.name) runs an older release: upgrade it")
             }
         }
+    }
+
+    /// Throws `notReady`, with the name of a member, unless all of them are known to read codes.
+    private func checkFormatsOfMembers(of layout: Layout) async throws(ClusterError) {
+        await self.raiseFormat()
+        guard self.local.clusterFormat < .second else { return }
+        for node in layout.record.nodes where node.capacityBytes > 0 {
+            guard await self.formats(of: node.id)?.newest ?? .first < .second else { continue }
+            throw ClusterError(.notReady, "node \(node.name) is down or runs an older release")
+        }
+        throw ClusterError(.notReady, "the formats of the members are not known yet")
     }
 
     /// Adopts the format that all members read, or that one of them knows all to read.

@@ -7,6 +7,8 @@ package import StoreModel
 /// The source verifies the body's length and hashes: if they are wrong, ``next()`` throws in place
 /// of returning nil, and nothing is committed. One reader, one call at a time.
 package protocol BodySource: Sendable {
+    /// The id of the user whose client sends the bytes; nil if they come from the cluster.
+    var sender: String? { get }
     /// The next bytes, never empty; nil at the end.
     ///
     /// The client is read no faster than this is called.
@@ -18,6 +20,7 @@ package protocol BodySource: Sendable {
 }
 
 extension BodySource {
+    package var sender: String? { nil }
     package func checksumsAtEnd() async -> [Checksum] { [] }
     package func isAbandoned() async -> Bool { false }
 }

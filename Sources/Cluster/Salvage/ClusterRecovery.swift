@@ -1,7 +1,9 @@
 import Content
 package import Coordinator
+import Membership
 import MetadataClient
 import ObjectStore
+import Placement
 import Runtime
 import StoreModel
 import Synchronization
@@ -63,6 +65,7 @@ package final class ClusterRecovery: SalvageTarget {
         report: (SalvageSummary, [SalvageLoss]) -> Void = { _, _ in }
     ) async throws -> SalvageSummary {
         let coordinator = self.coordinator
+        try await self.restoreCodes(of: salvage.layout)
         for (name, record) in salvage.buckets {
             try await self.retrying { try await coordinator.restoreBucket(name, record: record) }
         }
@@ -89,6 +92,21 @@ package final class ClusterRecovery: SalvageTarget {
         }
         try await self.restoreDocuments(Self.lastDocuments, salvage: salvage)
         return summary
+    }
+
+    /// Enables the codes of the old cluster, so that the content takes no more space (rule E38).
+    ///
+    /// A new cluster with too few nodes for a code stores replicas.
+    private func restoreCodes(of old: LayoutRecord?) async throws {
+        let nodes = self.coordinator.layout?.nodes.count { $0.capacityBytes > 0 } ?? 0
+        for code in (old?.codes ?? []).map(\.code) where nodes >= code.nodesMin {
+            let isDefault = old?.defaultCode == code || self.coordinator.layout?.defaultCode == code
+            _ = try await self.retrying {
+                try await self.coordinator.membership.changeLayout(
+                    .enable(code, isDefault: isDefault)
+                )
+            }
+        }
     }
 
     private func restoreDocuments(_ kinds: [BucketDocument.Kind], salvage: Salvage) async throws {
@@ -232,19 +250,17 @@ package final class ClusterRecovery: SalvageTarget {
         return stored
     }
 
-    /// The chunks of a version; those of encrypted content are carried over as they are stored.
+    /// The chunks of a version, which are carried over as they are stored.
     private func chunks(
         of old: SalvagedVersion,
         in salvage: Salvage,
         copy: @escaping @Sendable (ChunkName) -> RestoredChunks.Copy?
     ) -> RestoredChunks {
-        var chunks = RestoredChunks(old.segments, copy: copy, body: { salvage.body(of: $0) })
-        guard old.version.encryption != nil else { return chunks }
-        chunks.parts = old.parts
-        chunks.stored = { name in
+        var chunks = RestoredChunks(old.segments, copy: copy) { name in
             guard let chunk = await salvage.read(name, { $0 }) else { throw MissingContent() }
             return chunk
         }
+        chunks.parts = old.parts
         return chunks
     }
 

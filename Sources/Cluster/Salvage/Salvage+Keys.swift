@@ -167,13 +167,13 @@ extension Salvage {
         let isWhole =
             version.encryption == nil
             ? segments.bytes == version.size : extents.fit(segments, size: version.size)
-        guard isWhole, self.hasChunks(of: segments) else { return nil }
+        guard isWhole, await self.hasChunks(of: segments) else { return nil }
         let isShared = records.contains { $0.references.count > 1 || !$0.borrows.isEmpty }
         let isLent = records.contains { $0.references.contains { $0.owner.entry == nil } }
         // Content that an earlier recovery has written can repeat its own chunks.
         let sharesChunks =
             isLent || segments.contains { $0.manifest != manifest }
-            || segments.count > 1 && segments.allSatisfy { $0.part == 0 }
+            || segments.count > 1 && segments.allSatisfy { $0.partNumber == 0 }
         return SalvagedVersion(
             version: version,
             segments: segments,

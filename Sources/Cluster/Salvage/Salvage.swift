@@ -10,11 +10,11 @@ package import Runtime
 package import StoreModel
 import Wire
 
-/// The data directory of a node that is not running, or a copy of it.
+/// The data directory or a further disk of a node that is not running, or a copy of it.
 package struct SalvageSource: Sendable {
     /// For reports: its path.
     package let name: String
-    /// Nil if its database cannot be opened; its chunks still count.
+    /// Nil for a further disk, and if its database cannot be opened; its chunks still count.
     package let rows: OfflineRows?
     package let volumes: OfflineVolumes
 
@@ -137,30 +137,57 @@ package struct Salvage: Sendable {
         return SalvagedBody(inline: key.content(inline: bytes, encryption), in: self)
     }
 
-    /// The content of a run of chunks; it throws ``MissingContent`` at a chunk with no intact copy.
-    func body(of run: SegmentRun) -> any BodySource {
-        SalvagedBody([run], nil, bytes: run.length, in: self)
-    }
-
     /// The records of a manifest in all directories, newest first.
     func records(of manifest: ManifestID) async -> [ManifestRecord] {
         await self.values(of: .manifest(manifest)).compactMap { $0.record(ManifestRecord.self) }
     }
 
-    func hasChunks(of runs: [SegmentRun]) -> Bool {
-        runs.allSatisfy { run in
-            (0..<run.count).allSatisfy { index in
-                self.sources.contains { $0.volumes.contains(run.chunk(index)) }
+    /// Whether each chunk is in a directory, or enough others of its stripe are (rule E38).
+    func hasChunks(of runs: [SegmentRun]) async -> Bool {
+        for run in runs {
+            for name in (0..<run.count).lazy.map(run.chunk) where !self.has(name) {
+                guard let stripe = name.coded?.stripe else { return false }
+                var rebuild = self.rebuild(stripe)
+                guard let table = await rebuild.table(),
+                    stripe.chunks.count(where: self.has) >= table.headers.count
+                else { return false }
             }
         }
+        return true
+    }
+
+    private func has(_ name: ChunkName) -> Bool {
+        self.sources.contains { $0.volumes.contains(name) }
     }
 
     /// What `decode` makes of a chunk, from the first directory with a copy that it accepts.
+    ///
+    /// A coded chunk without such a copy is reconstructed.
     func read<Value>(_ name: ChunkName, _ decode: (StoredChunk) -> Value?) async -> Value? {
+        if let value = await self.readCopy(name, decode) { return value }
+        guard let (stripe, place) = name.coded else { return nil }
+        var rebuild = self.rebuild(stripe)
+        return await rebuild.chunks(at: [place], dataChunks: nil)?[place].flatMap(decode)
+    }
+
+    private func readCopy<Value>(_ name: ChunkName, _ decode: (StoredChunk) -> Value?) async
+        -> Value?
+    {
         for source in self.sources {
             if let value = await source.volumes.chunk(name).flatMap(decode) { return value }
         }
         return nil
+    }
+
+    private func rebuild(_ stripe: Stripe) -> StripeRebuild {
+        StripeRebuild(
+            stripe,
+            sources: stripe.chunks.indices.filter { self.has(stripe.chunk(at: $0)) }
+        ) { place, blocks in
+            await self.readCopy(stripe.chunk(at: place)) {
+                try? $0.slice(ofBlocks: blocks ?? $0.table.indices)
+            }
+        }
     }
 }
 

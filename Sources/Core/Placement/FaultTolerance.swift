@@ -4,7 +4,7 @@ package import StoreModel
 package struct FaultTolerance: Hashable, Sendable {
     package struct Zone: Hashable, Sendable {
         package let name: String
-        /// Whether all nodes of the zone may fail.
+        /// Whether all nodes of the zone may fail, also for coded content.
         package let isTolerated: Bool
     }
 
@@ -36,9 +36,11 @@ package struct FaultTolerance: Hashable, Sendable {
             by: \.zone
         )
         self.zones = zones.sorted { $0.key < $1.key }.map { name, nodes in
-            Zone(
+            let others = up.subtracting(nodes.map(\.id))
+            return Zone(
                 name: name,
-                isTolerated: spares(among: up.subtracting(nodes.map(\.id))).allSatisfy { $0 >= 0 }
+                isTolerated: spares(among: others).allSatisfy { $0 >= 0 }
+                    && layout.areStripesReadable(on: others)
             )
         }
         assert(self.unavailablePartitions <= self.degradedPartitions, "All replicas are a quorum.")

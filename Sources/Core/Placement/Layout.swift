@@ -44,7 +44,10 @@ package final class Layout: Hashable, Sendable {
     /// A joint layout includes leaving nodes; nodes that have left are excluded.
     package var members: [NodeID] {
         var leaving: Set<UInt16> = []
-        if let old = self.record.old { leaving = Set(old.ring.joined() + old.system) }
+        if let old = self.record.old {
+            leaving = Set(old.ring.joined() + old.system)
+            for sets in self.record.codes { leaving.formUnion((sets.old ?? []).joined()) }
+        }
         return self.record.nodes.indices.filter {
             self.record.nodes[$0].capacityBytes > 0 || leaving.contains(UInt16($0))
         }.map { self.record.nodes[$0].id }

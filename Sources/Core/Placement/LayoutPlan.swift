@@ -8,6 +8,8 @@ package enum LayoutPlanError: Error, Hashable, Sendable {
     case sameNodeTwice(NodeID)
     /// A capacity of zero marks a node that has left.
     case withoutCapacity(NodeID)
+    /// One node would have more chunks of a stripe than the code can replace (rule E19).
+    case tooFewNodes(for: ErasureCode)
 }
 
 /// Computes layouts deterministically: the same input gives the same layout on every node and in
@@ -53,12 +55,16 @@ package enum LayoutPlan {
         var rebalance = Rebalance(table, quotas: quotas, epoch: previous.epoch + 1)
         rebalance.run()
         table = rebalance.table
-        let layout = LayoutRecord(
+        var layout = LayoutRecord(
             epoch: previous.epoch + 1,
             nodes: nodes,
             replicaSets: table.sets.map { members.indices(of: $0) },
             systemSet: self.systemSet(members, previous: previous.systemSet)
         )
+        for sets in previous.codes {
+            layout.codes.append(try self.sets(of: sets.code, for: members, previous: sets.lists))
+        }
+        layout.defaultCode = previous.defaultCode
         assert(layout.keepsInvariants())
         assert(layout.follows(previous))
         return layout
@@ -80,7 +86,7 @@ package enum LayoutPlan {
                 entries.append(ReplicaEntry(partition: partition, node: node, epoch: next.epoch))
             }
         }
-        let layout = LayoutRecord(
+        var layout = LayoutRecord(
             epoch: next.epoch,
             nodes: next.nodes,
             replicaSets: next.replicaSets,
@@ -88,6 +94,10 @@ package enum LayoutPlan {
             old: previous.sets,
             entries: entries.sorted(by: ReplicaEntry.precedes)
         )
+        layout.codes = zip(next.codes, previous.codes).map {
+            CodedSets($0.code, lists: $0.lists, old: $1.lists)
+        }
+        layout.defaultCode = next.defaultCode
         assert(layout.keepsInvariants())
         assert(layout.follows(previous))
         return layout
@@ -98,15 +108,28 @@ package enum LayoutPlan {
     /// - Precondition: `joint` is joint.
     package static func stable(after joint: LayoutRecord) -> LayoutRecord {
         precondition(joint.isJoint, "The layout is stable already.")
-        let layout = LayoutRecord(
+        var layout = LayoutRecord(
             epoch: joint.epoch + 1,
             nodes: joint.nodes,
             replicaSets: joint.replicaSets,
             systemSet: joint.systemSet,
             entries: joint.entries.filter { joint.sets[$0.partition].contains($0.node) }
         )
+        layout.codes = joint.codes.map { CodedSets($0.code, lists: $0.lists) }
+        layout.defaultCode = joint.defaultCode
         assert(layout.follows(joint))
         return layout
+    }
+
+    /// The coded sets of a code, with as many positions of `previous` as possible.
+    static func sets(of code: ErasureCode, for members: Members, previous: [[UInt16]]?)
+        throws(LayoutPlanError) -> CodedSets
+    {
+        guard members.count >= code.nodesMin else { throw .tooFewNodes(for: code) }
+        return CodedSets(
+            code,
+            lists: CodedSetPlan.lists(of: code, for: members, previous: previous)
+        )
     }
 
     /// The nodes sorted by id, if they are valid.

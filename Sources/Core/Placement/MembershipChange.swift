@@ -1,6 +1,6 @@
 package import StoreModel
 
-/// A change of the cluster's members: one node joins, leaves, both, or changes in place.
+/// A change of the layout: one node joins, leaves, both, or changes in place; or a code is enabled.
 package enum MembershipChange: Hashable, Sendable, CustomStringConvertible {
     case add(LayoutNode)
     case remove(NodeID)
@@ -10,6 +10,8 @@ package enum MembershipChange: Hashable, Sendable, CustomStringConvertible {
     case update(LayoutNode)
     /// Name, zone and address of a former member are erased.
     case forget(NodeID)
+    /// Buckets may use a code from now on, and with `isDefault` those without a setting do.
+    case enable(ErasureCode, isDefault: Bool)
 
     /// The joint layout that begins the change.
     ///
@@ -22,14 +24,23 @@ package enum MembershipChange: Hashable, Sendable, CustomStringConvertible {
             nodes[index] = LayoutNode(id: id, name: "", zone: "", capacityBytes: 0, address: "")
         }
         assert(nodes.map(\.id) == layout.nodes.map(\.id), "A node keeps its number.")
-        let previous = LayoutRecord(
+        var previous = LayoutRecord(
             epoch: layout.epoch,
             nodes: nodes,
             replicaSets: layout.replicaSets,
             systemSet: layout.systemSet,
             entries: layout.entries
         )
-        return try LayoutPlan.joint(after: previous, nodes: self.members(after: layout))
+        (previous.codes, previous.defaultCode) = (layout.codes, layout.defaultCode)
+        var joint = try LayoutPlan.joint(after: previous, nodes: self.members(after: layout))
+        guard case .enable(let code, let isDefault) = self else { return joint }
+        if joint.sets(of: code) == nil {
+            joint.codes.append(
+                try LayoutPlan.sets(of: code, for: Members(joint.nodes), previous: nil)
+            )
+        }
+        if isDefault || joint.defaultCode == code { joint.defaultCode = isDefault ? code : nil }
+        return joint
     }
 
     /// The members after the change; for a joint layout based on its new members.
@@ -41,7 +52,7 @@ package enum MembershipChange: Hashable, Sendable, CustomStringConvertible {
             case .add(let node): present.filter { $0.id != node.id } + [node]
             case .remove(let id): present.filter { $0.id != id }
             case .update(let node): present.map { $0.id == node.id ? node : $0 }
-            case .forget: present
+            case .forget, .enable: present
             case .replace(let id, let node):
                 present.filter { $0.id != id && $0.id != node.id } + [node]
             }
@@ -53,6 +64,8 @@ package enum MembershipChange: Hashable, Sendable, CustomStringConvertible {
     package func isDone(in layout: LayoutRecord) -> Bool {
         let present = Set(layout.nodes.filter { $0.capacityBytes > 0 }.map(\.id))
         switch self {
+        case .enable(let code, let isDefault):
+            return layout.sets(of: code) != nil && (layout.defaultCode == code) == isDefault
         case .add(let node): return present.contains(node.id)
         case .remove(let id): return !present.contains(id)
         case .update(let node): return layout.nodes.contains(node) || !present.contains(node.id)
@@ -64,6 +77,7 @@ package enum MembershipChange: Hashable, Sendable, CustomStringConvertible {
 
     package var description: String {
         switch self {
+        case .enable(let code, _): "enable the code \(code)"
         case .add(let node): "add node \(node.name)"
         case .remove(let id): "remove node \(id.short)"
         case .update(let node): "update node \(node.name)"

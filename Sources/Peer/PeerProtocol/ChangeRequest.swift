@@ -180,4 +180,7 @@ package protocol ChangeHandler: Sendable {
 
     /// A read has found a damaged copy on this node.
     func foundDamaged(_ chunk: ChunkName)
+
+    /// A member, perhaps this node, has lost the chunks of one of its disks.
+    func foundLostDisk()
 }

@@ -1,3 +1,4 @@
+package import NIOCore
 package import StoreModel
 
 /// A range of a chunk, for a chunk that is composed of such pieces.
@@ -93,5 +94,21 @@ package struct ComposedChunk: Hashable, Sendable, BinaryRecord {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.bytesMoved)
         writer.writeRaw(self.digest)
+    }
+}
+
+extension ChunkPiece {
+    /// The blocks that contain the piece.
+    package var blocks: Range<Int> {
+        let last = (self.range.upperBound - 1) / Limit.blockBytes
+        return (self.range.lowerBound / Limit.blockBytes)..<(last + 1)
+    }
+
+    /// The piece within the content of its ``blocks``; nil if that is too short.
+    package func bytes(in content: ByteBuffer) -> ByteBuffer? {
+        content.getSlice(
+            at: content.readerIndex + self.range.lowerBound % Limit.blockBytes,
+            length: self.range.count
+        )
     }
 }

@@ -360,6 +360,22 @@ extension PeerCaller {
         }
     }
 
+    /// Has the node reconstruct chunks of a stripe; they are durable at their nodes on return.
+    ///
+    /// - Returns: the stored bytes that travelled.
+    package func rebuildChunks(_ request: RebuildRequest, on node: NodeID, within timeout: Duration)
+        async throws(PeerCallError) -> UInt64
+    {
+        try await self.execute(.rebuildChunks(request), node: node, under: nil, within: timeout)
+    }
+
+    /// Has the node start a repair round, because the local node has lost a disk.
+    package func reportLostDisk(to node: NodeID, within timeout: Duration)
+        async throws(PeerCallError)
+    {
+        try await self.execute(.diskLost, node: node, under: nil, within: timeout)
+    }
+
     /// Deletes the chunks of a manifest that are in none of the runs.
     ///
     /// - Returns: how many the node had.

@@ -202,7 +202,8 @@ extension PeerReply {
             .listChunks, .dropCopies, .scrubChunks, .heldRows, .install, .fences, .raiseFences,
             .floors, .raiseFloors, .change, .composeChunk, .format, .clock, .idleTime, .compareRows,
             .usage,
-            .batch, .admin, .pullShortChunk, .writeChunkAndManifest, .heartbeat:
+            .batch, .admin, .pullShortChunk, .writeChunkAndManifest, .heartbeat, .rebuildChunks,
+            .diskLost:
             throw .unknownTag(message.kind)
         }
         try reader.finish()

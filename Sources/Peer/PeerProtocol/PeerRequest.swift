@@ -19,6 +19,9 @@ package enum PeerRequest: Sendable {
     case readChunk(ChunkName, blocks: Range<Int>?)
     case pullChunk(PullRequest)
     case composeChunk(ComposeRequest)
+    case rebuildChunks(RebuildRequest)
+    /// The sender has lost the chunks of a disk: the node is to start a repair round.
+    case diskLost
     /// Deletes all chunks of the manifest that are in none of the runs.
     case dropManifest(ManifestID, keeping: [SegmentRun])
     case pushLayout(LayoutRecord)
@@ -102,11 +105,12 @@ extension PeerRequest {
             }
         case .pullChunk(let request): request.encode(into: &writer)
         case .composeChunk(let request): request.encode(into: &writer)
+        case .rebuildChunks(let request): request.encode(into: &writer)
         case .dropManifest(let manifest, let kept):
             manifest.encode(into: &writer)
             writer.writeList(kept) { $1.encode(into: &$0) }
         case .pushLayout(let layout): layout.encode(into: &writer)
-        case .describe, .format, .clock, .idleTime: break
+        case .describe, .format, .clock, .idleTime, .diskLost: break
         case .digests(let partition): writer.writeOptional(partition) { $1.encode(into: &$0) }
         case .ballots(let request): request.encode(into: &writer)
         case .compareRows(let rows): writer.writeList(rows) { $1.encode(into: &$0) }
@@ -153,6 +157,8 @@ extension PeerRequest {
         case .readChunk: .readChunk
         case .pullChunk(let request): request.isShort ? .pullShortChunk : .pullChunk
         case .composeChunk: .composeChunk
+        case .rebuildChunks: .rebuildChunks
+        case .diskLost: .diskLost
         case .dropManifest: .dropManifest
         case .pushLayout: .pushLayout
         case .describe: .describe
@@ -224,6 +230,8 @@ extension PeerRequest {
             request.isShort = kind == .pullShortChunk
             self = .pullChunk(request)
         case .composeChunk: self = .composeChunk(try ComposeRequest(from: &reader))
+        case .rebuildChunks: self = .rebuildChunks(try RebuildRequest(from: &reader))
+        case .diskLost: self = .diskLost
         case .dropManifest:
             self = .dropManifest(
                 try ManifestID(from: &reader),

@@ -3,10 +3,12 @@ import Configuration
 import Coordinator
 package import FoundationEssentials
 import Logging
+import Maintenance
 import Membership
 import NIOHTTP1
 package import Runtime
 import StorageNode
+import StoreModel
 
 /// Everything that the handlers of ``Endpoints`` use.
 package struct Administrator: Sendable {
@@ -55,9 +57,35 @@ package struct Administrator: Sendable {
             settings: settings,
             routes: self.routes + self.healthRoutes,
             readiness: { await self.local.readiness() },
-            refreshMetrics: { await self.local.refreshMetrics() },
+            refreshMetrics: {
+                await self.local.refreshMetrics()
+                self.recordStorage()
+            },
             registry: self.registry,
             logger: Logger(label: "triolet.admin")
+        )
+    }
+
+    /// Renews the gauges of disks and of stripes, whose series come and go.
+    private func recordStorage() {
+        let disks = self.local.disks().filter { $0.state != .unused }
+        func series(_ disks: [DiskReport], _ value: (DiskReport) -> Double) -> [(
+            labels: [(String, String)], value: Double
+        )] {
+            disks.map { ([("disk", "\($0.number ?? 0)")], value($0)) }
+        }
+        let measured = disks.filter { $0.sizeBytes > 0 }
+        self.registry.replaceGauge("disk_free_bytes", by: series(measured) { Double($0.freeBytes) })
+        self.registry.replaceGauge("disk_size_bytes", by: series(measured) { Double($0.sizeBytes) })
+        self.registry.replaceGauge(
+            "disk_in_service",
+            by: series(disks) { $0.state == .failed ? 0 : 1 }
+        )
+        let stripes = self.local.coordinator.maintenance.repair.status.last.stripes
+        let spares = -1...ErasureCode.standard.parity
+        self.registry.replaceGauge(
+            "stripes",
+            by: spares.map { ([("spare", $0 < 0 ? "lost" : "\($0)")], Double(stripes[$0] ?? 0)) }
         )
     }
 
@@ -102,6 +130,9 @@ package struct Administrator: Sendable {
             self.cluster.relay.monitor.traffic,
             ReachabilityCheck(relay: self.cluster.relay),
             admission,
+            self.local.startup.configuration.code.map {
+                NodeAdmin.CodeWorker(admin: self.local, code: $0)
+            },
         ].compactMap(\.self)
     }
 }

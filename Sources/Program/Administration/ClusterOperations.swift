@@ -75,6 +75,21 @@ struct ClusterOperations: Sendable {
         try await self.relay.send(.repairs(start: work), to: try self.member(node))
     }
 
+    func disks() async -> DiskList {
+        let replies: [NodeID: [DiskReport]?] = await self.relay.gather(
+            .disks(change: nil),
+            from: self.members
+        )
+        return DiskList(disks: self.members.flatMap { replies[$0.id].flatMap(\.self) ?? [] })
+    }
+
+    /// - Returns: the disks of the node afterwards.
+    func change(_ request: DiskRequest) async throws(AdminError) -> DiskList {
+        // This node may be no member yet.
+        let node = try request.node.map(self.member) ?? self.admin.node.description
+        return DiskList(disks: try await self.relay.send(.disks(change: request), to: node))
+    }
+
     func copies(of node: String) async throws(AdminError) -> CopiesReport {
         try await self.relay.send(.copies, to: try self.member(node))
     }

@@ -16,10 +16,8 @@ extension NodeAdmin {
         await self.layout(waiting: self.nonMembers(at: []))
     }
 
-    /// The change that a request names, and the stable layout that it starts from.
-    func resolve(_ change: LayoutChangeRequest) async throws(AdminError) -> (
-        Layout, MembershipChange
-    ) {
+    /// The layout from which a change can start.
+    func stableLayout() throws(AdminError) -> Layout {
         guard let layout = self.node.layouts.layout, self.coordinator.membership.isMember else {
             throw AdminError(
                 .unavailable,
@@ -32,6 +30,14 @@ extension NodeAdmin {
                 "another layout change is in progress (epoch \(layout.epoch)): retry when it ends"
             )
         }
+        return layout
+    }
+
+    /// The change that a request names, and the stable layout that it starts from.
+    func resolve(_ change: LayoutChangeRequest) async throws(AdminError) -> (
+        Layout, MembershipChange
+    ) {
+        let layout = try self.stableLayout()
         let named = [change.add, change.replace?.new].compactMap(\.self)
         let candidates = LayoutCandidates(
             members: layout.record.nodes.filter { $0.capacityBytes > 0 },
@@ -39,6 +45,7 @@ extension NodeAdmin {
             former: layout.record.nodes.filter { $0.capacityBytes == 0 && !$0.isForgotten }
         )
         let resolved = try candidates.resolve(change)
+        try Self.checkCodes(after: resolved, in: layout.record)
         if case .update(let node) = resolved, change.set?.address != nil,
             (try? await self.connector.connect(to: node.address)) != node.id
         {
@@ -55,7 +62,11 @@ extension NodeAdmin {
     ///
     /// - Returns: whether the change is complete; otherwise it continues in the background.
     func change(_ change: LayoutChangeRequest) async throws(AdminError) -> Bool {
-        let (_, resolved) = try await self.resolve(change)
+        try await self.begin(self.resolve(change).1)
+    }
+
+    /// - Returns: as ``change(_:)``.
+    func begin(_ resolved: MembershipChange) async throws(AdminError) -> Bool {
         let done: LayoutRecord?
         do throws(ClusterError) {
             done = try await self.coordinator.membership.beginLayoutChange(

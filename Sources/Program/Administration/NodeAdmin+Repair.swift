@@ -26,6 +26,7 @@ extension NodeAdmin {
         report.repair.replaced = repair.repaired
         report.repair.givenUp = repair.givenUp
         report.repair.chunksLost = repair.lost
+        report.repair.stripes = StripeReport(repair.last.stripes)
         report.scrub.running = scrub.isForced
         report.scrub.passes = scrub.passes
         report.scrub.lastEnd = seconds(scrub.lastEnd)

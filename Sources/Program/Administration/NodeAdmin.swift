@@ -20,7 +20,7 @@ package struct NodeAdmin: Sendable {
     private static let upTimeout = Duration.seconds(1)
     let startup: NodeStartup
     /// Size and free space of the data directory's file system; nil if it does not answer.
-    private let diskSpace: @Sendable () -> (sizeBytes: UInt64, freeBytes: UInt64)?
+    let diskSpace: @Sendable () -> (sizeBytes: UInt64, freeBytes: UInt64)?
     /// Connections of the S3 port and the peer port.
     private let connections: [ConnectionLimiter]
     private let gauges = NodeGauges()
@@ -68,10 +68,6 @@ package struct NodeAdmin: Sendable {
         self.gauges.chunks.record(self.node.chunkStatistics.chunks)
         self.gauges.chunkBytes.record(Double(self.node.chunkStatistics.recordBytes))
         self.gauges.process.refresh()
-        if let space = self.diskSpace() {
-            self.gauges.diskFree.record(Double(space.freeBytes))
-            self.gauges.diskSize.record(Double(space.sizeBytes))
-        }
         if let skew = self.coordinator.membership.clocks.skew {
             self.gauges.clockSkew.record(skew.seconds)
             self.gauges.clockSpread.record(skew.spreadSeconds)
@@ -113,8 +109,7 @@ private struct NodeGauges: Sendable {
     let chunkBytes = Gauge(label: "chunks_stored_bytes")
     let repairsWaiting = Gauge(label: "chunk_repairs_waiting")
     let repairsOldest = Gauge(label: "chunk_repairs_oldest_seconds")
-    let diskFree = Gauge(label: "disk_free_bytes")
-    let diskSize = Gauge(label: "disk_size_bytes")
+
     let clockSkew = Gauge(label: "clock_skew_seconds")
     let clockSpread = Gauge(label: "clock_spread_seconds")
     let process = ProcessMetrics()

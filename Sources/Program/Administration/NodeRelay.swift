@@ -21,6 +21,8 @@ struct NodeRelay: Sendable {
         case reachable
         case stopIntent
         case repairs(start: RepairWork?)
+        /// The disks of the receiver, after the change if there is one.
+        case disks(change: DiskRequest?)
         case secret(
             kind: SecretKind,
             step: RotatingSecret.Step,
@@ -130,6 +132,9 @@ struct NodeRelay: Sendable {
             case .repairs(let work)?:
                 if let work { await admin.start(work) }
                 return Self.encode(Reply(value: await admin.repairs()))
+            case .disks(let change)?:
+                if let change { try await admin.changeDisk(change.action, at: change.path) }
+                return Self.encode(Reply(value: admin.disks()))
             case .secret(let kind, let step, let challenge, let fingerprint)?:
                 guard let secret = self.monitor.secrets.first(where: { $0.kind == kind }) else {
                     throw AdminError(.conflict, "no cluster secret is set")

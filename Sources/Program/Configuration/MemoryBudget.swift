@@ -20,6 +20,8 @@ package struct MemoryBudget: Hashable, Sendable {
     /// One memtable; two of them may exist.
     package var memtableBytes: Int { self.share(32, in: 4...32) }
     package var uploadBytes: Int { self.share(8, in: 16...64) }
+    /// Parity buffers, which only requests in progress hold and which count as their memory.
+    package var parityBytes: Int { self.share(16, in: 16...128) }
     /// Long requests of other nodes, and as much for their replies.
     package var peerBytes: Int { self.share(16, in: 16...64) }
 

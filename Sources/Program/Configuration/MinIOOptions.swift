@@ -151,7 +151,7 @@ package struct MinIOOptions: Hashable, Sendable {
                 self.directories.isEmpty
                     ? "missing data directory (expected: server /data)"
                     : "invalid data directories \(self.directories.joined(separator: " "))"
-                        + " (expected one: a node has one directory, and several nodes replicate)"
+                        + " (expected one: name further disks in TRIOLET_NODE_DISKS)"
             )
             return
         }

@@ -22,6 +22,10 @@ package struct NodeConfiguration: Sendable {
         package var zone: String
         /// nil: the size of the file system.
         package var capacityBytes: UInt64?
+        /// The directories of further disks.
+        package var disks: [String]
+        /// Whether a start adds those that are empty.
+        package var addsDisks: Bool
     }
 
     package struct S3: Hashable, Sendable {
@@ -103,6 +107,8 @@ package struct NodeConfiguration: Sendable {
     package var coordinator: CoordinatorSettings
     /// The codec of new blocks.
     package var codec: BlockCodec
+    /// The code that the node enables as the default of the cluster.
+    package var code: ErasureCode?
     /// Free disk space that chunks leave for metadata, in bytes.
     package var diskReserveBytes = ChunkStoreSettings().reserveBytes
     /// Block cache of the metadata store, in bytes.
@@ -155,8 +161,11 @@ package struct NodeConfiguration: Sendable {
             name: reader.given("node.name") ?? ProcessInfo.processInfo.hostName,
             data: reader.text("node.data"),
             zone: reader.text("node.zone"),
-            capacityBytes: reader.size("node.capacity")
+            capacityBytes: reader.size("node.capacity"),
+            disks: Self.disks(&reader),
+            addsDisks: reader.choice("node.add_disks") == "automatic"
         )
+        let code = reader.choice("code")
         for (key, text) in [("node.name", identity.name), ("node.zone", identity.zone)]
         where text.isEmpty || text.utf8.count > 255 {
             reader.addError("invalid \(key): \(text.utf8.count) bytes (expected 1 to 255)")
@@ -179,6 +188,7 @@ package struct NodeConfiguration: Sendable {
         self.buckets = buckets
         self.coordinator = coordinator
         self.codec = compression == "none" ? .raw : compression == "deflate" ? .deflate : .zstd
+        self.code = code == "\(ErasureCode.standard)" ? .standard : nil
         if let diskReserve { self.diskReserveBytes = diskReserve }
         if let rowCache { self.rowCacheBytes = Int(rowCache) }
         self.log = Log(level: level, format: format)
@@ -193,6 +203,7 @@ package struct NodeConfiguration: Sendable {
         lower("s3.connections", \.s3.connectionsMax, to: budget.connections)
         lower("tuning.row_cache", \.rowCacheBytes, to: budget.rowCacheBytes)
         lower("tuning.upload_memory", \.coordinator.chunks.uploadBytes, to: budget.uploadBytes)
+        lower("tuning.parity_memory", \.coordinator.chunks.parityBytes, to: budget.parityBytes)
         self.memory = budget
         guard budget.limitBytes < MemoryBudget.limitMin else { return }
         self.startupLog.append(
@@ -380,6 +391,7 @@ package struct NodeConfiguration: Sendable {
             if let value { settings[keyPath: path] = value }
         }
         set(reader.size("tuning.upload_memory").map { Int($0) }, \.chunks.uploadBytes)
+        set(reader.size("tuning.parity_memory").map { Int($0) }, \.chunks.parityBytes)
         set(reader.count("tuning.record_versions"), \.maintenance.compaction.versions)
         set(reader.count("tuning.parallel_chunks"), \.chunks.parallelChunks)
         set(reader.count("tuning.parallel_pulls"), \.chunks.parallelPulls)

@@ -31,6 +31,20 @@ extension Setting {
             "Directory of all durable data, on a local disk. Each node needs its own."
         ),
         Setting(
+            "node.disks",
+            .list,
+            "[none]",
+            "Directories for content, one on each further disk. With them node.data, best on an "
+                + "SSD, keeps only the metadata. A new one needs triolet disk add."
+        ),
+        Setting(
+            "node.add_disks",
+            .choice(["manual", "automatic"]),
+            "manual",
+            "With automatic a start adds each empty directory of node.disks. Choose it only where "
+                + "a directory cannot lack its mount, as in Kubernetes."
+        ),
+        Setting(
             "node.zone",
             .text,
             "default",
@@ -46,7 +60,7 @@ extension Setting {
         Setting(
             "node.capacity",
             .size((64 << 20)...(1 << 60)),
-            "[the size of the file system]",
+            "[the size of the file system, or of all node.disks]",
             "The node's share of the data is proportional to its capacity."
         ),
         Setting(
@@ -330,6 +344,13 @@ extension Setting {
             "[none]",
             "Buckets created at start if they do not exist. S3_BUCKET is an alias."
         ),
+        Setting(
+            "code",
+            .choice(["none", "4+2"]),
+            "none",
+            "An erasure code that the node enables as the default of the cluster, unless it is "
+                + "enabled already. It needs three nodes."
+        ),
     ]
 
     private static let lifecycle = [
@@ -347,6 +368,13 @@ extension Setting {
             .size((16 << 20)...(16 << 30)),
             ByteSize.setting(bytes: UInt64(CoordinatorSettings().chunks.uploadBytes)),
             "Memory for the content of all uploads. Increase it for many clients and slow nodes."
+        ),
+        Setting(
+            "tuning.parity_memory",
+            .size((16 << 20)...(16 << 30)),
+            ByteSize.setting(bytes: UInt64(CoordinatorSettings().chunks.parityBytes)),
+            "Memory for the parity of coded uploads; each large one takes 8MiB while its client "
+                + "sends. Increase it for many slow clients."
         ),
         Setting(
             "tuning.row_cache",

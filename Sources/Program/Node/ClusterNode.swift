@@ -101,6 +101,8 @@ package struct ClusterNode: Sendable {
     ) async throws {
         try await withThrowingDiscardingTaskGroup { group in
             group.addTask { await self.runner.run(self.storage.heartbeats.worker) }
+            let disks = self.storage.disks.workers
+            if !disks.isEmpty { group.addTask { await self.runner.run(disks) } }
             try await self.join(seeds: seeds, connector: connector, plan: plan)
             let jobs = jobRights.map { [self.coordinator.jobs.worker(authority: $0)] } ?? []
             group.addTask { await self.runner.run(self.workers + jobs) }

@@ -21,14 +21,18 @@ import StoreModel
 /// Settings of the parts of a node.
 extension NodeConfiguration {
     func storageNode(in directory: DataDirectory) throws -> StorageNodeSettings {
+        let sizes = self.node.disks.compactMap { try? DataDirectory.space(of: $0).sizeBytes }
+            .reduce(0, +)
         var settings = StorageNodeSettings(
             name: self.node.name,
             zone: self.node.zone,
-            capacityBytes: try self.node.capacityBytes ?? directory.space().sizeBytes,
+            capacityBytes: try self.node.capacityBytes
+                ?? (sizes > 0 ? sizes : directory.space().sizeBytes),
             address: self.peer.advertise.description
         )
         settings.chunks.reserveBytes = self.diskReserveBytes
         settings.codec = self.codec
+        settings.addsDisks = self.node.addsDisks
         return settings
     }
 

@@ -1,5 +1,6 @@
 import AdminAPI
 package import Administration
+import ChunkStore
 package import Configuration
 import Coordinator
 import FoundationEssentials
@@ -224,6 +225,7 @@ package enum NodeProcess {
         do {
             return try await StorageNode.open(
                 disk: try FileDirectory.open(directory.chunks),
+                further: configuration.node.disks.map { DiskLocation(directory: $0) },
                 engine: engine,
                 environment: environment,
                 settings: try configuration.storageNode(in: directory),

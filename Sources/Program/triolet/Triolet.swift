@@ -41,8 +41,7 @@ struct Triolet: AsyncParsableCommand {
             CopyCommand.self, MoveCommand.self, RemoveCommand.self, JobCommand.self,
             RepairCommand.self,
             ScrubCommand.self,
-            LayoutCommand.self,
-
+            LayoutCommand.self, DiskCommand.self, CodeCommand.self,
             ConfigCommand.self,
             DevCertCommand.self,
             VersionCommand.self,

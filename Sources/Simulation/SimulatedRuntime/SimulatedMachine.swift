@@ -9,6 +9,7 @@ package final class SimulatedMachine: Sendable {
         var visitors: [Int: @Sendable () -> Void] = [:]
         var visits = 0
         var crashes = 0
+        var furtherDisks: [SimulatedDisk] = []
     }
 
     package let name: String
@@ -40,6 +41,17 @@ package final class SimulatedMachine: Sendable {
         self.failpoints.handler.withLock { $0 = handler }
     }
 
+    /// The disks besides ``disk``, which has the data directory.
+    package var furtherDisks: [SimulatedDisk] { self.state.withLock { $0.furtherDisks } }
+
+    /// Adds empty disks of 4 GiB.
+    package func addDisks(_ count: Int) {
+        var settings = SimulatedDisk.Settings()
+        settings.sizeBytes = 4 << 30
+        let disks = (0..<count).map { _ in SimulatedDisk(self.simulator, settings) }
+        self.state.withLock { $0.furtherDisks += disks }
+    }
+
     package var life: Life { self.state.withLock { $0.life } }
 
     package var isUp: Bool { self.life.isAlive }
@@ -59,6 +71,7 @@ package final class SimulatedMachine: Sendable {
             return state.visitors.sorted { $0.key < $1.key }.map(\.value)
         }
         self.disk.crash()
+        for disk in self.furtherDisks { disk.crash() }
         self.engine.crash()
         for leave in visitors { leave() }
     }

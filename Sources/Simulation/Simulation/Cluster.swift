@@ -23,6 +23,7 @@ final class Cluster: Sendable {
     private let delays = Mutex<InjectedDelays?>(nil)
     private let injectedBug: InjectedBug?
     private let runsJobs: Bool
+    private let furtherDisks: Int
     /// The file of cluster keys that all machines have; empty in a run without encryption.
     private let keyFile = Mutex(ClusterKeys())
     /// Whether only every other node encrypts, so that objects and parts are plain and encrypted.
@@ -40,10 +41,12 @@ final class Cluster: Sendable {
             (1...scenario.nodes).map { number in
                 Member(
                     simulator.machine("n\(number)"),
-                    zone: "z\(number)"
+                    zone: "z\(number)",
+                    disks: scenario.furtherDisks
                 )
             }
         )
+        self.furtherDisks = scenario.furtherDisks
         guard let bucket = BucketName("bucket") else { preconditionFailure("The name is valid.") }
         self.bucket = bucket
         self.keys = (0..<scenario.workload.allKeys).map { number in
@@ -85,7 +88,11 @@ final class Cluster: Sendable {
     /// Starts a machine that is not a member of the layout yet.
     func addMember() -> Member {
         let number = self.all.count + 1
-        let member = Member(self.simulator.machine("n\(number)"), zone: "z\(number)")
+        let member = Member(
+            self.simulator.machine("n\(number)"),
+            zone: "z\(number)",
+            disks: self.furtherDisks
+        )
         self.delays.withLock { $0 }?.install(on: member)
         self.joined.withLock { $0.append(member) }
         self.start(member)

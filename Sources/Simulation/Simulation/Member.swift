@@ -37,6 +37,9 @@ final class Member: Sendable {
         /// Rows of manifests that only volumes had durably at a crash since the last recovery.
         var rowsToReplay: [[UInt8]] = []
         var forgottenRows: [[UInt8]] = []
+        /// Whether the first further disk is not mounted at the next start.
+        var missesDisk = false
+        var corruptsReplies = false
     }
 
     let machine: SimulatedMachine
@@ -44,7 +47,9 @@ final class Member: Sendable {
     private let zone: String
     private let state = Mutex(State())
 
-    init(_ machine: SimulatedMachine, zone: String) {
+    /// `disks` is the number of further disks.
+    init(_ machine: SimulatedMachine, zone: String, disks: Int) {
+        machine.addDisks(disks)
         self.machine = machine
         self.address = "\(machine.name):7332"
         self.zone = zone
@@ -61,11 +66,24 @@ final class Member: Sendable {
         set { self.state.withLock { $0.isMember = newValue } }
     }
 
+    /// The disk of its chunks that faults affect: the first further one, if it has any.
+    var faultyDisk: SimulatedDisk { self.machine.furtherDisks.first ?? self.machine.disk }
+
+    /// Leaves the first further disk unmounted at the next start.
+    func missDiskOnce() { self.state.withLock { $0.missesDisk = true } }
+
+    /// Whether a bit flips in each reply with coded blocks, after the node has verified them.
+    var corruptsReplies: Bool {
+        get { self.state.withLock { $0.corruptsReplies } }
+        set { self.state.withLock { $0.corruptsReplies = newValue } }
+    }
+
     /// Deletes everything on its disk.
     ///
     /// - Precondition: The machine is down.
     func wipe() {
         self.machine.disk.wipe()
+        for disk in self.machine.furtherDisks { disk.wipe() }
         self.machine.engine.wipe()
         self.state.withLock { $0.rowsToReplay = [] }
     }
@@ -127,7 +145,9 @@ final class Member: Sendable {
                     state.forgottenRows += state.rowsToReplay.filter { !recovered.contains($0) }
                     state.rowsToReplay = []
                 }
-                let handler = BuggyNode(node: node, bugs: bugs)
+                let handler = BuggyNode(node: node, bugs: bugs) { [weak self] in
+                    self?.corruptsReplies == true
+                }
                 let peers = network.join(
                     self.machine,
                     as: node.id,
@@ -201,8 +221,23 @@ final class Member: Sendable {
             waitingBytesMax: 16 << 20,
             checkpointBytes: 1 << 20
         )
+        #if INJECTED_BUGS
+        settings.chunks.injectedBugs = injectedBug?.stripeBugs ?? []
+        #endif
+        settings.addsDisks = true
+        let missesDisk = self.state.withLock { state in
+            defer { state.missesDisk = false }
+            return state.missesDisk
+        }
+        let further = self.machine.furtherDisks.enumerated().map { index, disk in
+            DiskLocation(path: "/disk\(index + 1)") { _ throws(DiskError) in
+                guard index > 0 || !missesDisk else { throw .notFound("the mount") }
+                return disk
+            }
+        }
         return try await StorageNode.open(
             disk: self.machine.disk,
+            further: further,
             engine: self.machine.engine,
             environment: environment,
             settings: settings,

@@ -145,7 +145,18 @@ package struct World: Sendable {
         settings.membership.layoutRecoveryInterval = .seconds(2)
         settings.membership.layoutRecoveryTurn = .seconds(4)
         settings.metadata.forwardAfter = scenario.forwardAfter
+        // Short chunks, so that small bodies have stripes of all sizes.
+        settings.chunks.codedChunkBlocks = 2
+        if scenario.seed.isMultiple(of: 2) { settings.chunks.replicatedBytesMax = 30_000 }
+        if let bytes = scenario.uploadBytes { settings.chunks.uploadBytes = bytes }
+        if scenario.repairsOften {
+            (settings.maintenance.repairInterval, settings.maintenance.repairRetry) = (
+                .seconds(1), .seconds(1)
+            )
+            settings.maintenance.probeInterval = .milliseconds(500)
+        }
         #if INJECTED_BUGS
+        settings.chunks.stripeBugs = scenario.injectedBug?.stripeBugs ?? []
         settings.injectedBugs = scenario.injectedBug?.coordinatorBugs ?? []
         #endif
         return settings
@@ -209,6 +220,11 @@ package struct World: Sendable {
         self.scenario.encrypts ? KeyOperator(cluster: self.cluster, history: self.history) : nil
     }
 
+    private var codeOperator: CodeOperator? {
+        guard self.scenario.codesContent, self.scenario.nodes >= 3 else { return nil }
+        return CodeOperator(cluster: self.cluster, history: self.history)
+    }
+
     /// The client that checks everything at the end.
     private var finalClient: Client { self.clients[self.clients.count - 1] }
 
@@ -231,6 +247,7 @@ package struct World: Sendable {
             return
         }
         guard await self.keyOperator?.waitFor(version: 1) != false else { return }
+        guard await self.codeOperator?.enable() != false else { return }
         guard await self.createBucket() else { return }
         await self.runPhases()
         guard await self.waitForNodes() else { return }
@@ -393,6 +410,16 @@ package struct World: Sendable {
                 }
             }
         }
+        if let codes = self.codeOperator {
+            if !self.workload.deletesBuckets, !self.scenario.expectsNoFailure {
+                environment.background.run { await codes.run(until: start + 2 * phase) }
+            }
+            // Repair soon hides a stripe that has lacked its spare under faults.
+            environment.background.run {
+                await self.simulator.sleep(nanoseconds: 2 * phase - phase / 10)
+                await self.inspection.checkContent(keys: self.workload.allKeys)
+            }
+        }
         if let changer = self.changer {
             environment.background.run { await changer.run(until: start + 2 * phase) }
         }
@@ -455,7 +482,9 @@ package struct World: Sendable {
     ///
     /// Clients would rarely notice: anti-entropy soon fetches the row from another replica.
     private func checkReplays() {
-        guard !self.scenario.faults.damagesReplicas else { return }
+        guard !self.scenario.faults.has(.bitFlips), !self.scenario.faults.has(.lostDisks) else {
+            return
+        }
         for member in self.cluster.all where !member.isRetired {
             guard let row = member.forgottenRows.first, let key = try? RegisterKey(row: row) else {
                 continue

@@ -64,6 +64,12 @@ struct TrioletSim: AsyncParsableCommand {
     @Flag(help: "Snapshots, rollbacks and forks in every run.")
     var snapshots = false
 
+    @Flag(help: "Coded content in every run.")
+    var coded = false
+
+    @Flag(help: "Further disks in every run, one of which fails in most.")
+    var disks = false
+
     @Flag(help: "Mostly renames in every run.")
     var renames = false
 
@@ -144,6 +150,8 @@ struct TrioletSim: AsyncParsableCommand {
         if self.locks { scenario.lockVersions() }
         if self.encryption { scenario.encrypts = true }
         if self.snapshots { scenario.takeSnapshots() }
+        if self.coded { scenario.codeContent() }
+        if self.disks { scenario.addDisks() }
         if let bug = self.inject { scenario.inject(bug) }
         return self.kept ? scenario.withoutInjectedBug : scenario
     }

@@ -17,10 +17,10 @@ extension ChunkStore {
         _ cache: CacheUse,
         isMove: Bool = false
     ) async throws(ChunkStoreError) {
-        let volume = try await self.allocate(for: record)
+        defer { self.diskSet.endPlacement(of: record.name) }
+        let volume = try await self.write(record, cache: cache)
         defer { volume.users.leave() }
         do throws(ChunkStoreError) {
-            try await self.write(record, to: volume, cache: cache)
             try await self.insert(record, in: volume, replacing: old, isMove: isMove)
         } catch {
             await self.abandon(record, in: volume)
@@ -29,6 +29,38 @@ extension ChunkStore {
         }
         volume.release(record)
         try await self.checkpointIfDue(volume)
+    }
+
+    /// Writes a record durably; tries the next disk if one is full or fails.
+    ///
+    /// The caller must release the record, and leave the returned volume's ``Volume/users``.
+    private func write(_ record: PendingRecord, cache: CacheUse) async throws(ChunkStoreError)
+        -> Volume
+    {
+        var tried: [UInt8] = []
+        while let disk = try await self.diskSet.place(
+            record,
+            excluding: tried,
+            random: self.environment.random
+        ) {
+            var allocated: Volume?
+            do throws(ChunkStoreError) {
+                let volume = try await self.allocate(for: record, on: disk)
+                allocated = volume
+                try await self.write(record, to: volume, cache: cache)
+                return volume
+            } catch {
+                if let volume = allocated {
+                    await self.abandon(record, in: volume)
+                    volume.release(record)
+                    volume.users.leave()
+                    record.offset.withLock { $0 = nil }
+                }
+                guard error == .full else { throw error }
+                tried.append(disk.number)
+            }
+        }
+        throw .full
     }
 
     /// Inserts the record into the index and the statistics.
@@ -70,11 +102,11 @@ extension ChunkStore {
 
     private func count(_ row: IndexRow, in volume: Volume) {
         volume.added(records: 1, bytes: Int64(row.recordBytes))
-        self.state.withLock { state in
-            state.statistics.chunks += 1
-            state.statistics.chunksWritten += 1
-            state.statistics.recordBytes += row.recordBytes
+        volume.disk.state.withLock { disk in
+            disk.chunks += 1
+            disk.recordBytes += row.recordBytes
         }
+        self.state.withLock { $0.statistics.chunksWritten += 1 }
     }
 
     /// Writes a record durably.
@@ -85,17 +117,20 @@ extension ChunkStore {
     ) async throws(ChunkStoreError) {
         if record.isCoalesced { return try await self.sync(volume, record) }
         let cache = Self.cacheUse(cache, bytes: record.chunk.blocks.readableBytes)
-        if let error = await volume.write([record], cache) { throw ChunkStoreError(error) }
+        if let error = await volume.write([record], cache) { throw volume.disk.error(error) }
         try await self.sync(volume)
     }
 
-    /// Shares a sync with all writers of the volume; its failure takes the store out of service.
+    /// Shares a sync with all writers of the volume; its failure takes the disk out of service.
     func sync(_ volume: Volume, _ record: PendingRecord? = nil) async throws(ChunkStoreError) {
         do throws(GroupCommit.Failure) {
             try await volume.sync.run(record) { await volume.write($0, .kept) }
         } catch {
             switch error {
-            case .write(let error): throw ChunkStoreError(error)
+            case .write(let error): throw volume.disk.error(error)
+            case .sync(let error) where volume.disk.number > 0:
+                volume.disk.fail(error.text)
+                throw .full
             case .sync(let error): throw self.fail("sync of volume \(volume.number): \(error)")
             }
         }
@@ -123,27 +158,28 @@ extension ChunkStore {
         _ volume: Volume,
         after bytes: UInt64
     ) async throws(ChunkStoreError) {
-        guard let checkpoint = volume.dueCheckpoint(after: bytes) else { return }
+        guard let checkpoint = volume.dueCheckpoint(after: bytes), volume.disk.isInService else {
+            return
+        }
         volume.didCheckpoint(at: checkpoint)
         try await self.index.checkpoint([volume.number: VolumeRow(volume, checkpoint: checkpoint)])
     }
 
     /// Allocates space for a record; the caller must leave the returned volume's ``Volume/users``.
-    private func allocate(for record: PendingRecord) async throws(ChunkStoreError) -> Volume {
+    private func allocate(for record: PendingRecord, on disk: VolumeDisk)
+        async throws(ChunkStoreError) -> Volume
+    {
         let bytes = UInt64(record.shape.recordBytes)
         precondition(bytes + UInt64(VolumeHeader.byteCount) <= self.settings.volumeBytes)
-        return try await self.allocation.run { () async throws(ChunkStoreError) in
+        return try await disk.allocation.run { () async throws(ChunkStoreError) in
             try self.checkService()
-            var active = self.state.withLock { state in
-                state.active.flatMap { state.volumes[$0] }
-            }
-            if let volume = active, volume.reservedEnd + bytes > self.settings.volumeBytes {
-                active = nil
-            }
+            var active = self.state.withLock { state in disk.active.flatMap { state.volumes[$0] } }
+            if let volume = active, volume.reservedEnd + bytes > disk.volumeBytes { active = nil }
             let volume: Volume
-            if let active { volume = active } else { volume = try await self.addVolume() }
+            if let active { volume = active } else { volume = try await self.addVolume(on: disk) }
             try await self.preallocate(volume.reservedEnd + bytes, in: volume)
-            volume.users.enter()
+            // The disk may have failed meanwhile.
+            guard self.acquire(volume.number) != nil else { throw .full }
             volume.reserve(for: record)
             return volume
         }
@@ -158,55 +194,40 @@ extension ChunkStore {
         guard needed > present else { return }
         let ahead = min(
             max(needed, present + self.settings.preallocationBytes),
-            self.settings.volumeBytes
+            volume.disk.volumeBytes
         )
-        let space = try await self.space()
+        let space = try await volume.disk.space()
         // The metadata rows need free space too, and cannot use what a volume has preallocated.
         let hasPlenty = space.freeBytes >= self.settings.reserveBytes + 2 * (ahead - present)
         let size = hasPlenty ? ahead : needed
-        try self.checkSpace(space, for: size - present)
-        try await onDisk { () async throws(DiskError) in
+        try volume.disk.checkSpace(space, for: size - present)
+        try await volume.disk.run { _ throws(DiskError) in
             try await volume.file.preallocate(to: size)
         }
         volume.didPreallocate(to: size)
     }
 
-    private func space() async throws(ChunkStoreError) -> DiskSpaceMonitor.Space {
-        let (freeBytes, sizeBytes) = try await onDisk { () async throws(DiskError) in
-            try await self.disk.space()
-        }
-        return DiskSpaceMonitor.Space(freeBytes: freeBytes, sizeBytes: sizeBytes)
-    }
-
-    /// - Throws: ``ChunkStoreError/full`` if `bytes` more would take from the reserve.
-    private func checkSpace(
-        _ space: DiskSpaceMonitor.Space,
-        for bytes: UInt64
-    ) throws(ChunkStoreError) {
-        let isRefused = space.freeBytes < self.settings.reserveBytes + bytes
-        self.report(space, isRefused: isRefused)
-        if isRefused { throw .full }
-    }
-
     /// Creates the next volume and makes it the active one.
     ///
     /// Its header is durable before any record is.
-    private func addVolume() async throws(ChunkStoreError) -> Volume {
+    private func addVolume(on disk: VolumeDisk) async throws(ChunkStoreError) -> Volume {
         let smallest = UInt64(VolumeHeader.byteCount)
-        try self.checkSpace(try await self.space(), for: smallest)
-        let number = self.state.withLock { state in
-            defer { state.nextNumber += 1 }
+        try disk.checkSpace(try await disk.space(), for: smallest)
+        let number = disk.state.withLock { state in
+            defer { state.nextNumber &+= 1 }
             return state.nextNumber
         }
+        guard VolumeDisk.number(ofVolume: number) == disk.number else { throw .full }
         let header = VolumeHeader(number: number, nonce: self.environment.random.next())
-        let file = try await onDisk { () async throws(DiskError) in
-            let file = try await self.disk.open(VolumeHeader.fileName(number))
+        let file = try await disk.run { disk throws(DiskError) in
+            let file = try await disk.open(VolumeHeader.fileName(number))
             try await file.preallocate(to: smallest)
             try await file.write([ByteBuffer(bytes: header.encoded)], at: 0)
             return file
         }
         let volume = Volume(
             header: header,
+            on: disk,
             sync: GroupCommit(file, onSync: self.onSync),
             end: smallest,
             preallocated: smallest,
@@ -215,9 +236,9 @@ extension ChunkStore {
         try await self.sync(volume)
         try await self.index.insert(number, VolumeRow(volume, checkpoint: smallest))
         let full = self.state.withLock { state in
-            let full = state.active.flatMap { state.volumes[$0] }
+            let full = disk.active.flatMap { state.volumes[$0] }
             state.volumes[number] = volume
-            state.active = number
+            disk.state.withLock { $0.active = number }
             return full
         }
         if let full { try await self.seal(full) }

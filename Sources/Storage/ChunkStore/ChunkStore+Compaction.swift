@@ -45,11 +45,12 @@ extension ChunkStore {
         }
     }
 
-    /// The first sparse volume.
+    /// The first volume that is sparse, or lies on a draining disk.
     private func nextSparse() -> UInt32? {
         self.state.withLock { state in
             let sparse = state.volumes.values.filter {
-                $0.number != state.active && $0.isSparse(divisor: Self.sparseDivisor)
+                $0.disk.isInService && $0.number != $0.disk.active
+                    && $0.isSparse(divisor: $0.disk.isDraining ? 0 : Self.sparseDivisor)
             }
             return sparse.map(\.number).min()
         }
@@ -99,7 +100,7 @@ extension ChunkStore {
     /// Appends the chunk to the active volume and erases its old record; a damaged chunk stays.
     ///
     /// The new record needs no attachment: the move syncs the engine.
-    private func move(_ name: ChunkName, from row: IndexRow) async throws(ChunkStoreError) {
+    func move(_ name: ChunkName, from row: IndexRow) async throws(ChunkStoreError) {
         let bytes = row.chunk.storedBytes
         await self.budget.take(bytes)
         defer { self.budget.release(bytes) }

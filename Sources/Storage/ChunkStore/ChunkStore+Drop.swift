@@ -21,7 +21,7 @@ extension ChunkStore {
     ) async throws(ChunkStoreError) -> Int {
         try self.checkService()
         await self.waitForWriters(of: manifest)
-        let drop = ManifestDrop(manifest: manifest, kept: SegmentRunIndex(kept))
+        let drop = ManifestDrop(manifest: manifest, kept: SegmentRunIndex(kept, self.settings))
         self.drops.withLock { $0.append(drop) }
         await self.dropping.run {
             // Empty if an earlier holder of the lock has executed this one, too.
@@ -87,15 +87,20 @@ extension ChunkStore {
         for name in names {
             await self.state.withLock { $0.writing[name] }?.value
         }
-        return try await self.dropping.run { () async throws(ChunkStoreError) in
+        let dropped = try await self.dropping.run { () async throws(ChunkStoreError) in
             var rows: [(name: ChunkName, row: IndexRow)] = []
             for name in Set(names).sorted() {
                 guard let row = try await self.row(name) else { continue }
                 rows.append((name: name, row: row))
             }
             try await self.remove(rows)
-            return rows.count
+            return rows.map(\.name)
         }
+        // A handoff copy may have made two other chunks of its stripe share a disk.
+        for stripe in Set(dropped.compactMap { $0.coded?.stripe }).sorted() {
+            for name in stripe.chunks { try await self.disks.spread(name) }
+        }
+        return dropped.count
     }
 
     private func waitForWriters(of manifest: ManifestID) async {
@@ -109,9 +114,12 @@ extension ChunkStore {
     ///
     /// After a crash in between, recovery finds the tombstones and punches again.
     func erase(_ rows: [IndexRow]) async throws(ChunkStoreError) {
-        self.state.withLock { state in
-            state.statistics.chunks -= rows.count
-            state.statistics.recordBytes -= rows.reduce(0) { $0 + $1.recordBytes }
+        for row in rows {
+            self.diskSet[row.disk]?.state.withLock { disk in
+                guard disk.failure == nil else { return }
+                disk.chunks -= 1
+                disk.recordBytes -= row.recordBytes
+            }
         }
         let places = rows.sorted { $0.place < $1.place }
         var start = places.startIndex
@@ -120,7 +128,12 @@ extension ChunkStore {
             let end = places[start...].firstIndex { $0.place.volume != number } ?? places.endIndex
             if let volume = self.acquire(number) {
                 defer { volume.users.leave() }
-                try await self.erase(places[start..<end], in: volume)
+                do throws(ChunkStoreError) {
+                    try await self.erase(places[start..<end], in: volume)
+                } catch {
+                    // The tombstones on a failed disk stay until the next start.
+                    if volume.disk.isInService { throw error }
+                }
             }
             start = end
         }
@@ -132,7 +145,7 @@ extension ChunkStore {
         in volume: Volume
     ) async throws(ChunkStoreError) {
         for extent in Self.joined(rows) {
-            try await onDisk { () async throws(DiskError) in
+            try await volume.disk.run { _ throws(DiskError) in
                 try await volume.file.erase(extent)
             }
         }
@@ -155,25 +168,28 @@ extension ChunkStore {
         return extents
     }
 
-    /// Removes the files of volumes without records, but for the active one.
+    /// Removes the files of volumes without records, but for the active ones.
     func removeEmptyVolumes() async throws(ChunkStoreError) {
-        try await self.allocation.run { () async throws(ChunkStoreError) in
-            let empty = self.state.withLock { state in
-                let empty = state.volumes.values.filter {
-                    $0.isEmpty && $0.number != state.active
-                }
-                for volume in empty {
-                    state.volumes[volume.number] = nil
-                    state.removedVolumeSyncs += volume.sync.count
-                }
-                return empty.sorted { $0.number < $1.number }
+        func empty(on disk: VolumeDisk, _ state: State) -> [Volume] {
+            state.volumes.values.filter {
+                $0.disk === disk && $0.isEmpty && $0.number != disk.active
             }
-            for volume in empty {
-                volume.users.leave()
-                try await onDisk { () async throws(DiskError) in
-                    try await self.disk.remove(VolumeHeader.fileName(volume.number))
+        }
+        for disk in self.diskSet.inService
+        where disk.number == 0 || self.state.withLock({ !empty(on: disk, $0).isEmpty }) {
+            try await disk.allocation.run { () async throws(ChunkStoreError) in
+                let removed = self.state.withLock { state in
+                    empty(on: disk, state).compactMap { state.remove($0) }
                 }
-                try await self.index.remove(volume.number)
+                for volume in removed.sorted(by: { $0.number < $1.number }) {
+                    volume.users.leave()
+                    do throws(ChunkStoreError) {
+                        try await disk.run { disk throws(DiskError) in
+                            try await disk.remove(VolumeHeader.fileName(volume.number))
+                        }
+                    } catch { if disk.isInService { throw error } }
+                    try await self.index.remove(volume.number)
+                }
             }
         }
     }

@@ -8,32 +8,6 @@ import Synchronization
 /// Damaged chunks and failed reads may come by the thousand from one bad disk: at most 10 of them
 /// a minute are logged (``LogLimiter``).
 extension ChunkStore {
-    /// Logs a change between enough, little and no free space.
-    func report(_ space: DiskSpaceMonitor.Space, isRefused: Bool) {
-        let (level, monitor) = self.state.withLock { state in
-            (state.space.update(space, isRefused: isRefused), state.space)
-        }
-        guard let level else { return }
-        var metadata: Logger.Metadata = [
-            "disk.free.bytes": "\(space.freeBytes)", "disk.size.bytes": "\(space.sizeBytes)",
-        ]
-        switch level {
-        case .enough: self.logger.info("disk has enough free space again", metadata: metadata)
-        case .low:
-            metadata["limit.bytes"] = "\(monitor.lowBytes(ofSize: space.sizeBytes))"
-            self.logger.warning(
-                "disk nearly full: chunks are still written; delete objects or add capacity",
-                metadata: metadata
-            )
-        case .full:
-            metadata["reserve.bytes"] = "\(monitor.reserveBytes)"
-            self.logger.warning(
-                "disk full: new chunks are refused until objects are deleted or capacity is added",
-                metadata: metadata
-            )
-        }
-    }
-
     /// Logs a chunk whose bytes are not those that were written.
     func reportDamage(_ name: ChunkName, row: IndexRow?) {
         guard let suppressed = self.damageLog.admit() else { return }

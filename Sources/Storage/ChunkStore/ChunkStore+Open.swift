@@ -1,5 +1,6 @@
 package import Logging
 package import Runtime
+import Synchronization
 
 extension ChunkStore {
     /// Opens the store of a directory, or creates it.
@@ -8,7 +9,8 @@ extension ChunkStore {
     /// there, erases unfinished writes, and punches dropped records again.
     ///
     /// - Parameters:
-    ///   - disk: the directory of the volumes.
+    ///   - disk: the directory of the volumes, on the disk of the engine.
+    ///   - further: further disks; one that is missing or fails is left out.
     ///   - engine: only the chunk store uses its column family `chunks`, and keys from 0x80 on in
     ///     `node`.
     ///   - environment: clock, randomness, background tasks and workers.
@@ -22,6 +24,7 @@ extension ChunkStore {
     ///   ``ChunkStoreSettings/checkpointBytes`` and the preallocated space of each.
     package static func open(
         disk: any Disk,
+        further: FurtherDisks = .none,
         engine: any KeyValueEngine,
         environment: Environment,
         settings: ChunkStoreSettings = ChunkStoreSettings(),
@@ -30,13 +33,25 @@ extension ChunkStore {
         onSync: @escaping @Sendable (Int) -> Void = { _ in }
     ) async throws(ChunkStoreError) -> ChunkStore {
         let index = ChunkIndex(engine: engine)
-        var recovery = Recovery(disk: disk, index: index, logger: logger, replay: replay)
-        try await recovery.run()
-        let state = State(recovery, settings, environment.background) { file in
+        let disks = DiskSet(
+            disk,
+            further: further,
+            index: index,
+            settings: settings,
+            logger: logger
+        )
+        try await disks.open()
+        let recovery = try await Recovery.run(
+            on: disks,
+            index: index,
+            logger: logger,
+            replay: replay
+        )
+        let state = State(recovery, environment.background) { file in
             GroupCommit(file, onSync: onSync)
         }
         let store = ChunkStore(
-            disk: disk,
+            diskSet: disks,
             index: index,
             environment: environment,
             settings: settings,
@@ -52,16 +67,16 @@ extension ChunkStore {
 extension ChunkStore.State {
     fileprivate init(
         _ recovery: Recovery,
-        _ settings: ChunkStoreSettings,
         _ background: any Background,
         sync: (any DiskFile) -> GroupCommit
     ) {
-        self.init(space: DiskSpaceMonitor(settings))
+        self.init()
         self.statistics = recovery.statistics
         for number in recovery.volumes.keys.sorted() {
             guard let recovered = recovery.volumes[number] else { continue }
             let volume = Volume(
                 header: recovered.header,
+                on: recovered.disk,
                 sync: sync(recovered.file),
                 end: recovered.end,
                 preallocated: recovered.size,
@@ -69,11 +84,15 @@ extension ChunkStore.State {
             )
             volume.added(records: recovered.liveRecords, bytes: Int64(recovered.liveBytes))
             self.volumes[number] = volume
-            self.nextNumber = number + 1
-            // The last volume stays active while it has space for a small record.
+            // The last volume of a disk stays active while it has space for a small record.
             let hasSpace =
-                recovered.end + UInt64(RecordShape.pageBytes) <= settings.volumeBytes
-            self.active = hasSpace ? number : nil
+                recovered.end + UInt64(RecordShape.pageBytes) <= recovered.disk.volumeBytes
+            recovered.disk.state.withLock { disk in
+                disk.nextNumber = number + 1
+                disk.active = hasSpace ? number : nil
+                disk.chunks += recovered.liveRecords
+                disk.recordBytes += recovered.liveBytes
+            }
         }
     }
 }

@@ -115,7 +115,8 @@ extension ChunkStore {
 
     /// Whether the record is on disk as written: its header and all blocks.
     ///
-    /// Reading a chunk does not need the header, but rebuilding a lost index does.
+    /// Reading a chunk does not need the header, but rebuilding a lost index does. A parity chunk
+    /// must also agree with its stripe table (rule E11).
     func isIntact(_ name: ChunkName, row: IndexRow) async -> Bool {
         guard let volume = self.acquire(row.place.volume) else { return false }
         defer { volume.users.leave() }
@@ -129,6 +130,9 @@ extension ChunkStore {
             ),
             found.name == name, found.shape == row.shape
         else { return false }
-        return await self.slice(row, blocks: 0..<row.chunk.table.count, cache: .passing) != nil
+        guard let slice = await self.slice(row, blocks: 0..<row.chunk.table.count, cache: .passing)
+        else { return false }
+        guard name.isParity, let stripe = name.coded?.stripe else { return true }
+        return StripeTable(in: slice, of: stripe)?.agrees(withParity: row.chunk) ?? false
     }
 }

@@ -68,6 +68,8 @@ extension ChunkStore {
                     if try await self.isDamaged(name, row: row) {
                         self.reportDamage(name, row: row)
                         step.damaged.append(name)
+                    } else {
+                        try await self.disks.spread(name)
                     }
                     step.bytes += row.recordBytes
                     step.chunks += 1

@@ -14,19 +14,22 @@ package import Wire
 package final class ChunkStore: Sendable {
     struct State {
         var volumes: [UInt32: Volume] = [:]
-        /// The volume that records are appended to.
-        var active: UInt32?
-        var nextNumber: UInt32 = 1
         /// Chunks that are being written, each by one writer.
         var writing: [ChunkName: AsyncPromise<Void>] = [:]
         var failure: String?
         var statistics = ChunkStatistics()
         /// Syncs of volumes that have been removed.
         var removedVolumeSyncs = 0
-        var space: DiskSpaceMonitor
+
+        /// Removes a volume; returns it unless it was removed before.
+        mutating func remove(_ volume: Volume) -> Volume? {
+            guard self.volumes.removeValue(forKey: volume.number) != nil else { return nil }
+            self.removedVolumeSyncs += volume.sync.count
+            return volume
+        }
     }
 
-    let disk: any Disk
+    let diskSet: DiskSet
     let environment: Environment
     let settings: ChunkStoreSettings
     let index: ChunkIndex
@@ -37,8 +40,7 @@ package final class ChunkStore: Sendable {
     let readErrorLog: LogLimiter
     /// Called after each sync of a volume with the number of writers that it served.
     let onSync: @Sendable (Int) -> Void
-    /// Serializes allocation, and changes of the set of volumes.
-    let allocation = AsyncMutex()
+
     /// Allows one drop at a time, so that each record is counted and hole-punched only once.
     let dropping = AsyncMutex()
     /// Drops that wait for ``dropping``; at most one for each request in flight.
@@ -50,7 +52,7 @@ package final class ChunkStore: Sendable {
     let state: Mutex<State>
 
     init(
-        disk: any Disk,
+        diskSet: DiskSet,
         index: ChunkIndex,
         environment: Environment,
         settings: ChunkStoreSettings,
@@ -58,7 +60,7 @@ package final class ChunkStore: Sendable {
         onSync: @escaping @Sendable (Int) -> Void,
         state: consuming sending State
     ) {
-        self.disk = disk
+        self.diskSet = diskSet
         self.index = index
         self.environment = environment
         self.settings = settings
@@ -76,6 +78,12 @@ package final class ChunkStore: Sendable {
         self.state.withLock { state in
             var statistics = state.statistics
             statistics.volumes = state.volumes.count
+
+            for disk in self.diskSet.inService {
+                let (chunks, bytes) = disk.state.withLock { ($0.chunks, $0.recordBytes) }
+                statistics.chunks += chunks
+                statistics.recordBytes += bytes
+            }
             statistics.syncs =
                 state.removedVolumeSyncs + state.volumes.values.reduce(0) { $0 + $1.sync.count }
             return statistics
@@ -89,7 +97,8 @@ package final class ChunkStore: Sendable {
     /// `cache` applies to chunks of 1 MiB and more only.
     ///
     /// - Returns: whether the attachment is durable too. If false, its rows were not committed,
-    ///   because the chunk already existed, or the chunk or the attachment is too long.
+    ///   because the chunk already existed, the chunk or the attachment is too long, or the store
+    ///   has further disks.
     @discardableResult
     package func write(
         _ name: ChunkName,
@@ -110,7 +119,8 @@ package final class ChunkStore: Sendable {
         defer { self.endWriting(name) }
         let existing = try await self.row(name)
         if let existing, await self.isIntact(name, row: existing) { return false }
-        let record = PendingRecord(name, chunk, attachment: existing == nil ? attachment : nil)
+        let attaches = existing == nil && self.diskSet.takesAttachments
+        let record = PendingRecord(name, chunk, attachment: attaches ? attachment : nil)
         try await self.append(record, replacing: existing, cache)
         return record.attachment != nil
     }
@@ -147,14 +157,14 @@ extension ChunkStore {
         return .failed(reason)
     }
 
-    /// The index row of a chunk.
+    /// The index row of a chunk; nil also if its disk is out of service.
     ///
     /// A damaged row takes the store out of service: the next opening rebuilds the index from the
     /// volumes.
     func row(_ name: ChunkName) async throws(ChunkStoreError) -> IndexRow? {
         switch try await self.index.row(name) {
         case .absent: return nil
-        case .row(let row): return row
+        case .row(let row): return self.diskSet.isLost(row) ? nil : row
         case .damaged: throw self.fail("index row of chunk \(name) is damaged")
         }
     }
@@ -177,11 +187,11 @@ extension ChunkStore {
     }
 
     /// A volume whose file stays open until the caller leaves ``Volume/users``; nil if it has been
-    /// removed.
+    /// removed, or its disk is out of service.
     func acquire(_ number: UInt32) -> Volume? {
         self.state.withLock { state in
-            let volume = state.volumes[number]
-            volume?.users.enter()
+            guard let volume = state.volumes[number], volume.disk.isInService else { return nil }
+            volume.users.enter()
             return volume
         }
     }

@@ -1,3 +1,7 @@
+#if INJECTED_BUGS
+package import Runtime
+#endif
+
 /// Sizes of volumes, and bounds of the store.
 package struct ChunkStoreSettings: Hashable, Sendable {
     /// Smallest ``volumeBytes`` that fits the largest chunk, in bytes.
@@ -18,6 +22,9 @@ package struct ChunkStoreSettings: Hashable, Sendable {
     package var waitingBytesMax: Int
     /// Bytes appended to a volume between two checkpoints: what recovery after a crash reads again.
     package var checkpointBytes: UInt64
+    #if INJECTED_BUGS
+    package var injectedBugs: StripeBugs = []
+    #endif
 
     package init(
         volumeBytes: UInt64 = 1 << 30,

@@ -111,6 +111,8 @@ enum ChunkKey {
     static let tombstones: [UInt8] = [0x81]
     static let tombstonesEnd: [UInt8] = [0x82]
     static let scrubMark: [UInt8] = [0x82]
+    static let disks: [UInt8] = [0x83]
+    static let disksEnd: [UInt8] = [0x84]
 
     static func volume(_ number: UInt32) -> [UInt8] {
         var writer = ByteWriter(reserving: 5)

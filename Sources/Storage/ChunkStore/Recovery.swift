@@ -8,6 +8,7 @@ import Wire
 struct Recovery {
     struct RecoveredVolume {
         let header: VolumeHeader
+        let disk: VolumeDisk
         let file: any DiskFile
         let size: UInt64
         /// Index rows of records before this are durable.
@@ -27,7 +28,9 @@ struct Recovery {
     /// Volumes named in one log message.
     private static let loggedVolumes = 10
 
-    let disk: any Disk
+    private let disks: [VolumeDisk]
+    /// The disk whose files are being read or written.
+    private var current: VolumeDisk?
     let index: ChunkIndex
     private let logger: Logger
     private let replay: RecordAttachment.Replay
@@ -38,19 +41,44 @@ struct Recovery {
     /// Index rows of missing volumes, by volume.
     private var missing: [UInt32: Int] = [:]
 
-    init(
-        disk: any Disk,
+    /// Recovers the disks that are in service; begins again without a further disk that fails.
+    static func run(
+        on disks: DiskSet,
+        index: ChunkIndex,
+        logger: Logger,
+        replay: @escaping RecordAttachment.Replay
+    ) async throws(ChunkStoreError) -> Recovery {
+        while true {
+            var recovery = Recovery(
+                disks: disks.inService,
+                index: index,
+                logger: logger,
+                replay: replay
+            )
+            do throws(ChunkStoreError) {
+                try await recovery.run()
+                return recovery
+            } catch {
+                guard let disk = recovery.current, disk.number > 0 else { throw error }
+                if case .failed(let reason) = error { disk.fail(reason) }
+                guard !disk.isInService else { throw error }
+            }
+        }
+    }
+
+    private init(
+        disks: [VolumeDisk],
         index: ChunkIndex,
         logger: Logger,
         replay: @escaping RecordAttachment.Replay
     ) {
-        self.disk = disk
+        self.disks = disks
         self.index = index
         self.logger = logger
         self.replay = replay
     }
 
-    mutating func run() async throws(ChunkStoreError) {
+    private mutating func run() async throws(ChunkStoreError) {
         try await self.openVolumes()
         try await self.readTombstones()
         if try await !self.readIndex() {
@@ -59,6 +87,7 @@ struct Recovery {
         }
         for number in self.volumes.keys.sorted() { try await self.scan(number) }
         for number in self.volumes.keys.sorted() { try await self.punch(number) }
+        self.current = nil
         try await self.index.commit(self.changes, durable: true)
         self.report()
     }
@@ -89,14 +118,25 @@ struct Recovery {
 
     private mutating func openVolumes() async throws(ChunkStoreError) {
         var rows = try await self.volumeRows()
-        let names = try await onDisk { () async throws(DiskError) in try await self.disk.list() }
-        for name in names {
-            guard let number = VolumeHeader.number(ofFile: name) else { continue }
-            let row = rows.removeValue(forKey: number)
-            guard let volume = try await self.open(name, number: number, row: row) else { continue }
-            self.volumes[number] = volume
+        for disk in self.disks {
+            self.current = disk
+            for name in try await disk.run({ disk throws(DiskError) in try await disk.list() }) {
+                guard let number = VolumeHeader.number(ofFile: name),
+                    VolumeDisk.number(ofVolume: number) == disk.number
+                else { continue }
+                self.volumes[number] = try await self.open(
+                    name,
+                    number: number,
+                    on: disk,
+                    row: rows.removeValue(forKey: number)
+                )
+            }
         }
-        for number in rows.keys.sorted() { self.changes.delete(.node, ChunkKey.volume(number)) }
+        self.current = nil
+        // These rows go before those of their chunks, so that a volume that returns is read whole.
+        var missing = RowBatch()
+        for number in rows.keys.sorted() { missing.delete(.node, ChunkKey.volume(number)) }
+        if !rows.isEmpty { try await self.index.commit(missing, durable: false) }
     }
 
     /// Checkpoints by volume.
@@ -128,10 +168,11 @@ struct Recovery {
     private func open(
         _ name: String,
         number: UInt32,
+        on disk: VolumeDisk,
         row: VolumeRow?
     ) async throws(ChunkStoreError) -> RecoveredVolume? {
-        let (file, size, bytes) = try await onDisk { () async throws(DiskError) in
-            let file = try await self.disk.open(name)
+        let (file, size, bytes) = try await disk.run { disk throws(DiskError) in
+            let file = try await disk.open(name)
             let size = try await file.size()
             let count = min(Int(size), VolumeHeader.encodedBytes)
             return (file, size, try await file.read(count, at: 0))
@@ -141,6 +182,7 @@ struct Recovery {
             let start = max(first, checkpoint ?? first)
             return RecoveredVolume(
                 header: header,
+                disk: disk,
                 file: file,
                 size: size,
                 checkpoint: start,
@@ -165,9 +207,9 @@ struct Recovery {
         }
         // The header is durable before space for records is preallocated.
         guard size <= first else { throw .failed("\(name) has no readable header") }
-        try await onDisk { () async throws(DiskError) in
+        try await disk.run { disk throws(DiskError) in
             await file.close()
-            try await self.disk.remove(name)
+            try await disk.remove(name)
         }
         return nil
     }
@@ -216,29 +258,36 @@ struct Recovery {
         while true {
             let page = try await self.index.page(from: start, to: nil, limit: Self.pageRows)
             if page.isDamaged { return false }
-            for (name, row) in page.rows { self.add(name, row: row) }
+            // Rows of missing volumes go at once: a scan may find their chunks on a disk that is
+            // back.
+            var missing = RowBatch()
+            for (name, row) in page.rows where !self.add(row) {
+                missing.delete(.chunks, name.encoded)
+            }
+            if !missing.changes.isEmpty { try await self.index.commit(missing, durable: false) }
             guard let last = page.last else { return true }
             start = last + [0]
         }
     }
 
-    private mutating func add(_ name: ChunkName, row: IndexRow) {
+    /// - Returns: false if the volume of the row is missing.
+    private mutating func add(_ row: IndexRow) -> Bool {
         let place = row.place
         guard let volume = self.volumes[place.volume] else {
             self.missing[place.volume, default: 0] += 1
-            return self.changes.delete(.chunks, name.encoded)
+            return false
         }
         self.count(row)
         if place.offset >= volume.checkpoint {
             self.volumes[place.volume]?.known[place.offset] = UInt64(row.shape.length)
         }
+        return true
     }
 
     private mutating func count(_ row: IndexRow) {
         self.volumes[row.place.volume]?.liveRecords += 1
         self.volumes[row.place.volume]?.liveBytes += row.recordBytes
-        self.statistics.chunks += 1
-        self.statistics.recordBytes += row.recordBytes
+
     }
 
     /// Deletes the index; the scans then rebuild it from all records of all volumes.
@@ -279,6 +328,7 @@ struct Recovery {
 
     private mutating func scan(_ number: UInt32) async throws(ChunkStoreError) {
         guard var volume = self.volumes[number] else { return }
+        self.current = volume.disk
         var scan = VolumeScan(
             file: volume.file,
             header: volume.header,
@@ -348,8 +398,9 @@ struct Recovery {
     /// Punches holes for dropped records and torn writes, durably.
     ///
     /// Tombstones are deleted only afterwards, in the last commit.
-    private func punch(_ number: UInt32) async throws(ChunkStoreError) {
+    private mutating func punch(_ number: UInt32) async throws(ChunkStoreError) {
         guard let volume = self.volumes[number], !volume.holes.isEmpty else { return }
+        self.current = volume.disk
         try await onDisk { () async throws(DiskError) in
             for hole in volume.holes { try await volume.file.erase(hole) }
             try await volume.file.sync()

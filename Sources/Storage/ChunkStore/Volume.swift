@@ -29,6 +29,7 @@ final class Volume: Sendable {
 
     let number: UInt32
     let nonce: UInt64
+    let disk: VolumeDisk
     let sync: GroupCommit
     /// Users of the file, which is closed after the last one.
     ///
@@ -39,6 +40,7 @@ final class Volume: Sendable {
     /// `end` is the offset of the next record, `preallocated` the length of the file.
     init(
         header: VolumeHeader,
+        on disk: VolumeDisk,
         sync: GroupCommit,
         end: UInt64,
         preallocated: UInt64,
@@ -46,6 +48,7 @@ final class Volume: Sendable {
     ) {
         self.number = header.number
         self.nonce = header.nonce
+        self.disk = disk
         self.sync = sync
         self.users = WaitGroup { background.run { await sync.file.close() } }
         self.state = Mutex(
@@ -65,7 +68,7 @@ final class Volume: Sendable {
     /// Whether compaction is worthwhile.
     ///
     /// That is so if less than 1 / `divisor` of the volume is live, no record is being written, and
-    /// the last compaction did not fail on the same records.
+    /// the last compaction did not fail on the same records. A divisor of 0 accepts any share.
     func isSparse(divisor: UInt64) -> Bool {
         self.state.withLock { state in
             state.liveRecords > 0 && !state.isWriting

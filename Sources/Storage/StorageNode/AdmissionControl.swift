@@ -58,12 +58,14 @@ final class AdmissionControl: Sendable {
             return (self.pulls, request.isShort ? PullRequest.shortBytes : Limit.chunkBytes)
         // The content, and the encoded chunk.
         case .composeChunk: return (self.pulls, 2 * Limit.chunkBytes)
+        // The results, and one source.
+        case .rebuildChunks(let request):
+            return (self.pulls, (request.stripe.code.parity + 1) * Limit.chunkBytes)
         case .scrubChunks: return (self.chunks, Limit.chunkBytes)
         case .register, .fence, .dropManifest, .pushLayout, .describe, .digests, .ballots,
             .announce, .inFlight, .haveChunks, .listChunks, .dropCopies, .fences, .raiseFences,
             .floors, .raiseFloors, .change, .format, .clock, .idleTime, .compareRows, .usage,
-            .batch, .admin,
-            .heartbeat:
+            .batch, .admin, .heartbeat, .diskLost:
             return nil
         }
     }

@@ -69,12 +69,7 @@ extension ChunkPuller {
                 }
             }
             let content = await self.threads.run { try? slice.content() }
-            let base = blocks.lowerBound * Limit.blockBytes
-            guard let content,
-                let bytes = content.getSlice(
-                    at: content.readerIndex + piece.range.lowerBound - base,
-                    length: piece.range.count
-                )
+            guard let bytes = content.flatMap(piece.bytes(in:))
             else { throw PeerFailure(.sourceUnavailable, "no such bytes, or damaged") }
             guard source != self.own else { return (bytes, moved: 0) }
             self.instruments.pulled(storedBytes: slice.header.storedBytes)
@@ -88,13 +83,5 @@ extension ChunkPuller {
             unsafe digest.update(bytes)
             return digest.finalize()
         }
-    }
-}
-
-extension ChunkPiece {
-    /// The blocks that contain the piece.
-    fileprivate var blocks: Range<Int> {
-        let last = (self.range.upperBound - 1) / Limit.blockBytes
-        return (self.range.lowerBound / Limit.blockBytes)..<(last + 1)
     }
 }

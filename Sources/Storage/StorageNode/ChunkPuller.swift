@@ -137,6 +137,25 @@ final class ChunkPuller: Sendable {
         }
     }
 
+    /// Stores a chunk on any node.
+    ///
+    /// - Throws: `overloaded` for every failure of another node, whose own code would be taken for
+    ///   the state of this node.
+    func write(_ name: ChunkName, _ chunk: StoredChunk, on node: NodeID) async throws(PeerFailure) {
+        guard node != self.own else { return try await self.write(name, chunk) }
+        guard let caller = self.caller.withLock({ $0 }) else {
+            throw PeerFailure(.unconfirmed, "no network yet")
+        }
+        do throws(PeerCallError) {
+            try await caller.writeChunk(
+                chunk,
+                as: name,
+                on: node,
+                within: self.settings.sourceTimeout
+            )
+        } catch { throw PeerFailure(.overloaded, "\(node.short): \(error)") }
+    }
+
     /// Requests blocks of a chunk from another node; nil requests all.
     func request(
         _ name: ChunkName,

@@ -13,6 +13,7 @@ final class NodeInstruments: Sendable {
     private let pulledBytes = Counter(label: "node_chunk_bytes_pulled_total")
     private let listedRows = Counter(label: "node_list_rows_read_total")
     private let pulls = Counter(label: "node_pulls_total")
+    private let rebuiltBytes = Counter(label: "rebuilt_bytes_total")
     private let emptiedVolumes = Counter(label: "node_volumes_emptied_total")
     private let refusedStarts = Counter(label: "node_starts_refused_total")
 
@@ -44,6 +45,8 @@ final class NodeInstruments: Sendable {
     func compacted(volumes: Int) { self.emptiedVolumes.increment(by: volumes) }
 
     func written(storedBytes: Int) { self.written.increment(by: storedBytes) }
+
+    func rebuilt(storedBytes: Int) { self.rebuiltBytes.increment(by: storedBytes) }
 
     func pulled(storedBytes: Int) {
         self.pulls.increment()

@@ -40,7 +40,7 @@ extension StorageNode {
                 in: self.rows,
                 by: self.layouts.layout,
                 under: epoch,
-                log: log
+                log: self.chunks.disks.takeAttachments ? log : nil
             )
         }
         try await onChunks { () async throws(ChunkStoreError) in

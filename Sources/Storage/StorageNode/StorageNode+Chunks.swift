@@ -27,7 +27,7 @@ extension StorageNode {
             )
         case .dropCopies(let names):
             // Other nodes may drop only chunks of multipart upload parts, such as aborted ones.
-            if !names.allSatisfy({ $0.part > 0 }) { try self.checkIsOwn(node) }
+            if !names.allSatisfy({ $0.partNumber > 0 }) { try self.checkIsOwn(node) }
             let dropped = try await onChunks { () async throws(ChunkStoreError) in
                 try await self.chunks.drop(names)
             }

@@ -40,7 +40,9 @@ extension StorageNode {
         case .writeChunk(let name, let chunk):
             // Clients often read back through the node that they wrote through, which prefers its
             // local copy. So only the coordinator's copy of a long chunk stays in the page cache.
-            let cache: CacheUse = node == self.id ? .kept : .passing
+            // A coded data chunk has no other copy, and parity is rarely read.
+            let isRead = name.coded == nil ? node == self.id : !name.isParity
+            let cache: CacheUse = isRead ? .kept : .passing
             try await onChunks { () async throws(ChunkStoreError) in
                 try await self.chunks.write(name, chunk, cache)
             }
@@ -57,6 +59,10 @@ extension StorageNode {
         case .pullChunk(let request): return .done(try await self.puller.pull(request))
         case .composeChunk(let request):
             return .composed(try await self.puller.compose(request))
+        case .rebuildChunks(let request): return .done(try await self.puller.rebuild(request))
+        case .diskLost:
+            self.changeHandler?.foundLostDisk()
+            return .done(0)
         case .dropManifest(let manifest, let kept):
             let dropped = try await onChunks { () async throws(ChunkStoreError) in
                 try await self.chunks.drop(manifest, keeping: kept)

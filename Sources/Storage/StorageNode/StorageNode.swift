@@ -84,11 +84,12 @@ package final class StorageNode: PeerHandler {
         self.hasPast = rows.layout != nil
     }
 
-    /// Opens a data directory, or creates it in an empty place.
+    /// Opens a data directory, or creates it in an empty place; `further` may have more volumes.
     ///
     /// - Throws: ``StorageNodeError`` if the directory cannot be used. Nothing is served then.
     package static func open(
         disk: any Disk,
+        further: [DiskLocation] = [],
         engine: any KeyValueEngine,
         environment: Environment,
         settings: StorageNodeSettings,
@@ -109,6 +110,7 @@ package final class StorageNode: PeerHandler {
             let syncs = SyncInstruments(.chunks)
             chunks = try await ChunkStore.open(
                 disk: reserve,
+                further: FurtherDisks(further, of: rows.node),
                 engine: engine,
                 environment: environment,
                 settings: settings.chunks,
@@ -126,6 +128,8 @@ package final class StorageNode: PeerHandler {
             settings: settings,
             logger: logger
         )
+        if settings.addsDisks { await node.disks.addEmpty(further) }
+        node.disks.logUnused()
         await node.heartbeats.measureSpace()
         logger.info(
             "data directory opened",

@@ -12,7 +12,7 @@ struct ImportTests {
     /// Further libraries of single modules.
     static let own: [String: Set<String>] = [
         "Cryptography": ["CLibcrypto", "CXxhash"],
-        "Wire": ["CChecksum", "CLibdeflate", "CZstd"],
+        "Wire": ["CChecksum", "CErasure", "CLibdeflate", "CZstd"],
         "MetadataStore": ["CRocksDB", "CRocksReads", "NIOPosix"],
         "Peering": ["NIOPosix"],
         "PeerCertificates": ["NIOSSL"],

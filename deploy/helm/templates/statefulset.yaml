@@ -1,6 +1,8 @@
 {{- $name := include "triolet.name" . }}
 {{- $users := .Values.existingUsersSecret | default (.Values.users | empty | ternary "" (printf "%s-users" $name)) }}
 {{- $ingress := .Values.ingress }}
+{{- $disks := .Values.persistence.disks }}
+{{- $diskNumbers := untilStep 1 (add1 $disks.count | int) 1 }}
 {{- $s3Url := .Values.console.s3Url | default ($ingress.enabled | ternary (printf "%s://%s" ($ingress.tlsSecret | empty | ternary "http" "https") $ingress.host) "") }}
 apiVersion: apps/v1
 kind: StatefulSet
@@ -76,7 +78,19 @@ spec:
             - { name: TRIOLET_NODE_DATA, value: /data }
             {{- if not (dig "node" "capacity" "" .Values.settings) }}
             # On a shared disk the file system is larger than the claim.
+            {{- if $diskNumbers }}
+            - { name: TRIOLET_NODE_CAPACITY, value: {{ mul $disks.count (regexFind "^[0-9]+" $disks.size) }}{{ regexFind "[MGT]i$" $disks.size }}B }
+            {{- else }}
             - { name: TRIOLET_NODE_CAPACITY, value: {{ .Values.persistence.size }}B }
+            {{- end }}
+            {{- end }}
+            {{- with $diskNumbers }}
+            - { name: TRIOLET_NODE_DISKS, value: "/disks/{{ join ",/disks/" . }}" }
+            # A pod does not start without its claims, so an empty directory is a new disk.
+            - { name: TRIOLET_NODE_ADD_DISKS, value: automatic }
+            {{- end }}
+            {{- if ne .Values.code "none" }}
+            - { name: TRIOLET_CODE, value: {{ quote .Values.code }} }
             {{- end }}
             - { name: TRIOLET_PEER_ADVERTISE, value: "$(TRIOLET_NODE_NAME):7332" }
             - { name: TRIOLET_PEER_SEEDS, valueFrom: { configMapKeyRef: { name: {{ $name }}, key: seeds } } }
@@ -133,6 +147,9 @@ spec:
           resources: {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:
             - { name: data, mountPath: /data }
+            {{- range $diskNumbers }}
+            - { name: disk-{{ . }}, mountPath: /disks/{{ . }} }
+            {{- end }}
             - { name: settings, mountPath: /settings, readOnly: true }
             - { name: secrets, mountPath: /secrets, readOnly: true }
             {{- if $users }}
@@ -167,6 +184,18 @@ spec:
         storageClassName: {{ quote . }}
         {{- end }}
         resources: { requests: { storage: {{ .Values.persistence.size }} } }
+    {{- range $diskNumbers }}
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
+        name: disk-{{ . }}
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with $disks.storageClass }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources: { requests: { storage: {{ $disks.size }} } }
+    {{- end }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

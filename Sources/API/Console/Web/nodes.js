@@ -53,13 +53,37 @@ async function addByAddress() {
     if (await dialog("Add a node", fields, { action: "Show plan", submit: (values) => address = values.address })) await add(address, address);
 }
 
+const diskStyles = { active: "good", draining: "warn", failed: "bad" };
+
+/** The further disks of all nodes; nothing if no node has one. */
+function disks(status) {
+    const all = status.nodes.flatMap((node) => node.status?.disks ?? []);
+    const cells = (disk) => [
+        disk.node, [disk.path, disk.reason && [h("br"), h("small", null, disk.reason)]], badge(disk.state, diskStyles[disk.state]),
+        !disk.reason && bytes(disk.chunk_bytes), !disk.reason && bytes(disk.free_bytes),
+    ];
+    return all.length > 0 && card("Disks", table(["Node", "Directory|name", "State", "Stored|number wide", "Free|number"], all.map(cells)));
+}
+
+/** The erasure codes with the state of their stripes; nothing if none is enabled. */
+function codes(report, status) {
+    const sum = (field) => number(status.nodes.reduce((total, node) => total + (node.status?.stripes?.[field] ?? 0), 0));
+    return report.codes.length > 0 && card("Erasure coding", facts([
+        ...report.codes.map((code) => [`Code ${code.name}`, `survives the loss of any ${count(code.nodes, "node")}${code.survives_zone ? " or of any zone" : ""}`]),
+        ["Buckets without a setting", report.default_code],
+        ["Stripes at the last repair", `${sum("two_spares")} with 2 spares, ${sum("one_spare")} with 1, ${sum("no_spare")} with none, ${sum("lost")} lost`],
+    ]));
+}
+
 export async function nodes(page) {
     const content = stack();
     // The buttons of unchanged lines stay, so they read the waiting nodes when they are pressed.
     let waiting = [];
     page.show(heading("Nodes", button("Add node", addByAddress, { style: "primary" })), content);
     await page.poll(2000, async () => {
-        const [status, layout] = await Promise.all([call("GET", "/v1/status"), call("GET", "/v1/layout")]);
+        const [status, layout, coding] = await Promise.all([
+            call("GET", "/v1/status"), call("GET", "/v1/layout"), call("GET", "/v1/codes").catch(() => ({ codes: [] })),
+        ]);
         const disabled = layout.state !== "stable";
         const replicas = status.nodes.reduce((sum, node) => sum + node.layout.partitions, 0) || 1;
         waiting = layout.nodes.filter((node) => node.state === "waiting" || node.state === "left" && node.up && node.name);
@@ -78,6 +102,7 @@ export async function nodes(page) {
         update(content,
             tasks(status),
             card("Members", table(["Node|name", "State", "Zone|wide", "Share|number", "Stored|number wide", "Free|number wide", "Version|wide", "|fit"], status.nodes.map(member))),
+            disks(status), codes(coding, status),
             waiting.length > 0 && card("Waiting",
                 muted("These nodes run and are no members. Add one, or replace a lost member by it."),
                 table(["Node|name", "Zone", "Capacity|number", "|fit"], waiting.map(candidate))));

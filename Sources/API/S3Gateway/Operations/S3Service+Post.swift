@@ -86,7 +86,7 @@ extension S3Service {
         try RefusedHeaders.check(headers, of: .putObject)
         let condition = try TargetCondition(headers)
         let checks = try BodyChecks.ofObject(headers)
-        let body = CheckedBody(file: reader, checks, record: request.record)
+        let body = CheckedBody(file: reader, checks, sender: request.sender, record: request.record)
         return try await self.objects.put(body, condition, request)
     }
 

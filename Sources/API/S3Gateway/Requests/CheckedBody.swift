@@ -38,6 +38,7 @@ package final class CheckedBody: BodySource {
     /// Content length that the client declared, in bytes; nil if it did not.
     let announcedBytes: UInt64?
     let checks: BodyChecks
+    package let sender: String?
 
     private let raw: any BodySource
     private let isChunked: Bool
@@ -73,6 +74,7 @@ package final class CheckedBody: BodySource {
             }
         }
         self.announcedBytes = announced
+        self.sender = sender.recordID
         self.checks = checks
         self.raw = raw
         self.bytesMax = bytesMax
@@ -83,8 +85,9 @@ package final class CheckedBody: BodySource {
     }
 
     /// Creates the body of a form's file, whose end the form determines.
-    init(file raw: any BodySource, _ checks: BodyChecks, record: RequestRecord) {
+    init(file raw: any BodySource, _ checks: BodyChecks, sender: Principal, record: RequestRecord) {
         self.announcedBytes = nil
+        self.sender = sender.recordID
         self.checks = checks
         self.raw = raw
         self.bytesMax = Limit.objectBytes

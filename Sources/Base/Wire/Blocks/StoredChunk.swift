@@ -65,6 +65,22 @@ package struct StoredChunk: Hashable, Sendable {
         self.init(encoded: header, blocks: slice.blocks)
     }
 
+    /// Joins blocks of other chunks as they are stored, so that encrypted ones need no key.
+    ///
+    /// - Precondition: all blocks but the last are full, and together they fit into a chunk.
+    package init(joining slices: [ChunkSlice]) {
+        let header = ChunkHeader(
+            contentBytes: slices.reduce(0) { $0 + $1.header.contentRange.count },
+            table: slices.flatMap(\.header.table)
+        )
+        var blocks = slices[0].blocks
+        if slices.count > 1 {
+            blocks = ByteBufferAllocator().buffer(capacity: header.storedBytes)
+            for slice in slices { blocks.writeImmutableBuffer(slice.blocks) }
+        }
+        self.init(encoded: header, blocks: blocks)
+    }
+
     /// All blocks, to be read.
     package var whole: ChunkSlice {
         ChunkSlice(

@@ -62,7 +62,7 @@ final class BucketRegistry: Sendable {
             throw ClusterError(.lockNeedsVersioning)
         }
         if settings.hasObjectLock || settings.encryption != nil
-            || settings[.snapshotSchedule] != nil
+            || settings[.snapshotSchedule] != nil || settings[.code] != nil
         {
             try await self.checkFormat()
         }
@@ -89,7 +89,7 @@ final class BucketRegistry: Sendable {
         BucketSummary(name, try await self.metadata.storedBucket(name))
     }
 
-    /// Throws `olderRelease` unless all members read locks, encryption and snapshots.
+    /// Throws `olderRelease` unless all members read locks, encryption, snapshots and codes.
     func checkFormat() async throws(ClusterError) {
         // A new cluster learns its format in the background, shortly after it has formed.
         if self.metadata.clusterFormat < .second { await self.membership.raiseFormat() }
@@ -127,7 +127,7 @@ final class BucketRegistry: Sendable {
     func set(_ setting: BucketSetting, of name: BucketName) async throws(ClusterError) {
         switch setting {
         case .document(.objectLock, _), .document(.encryption, .some),
-            .document(.snapshotSchedule, .some):
+            .document(.snapshotSchedule, .some), .document(.code, .some):
             try await self.checkFormat()
         default: break
         }

@@ -71,7 +71,7 @@ extension ObjectCopier {
         self.manifests.begin(writer.inFlightOperations)
         defer { self.manifests.end(writer.inFlightOperations) }
         var pulls = ChunkPulls(
-            into: ChunkPlace(manifest: writer.manifest, storageClass: writer.storageClass),
+            into: self.manifests.place(of: writer),
             chunks: self.manifests.chunks,
             progress: plan.progress
         )

@@ -85,7 +85,7 @@ extension PartCopier {
     {
         var pulls = self.pulls(for: plan)
         var part = CopiedPart(etag: digests.etag ?? Self.etag(plan), checksums: digests.checksums)
-        (part.segments, part.extents) = (pulls.pull(chunks.runs), extents)
+        (part.segments, part.extents) = (pulls.pull(chunks.runs, with: extents), extents)
         plan.progress.plan(.independent, chunks: pulls.chunkCount, bytes: plan.size)
         self.record(try await self.run(pulls), of: pulls, in: &part)
         return part
@@ -96,8 +96,7 @@ extension PartCopier {
         do throws(ClusterError) { return try await pulls.run() } catch {
             self.metadata.environment.background.run {
                 await pulls.awaitStragglers()
-                let names = pulls.targets.flatMap { run in (0..<run.count).map(run.chunk) }
-                await self.writer.cleaner.deleteCopies(of: names)
+                await self.writer.cleaner.deleteCopies(of: pulls.targets.chunksWithParity)
             }
             throw error
         }
@@ -149,5 +148,19 @@ extension ChunkPiece {
         let most = ComposeRequest.piecesMax
         let pieces = ChunkPiece.all(segments, range: range, most: most + 1)
         return pieces.count <= most ? pieces : nil
+    }
+}
+
+extension ChunkPulls {
+    /// Adds the whole chunks of an encrypted part.
+    ///
+    /// A first chunk that begins before the part keeps its size and is not coded: the completion
+    /// leaves it out if the part before has the same bytes, and a stripe must not lose a chunk.
+    mutating func pull(_ runs: [SegmentRun], with extents: [Extent]) -> [SegmentRun] {
+        guard self.isCoded, let first = runs.first, extents.first?.storedOffset != 0 else {
+            return self.pull(runs)
+        }
+        return self.pull([first.chunks(0...0)], mayCode: false)
+            + self.pull(runs.droppingFirstChunk())
     }
 }

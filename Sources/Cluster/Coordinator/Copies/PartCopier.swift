@@ -281,6 +281,7 @@ final class PartCopier: Sendable {
         do throws(ClusterError) {
             let stored = try await self.writer.store(
                 body,
+                announced: plan.size,
                 at: self.place(of: plan),
                 key: plan.keys.target
             )
@@ -301,10 +302,10 @@ final class PartCopier: Sendable {
     }
 
     func place(of plan: Plan) -> ChunkPlace {
-        ChunkPlace(
-            newAttemptAt: plan.request.number,
+        self.manifests.place(
+            ofNewAttemptAt: plan.request.number,
             of: plan.upload,
-            self.metadata.environment.random
+            in: plan.target.bucket
         )
     }
 }

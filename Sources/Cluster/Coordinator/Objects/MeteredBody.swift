@@ -8,6 +8,8 @@ private struct MeteredBody: BodySource {
     let body: any BodySource
     let reservation: QuotaReservation
 
+    var sender: String? { self.body.sender }
+
     func next() async throws -> ByteBuffer? {
         guard let bytes = try await self.body.next() else { return nil }
         try self.reservation.add(.init(bytes: UInt64(bytes.readableBytes)))

@@ -218,7 +218,7 @@ final class ObjectWriter: Sendable {
         let dataKey = key?.newDataKey(self.metadata.environment.random)
         let upload = ContentUpload(
             replicas: self.manifests.chunks,
-            place: ChunkPlace(manifest: writer.manifest, storageClass: writer.storageClass),
+            place: self.manifests.place(of: writer),
             inlineBytes: parts == nil ? writer.target.bucket.inlineBytes : nil,
             bytesMax: bytesMax,
             key: dataKey,

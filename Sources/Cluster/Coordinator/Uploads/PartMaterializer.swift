@@ -76,7 +76,7 @@ final class PartMaterializer: Sendable {
                 }
                 due = due.dropFirst(batch.count)
                 var pulling = ChunkPulls(
-                    into: self.place(of: batch[0], in: upload),
+                    into: self.place(of: batch[0], in: upload, at: target),
                     chunks: self.manifests.chunks,
                     progress: progress
                 )
@@ -116,8 +116,8 @@ final class PartMaterializer: Sendable {
         }
     }
 
-    private func place(of item: Item, in upload: Upload) -> ChunkPlace {
-        ChunkPlace(newAttemptAt: item.number, of: upload, self.metadata.environment.random)
+    private func place(of item: Item, in upload: Upload, at target: ObjectLocation) -> ChunkPlace {
+        self.manifests.place(ofNewAttemptAt: item.number, of: upload, in: target.bucket)
     }
 
     private func materialize(
@@ -129,7 +129,7 @@ final class PartMaterializer: Sendable {
         let epoch = self.metadata.layouts.epoch
         var changes: [RegisterKey: (place: ObjectLocation, change: MaterializePartChange)] = [:]
         for item in batch {
-            pulls.move(to: self.place(of: item, in: upload))
+            pulls.move(to: self.place(of: item, in: upload, at: target))
             let copied = self.copy(item.pieces, of: item.part, pulls: &pulls)
             let place = target.part(item.number, of: upload.id)
             changes[place.key] = (place, MaterializePartChange(item.part, as: copied))
@@ -164,7 +164,8 @@ final class PartMaterializer: Sendable {
         var copied = part
         guard part.extents.isEmpty else {
             // Encrypted chunks are never cut, so the extents stay as they are.
-            (copied.segments, copied.source, copied.range) = (pulls.pull(part.segments), nil, nil)
+            copied.segments = pulls.pull(part.segments, with: part.extents)
+            (copied.source, copied.range) = (nil, nil)
             return copied
         }
         let ranges = PartPieces(part.segments, part.content)

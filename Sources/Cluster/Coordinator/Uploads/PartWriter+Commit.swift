@@ -88,23 +88,29 @@ extension PartWriter {
     }
 }
 
-extension ChunkPlace {
+extension ManifestStore {
     /// Names of chunks that one attempt to store a part may use.
     private static let attemptChunks: UInt32 = 1 << 12
 
     /// Where the chunks of one more attempt to store a part go.
     ///
     /// Attempts, even concurrent ones through other nodes, must not use the same names. They are
-    /// drawn at random: the attempt and the higher bits of the index, 52 bits in all. Only attempts
+    /// drawn at random: the attempt and the higher bits of the index, 52 bits in all, or 44
+    /// in coded names. Only attempts
     /// at the same part could collide.
-    init(newAttemptAt number: PartNumber, of upload: Upload, _ source: any RandomSource) {
-        let random = source.next()
-        self.init(
+    func place(ofNewAttemptAt number: PartNumber, of upload: Upload, in bucket: BucketRecord)
+        -> ChunkPlace
+    {
+        let random = self.metadata.environment.random.next()
+        // A copied part of many short runs skips names, so the highest indices stay free.
+        let first = min(UInt32(truncatingIfNeeded: random), 0xFFF0_0000)
+        return ChunkPlace(
             manifest: upload.manifest,
             storageClass: upload.storageClass,
+            code: self.chunks.code(in: bucket, as: upload.storageClass),
             part: number.value,
             attempt: UInt32(truncatingIfNeeded: random >> 32),
-            first: UInt32(truncatingIfNeeded: random) & ~(Self.attemptChunks - 1)
+            first: first & ~(Self.attemptChunks - 1)
         )
     }
 }

@@ -35,7 +35,12 @@ final class PartWriter: Sendable {
         let body = room.metering(body, announced: request.announcedBytes)
         // The promise travels while the body arrives.
         async let promise = self.metadata.promise(place.key)
-        let (part, writes, epoch) = try await self.receive(request, body: body, of: upload)
+        let (part, writes, epoch) = try await self.receive(
+            request,
+            body: body,
+            of: upload,
+            in: target.bucket
+        )
         var stored: PartRecord
         do throws(ClusterError) {
             stored = try await self.commit(
@@ -79,13 +84,18 @@ final class PartWriter: Sendable {
     private func receive(
         _ request: PutPartRequest,
         body: any BodySource,
-        of upload: Upload
+        of upload: Upload,
+        in bucket: BucketRecord
     ) async throws(ClusterError) -> (part: PartRecord, writes: ChunkWrites, epoch: UInt64) {
         let epoch = self.metadata.layouts.epoch
-        let random = self.metadata.environment.random
-        let place = ChunkPlace(newAttemptAt: request.number, of: upload, random)
+        let place = self.manifests.place(ofNewAttemptAt: request.number, of: upload, in: bucket)
         let key = try self.metadata.keyring.key(of: upload, with: request.key)
-        let content = try await self.store(body, at: place, key: key)
+        let content = try await self.store(
+            body,
+            announced: request.announcedBytes,
+            at: place,
+            key: key
+        )
         do throws(ClusterError) {
             let replicated = try await self.manifests.ensureReplicated(
                 content.segments,
@@ -139,6 +149,7 @@ final class PartWriter: Sendable {
     /// `key` encrypts them. They are dropped if this throws.
     func store(
         _ body: any BodySource,
+        announced: UInt64?,
         at place: ChunkPlace,
         key: ContentKey? = nil
     ) async throws(ClusterError) -> StoredContent {
@@ -155,7 +166,7 @@ final class PartWriter: Sendable {
             finish: { _, _ throws(ClusterError) in }
         )
         do {
-            let stored = try await upload.run(body, announced: nil)
+            let stored = try await upload.run(body, announced: announced)
             guard case .chunks(let segments, _) = stored.content else {
                 throw ClusterError(.internalError)
             }

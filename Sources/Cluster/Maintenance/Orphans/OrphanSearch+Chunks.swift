@@ -66,9 +66,9 @@ extension OrphanSearch {
         case .sealed:
             // An upload may be completed again, with other parts.
             guard record.isFinal else { return .kept }
-            let own = record.segments.filter { $0.manifest == manifest }
+            let own = record.ownRuns(of: manifest)
             // A plain upload has a single run, which lists all its chunks.
-            let isPlain = own.count == 1 && own[0].part == 0
+            let isPlain = own.count == 1 && own[0].partNumber == 0
             return isPlain ? .kept : .orphans(keeping: own, isPrevented: false)
         }
     }

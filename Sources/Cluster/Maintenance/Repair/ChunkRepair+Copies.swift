@@ -21,6 +21,8 @@ extension ChunkRepair {
         /// No responding node has an intact copy.
         case withoutSource
         case postponed
+
+        var isIntact: Bool { if case .intact = self { true } else { false } }
     }
 
     /// Repairs all copies of the queue that are due, several at once.
@@ -47,8 +49,7 @@ extension ChunkRepair {
             )
             for (index, reply) in outcomes {
                 let (entry, outcome) = (batch[index], reply ?? .postponed)
-                var isRepaired = false
-                if case .intact = outcome { isRepaired = true }
+                let isRepaired = outcome.isIntact
                 let hasFailed = outcome == .postponed || outcome == .withoutSource
                 let isLast = self.queue.finish(entry, isRepaired: isRepaired, retry: hasFailed)
                 if hasFailed { failed.insert(entry.copy.node) }
@@ -92,7 +93,15 @@ extension ChunkRepair {
         case .deleted, .erased: return .notNeeded
         case .live: break
         }
-        let outcome = await self.pull(chunk, to: node)
+        let outcome =
+            if let (stripe, place) = chunk.coded {
+                await self.restore(
+                    place,
+                    of: stripe,
+                    dataChunks: await self.listed(stripe)?.dataChunks,
+                    on: node
+                )
+            } else { await self.pull(chunk, to: node) }
         guard await self.isLive(chunk.manifest, afterCopiesTo: [node]) else { return .notNeeded }
         if case .withoutSource = outcome, await self.mayBeFreed(chunk) { return .notNeeded }
         return outcome
@@ -102,15 +111,16 @@ extension ChunkRepair {
     ///
     /// If an object gets it after all, the rounds over the manifests find it missing.
     private func mayBeFreed(_ chunk: ChunkName) async -> Bool {
-        guard chunk.part > 0 else { return false }
+        guard chunk.partNumber > 0 else { return false }
         let state = await self.logger.attempt("read manifest \(chunk.manifest)") {
             try await self.metadata.read(.manifest(chunk.manifest))
         }
         guard let body = state?.body, let record = try? ManifestRecord(decoding: body) else {
             return false
         }
+        let part = (chunk.coded?.stripe.first ?? chunk).part
         return !record.segments.contains {
-            $0.manifest == chunk.manifest && $0.part == chunk.part && $0.attempt == chunk.attempt
+            $0.manifest == chunk.manifest && $0.part == part && $0.attempt == chunk.attempt
         }
     }
 
@@ -124,18 +134,21 @@ extension ChunkRepair {
         from known: [NodeID] = []
     ) async -> CopyOutcome {
         guard let layout = self.metadata.layouts.layout else { return .postponed }
-        let others = layout.searchList(of: chunk.partition).filter { !known.contains($0) }
+        let others = layout.searchList(of: chunk).filter { !known.contains($0) }
         var request = PullRequest(source: chunk, target: chunk, sources: known + others)
         request.isShort = isShort
-        let outcome: CopyOutcome? = await self.logger.attempt("repair \(chunk) on \(node.short)") {
+        return await self.copyOutcome(of: "repair \(chunk) on \(node.short)") { [request] in
+            try await self.metadata.caller.pullChunk(request, on: node, within: self.chunkTimeout)
+        }
+    }
+
+    /// Sends a request that stores copies and returns the bytes that it has moved.
+    func copyOutcome(of operation: @autoclosure () -> String, _ send: () async throws -> UInt64)
+        async -> CopyOutcome
+    {
+        let outcome: CopyOutcome? = await self.logger.attempt(operation()) {
             do {
-                return .intact(
-                    bytes: try await self.metadata.caller.pullChunk(
-                        request,
-                        on: node,
-                        within: self.chunkTimeout
-                    )
-                )
+                return .intact(bytes: try await send())
             } catch PeerCallError.failure(let failure) where failure.code == .sourceUnavailable {
                 return .withoutSource
             }

@@ -27,7 +27,15 @@ extension ChunkRepair {
             }
             // During a layout change the old replicas keep their chunks.
             guard !layout.isJoint else { return }
+            var stripes: Set<Stripe> = []
             for chunk in chunks where !Task.isCancelled {
+                if let (stripe, place) = chunk.coded {
+                    guard layout.locations(of: stripe)?[place] != self.local.id,
+                        stripes.insert(stripe).inserted
+                    else { continue }
+                    await self.returnHandoffs(of: stripe, by: layout, into: &summary)
+                    continue
+                }
                 guard self.mayBeHandoff(chunk, by: layout) else { continue }
                 await self.returnHandoff(chunk, by: layout, into: &summary)
             }
@@ -93,9 +101,7 @@ extension ChunkRepair {
         #if INJECTED_BUGS
         if await self.isInIndex(chunk, on: node) { return true }
         #endif
-        let outcome = await self.pull(chunk, to: node, from: [self.local.id])
-        if case .intact = outcome { return true }
-        return false
+        return await self.pull(chunk, to: node, from: [self.local.id]).isIntact
     }
 
     @discardableResult

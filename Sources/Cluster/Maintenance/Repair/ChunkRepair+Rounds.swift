@@ -12,8 +12,30 @@ package import StoreModel
 /// Repair of the copies that primary replicas lack.
 extension ChunkRepair {
     /// Checks the chunks of all manifests that this node is responsible for.
+    ///
+    /// The first pass repairs no stripe that has a spare chunk, so that those without come first
+    /// (rule E18).
     func repairMissing(up: Set<NodeID>, into summary: inout RepairSummary) async {
-        var batch = RepairBatch()
+        await self.repairMissing(up: up, isUrgentOnly: true, into: &summary)
+        guard summary.deferred > 0 else { return }
+        let urgent = summary
+        summary = RepairSummary()
+        (summary.repaired, summary.bytes) = (urgent.repaired, urgent.bytes)
+        await self.repairMissing(up: up, isUrgentOnly: false, into: &summary)
+    }
+
+    private func repairMissing(
+        up: Set<NodeID>,
+        isUrgentOnly: Bool,
+        into summary: inout RepairSummary
+    ) async {
+        var batch = RepairBatch(isUrgentOnly: isUrgentOnly)
+        func repairIfFull(upTo key: RegisterKey) async {
+            guard batch.isFull else { return }
+            await self.repair(batch, into: &summary)
+            batch = RepairBatch(isUrgentOnly: isUrgentOnly)
+            self.recordProgress(upTo: key, summary)
+        }
         var after: [UInt8]?
         repeat {
             let scan = ScanRequest(.manifests, after: after, limit: Limit.scanRows)
@@ -28,13 +50,16 @@ extension ChunkRepair {
                 else { continue }
                 summary.manifests += 1
                 let isShort = RepairBatch.isShort(record)
-                for chunk in record.chunks(of: manifest) {
+                let runs = record.ownRuns(of: manifest)
+                for stripe in runs.stripes {
+                    guard let locations = layout.locations(of: stripe.stripe) else { continue }
+                    batch.add(stripe, at: locations)
+                    await repairIfFull(upTo: row.key)
+                }
+                for chunk in runs.replicatedChunks {
                     let primaryReplicas = layout.primaryReplicas(of: chunk, as: record.storageClass)
                     batch.add(chunk, as: record.storageClass, isShort: isShort, primaryReplicas)
-                    guard batch.isFull else { continue }
-                    await self.repair(batch, into: &summary)
-                    batch = RepairBatch()
-                    self.recordProgress(upTo: row.key, summary)
+                    await repairIfFull(upTo: row.key)
                 }
             }
             if let last = page.rows.last { self.recordProgress(upTo: last.key, summary) }
@@ -69,8 +94,15 @@ extension ChunkRepair {
         up: Set<NodeID>? = nil,
         into summary: inout RepairSummary
     ) async -> [UnderReplicatedChunk] {
-        guard !batch.entries.isEmpty else { return [] }
+        guard !batch.chunks.isEmpty else { return [] }
         let (missing, unreachable) = await self.missingCopies(of: batch, up: up, into: &summary)
+        let stripes = await self.repairStripes(
+            of: batch,
+            missing: missing,
+            unreachable: unreachable,
+            up: up,
+            into: &summary
+        )
         var pulls: [Pull] = []
         var replicas: [ChunkName: Int] = [:]
         for entry in batch.entries {
@@ -84,16 +116,17 @@ extension ChunkRepair {
             }
         }
         let deleted = await self.execute(pulls, replicas: &replicas, into: &summary)
-        return batch.entries.compactMap { entry in
-            let count = replicas[entry.chunk] ?? 0
-            guard count < entry.primaryReplicas.count, !deleted.contains(entry.chunk.manifest)
-            else { return nil }
-            return UnderReplicatedChunk(
-                chunk: entry.chunk,
-                storageClass: entry.storageClass,
-                replicas: count
-            )
-        }
+        return stripes
+            + batch.entries.compactMap { entry in
+                let count = replicas[entry.chunk] ?? 0
+                guard count < entry.primaryReplicas.count, !deleted.contains(entry.chunk.manifest)
+                else { return nil }
+                return UnderReplicatedChunk(
+                    chunk: entry.chunk,
+                    storageClass: entry.storageClass,
+                    replicas: count
+                )
+            }
     }
 
     /// Requests of all primary replicas at once which of their chunks they lack.
@@ -130,7 +163,7 @@ extension ChunkRepair {
     }
 
     /// Nil if the node does not respond.
-    private func missingChunks(among chunks: [ChunkName], on node: NodeID) async -> [ChunkName]? {
+    func missingChunks(among chunks: [ChunkName], on node: NodeID) async -> [ChunkName]? {
         await self.logger.attempt("check chunks on \(node.short)") {
             if node == self.local.id { return try await self.local.missingChunks(among: chunks) }
             return try await self.metadata.caller.missingChunks(
@@ -201,7 +234,7 @@ extension ChunkRepair {
 }
 
 extension RepairSummary {
-    fileprivate mutating func count(_ outcome: ChunkRepair.CopyOutcome) {
+    mutating func count(_ outcome: ChunkRepair.CopyOutcome) {
         switch outcome {
         case .intact(let bytes):
             self.repaired += 1

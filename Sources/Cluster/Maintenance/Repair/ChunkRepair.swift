@@ -119,6 +119,9 @@ extension ChunkRepair {
         }
     }
 
+    /// Requests a round, because a member has lost the chunks of a disk.
+    package func foundLostDisk() { self.state.update { $0.requestedRound = .diskLost } }
+
     /// Queues a copy of the local node that a client's read has found damaged.
     package func foundDamaged(_ chunk: ChunkName) {
         self.instruments.recordCorrupt(1, foundBy: .read)

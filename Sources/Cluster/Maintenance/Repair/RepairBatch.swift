@@ -13,17 +13,32 @@ package struct RepairBatch: Sendable {
 
     /// In the order in which they were added.
     private(set) var entries: [Entry] = []
-    /// The chunks of ``entries``, grouped by node.
+    /// Each with the primary location of each place.
+    private(set) var stripes: [(sized: SizedStripe, locations: [NodeID])] = []
+    /// Whether stripes that have a spare chunk are left to a second pass.
+    let isUrgentOnly: Bool
+    /// The chunks of ``entries`` and ``stripes``, grouped by node.
     private(set) var chunks: [NodeID: [ChunkName]] = [:]
 
-    package init() {}
+    package init(isUrgentOnly: Bool = false) { self.isUrgentOnly = isUrgentOnly }
 
     /// Whether all chunks of a manifest are short: see ``PullRequest/isShort``.
     package static func isShort(_ record: ManifestRecord) -> Bool {
         record.segments.allSatisfy { $0.bytes(ofChunk: 0) <= PullRequest.shortBytes }
     }
 
-    package var isFull: Bool { self.chunks.values.contains { $0.count >= Limit.chunkNames } }
+    /// Whether the next chunk or stripe may not fit into one message.
+    package var isFull: Bool {
+        // A node has at most three chunks of a stripe.
+        self.chunks.values.contains { $0.count + 3 > Limit.chunkNames }
+    }
+
+    package mutating func add(_ sized: SizedStripe, at locations: [NodeID]) {
+        self.stripes.append((sized, locations))
+        for place in sized.places {
+            self.chunks[locations[place], default: []].append(sized.stripe.chunk(at: place))
+        }
+    }
 
     package mutating func add(
         _ chunk: ChunkName,
@@ -43,10 +58,18 @@ package struct RepairBatch: Sendable {
     }
 }
 
-/// A chunk that is not on all of its primary replicas.
+/// A chunk that is not on all of its primary replicas, or a stripe that is not complete.
 package struct UnderReplicatedChunk: Hashable, Sendable {
     package let chunk: ChunkName
     package let storageClass: StorageClass
     /// Primary replicas that have it.
     package let replicas: Int
+    /// The stripe, whose first chunk is ``chunk``; nil for a replicated chunk.
+    package var stripe: SizedStripe?
+}
+
+extension UnderReplicatedChunk {
+    init(_ stripe: SizedStripe) {
+        self.init(chunk: stripe.stripe.first, storageClass: .standard, replicas: 0, stripe: stripe)
+    }
 }

@@ -4,6 +4,7 @@ import Runtime
 enum RepairReason: String, Sendable {
     case requested = "requested by an operator"
     case nodeRestarted = "node restarted"
+    case diskLost = "a node has lost a disk"
     case started = "this node started"
     case layoutChanged = "layout changed"
     case nodeResponds = "node responds again"

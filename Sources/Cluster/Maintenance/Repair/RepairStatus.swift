@@ -14,6 +14,10 @@ package struct RepairSummary: Hashable, Sendable {
     package var handoffsReturned = 0
     /// Manifests, copies and nodes left to a later round.
     package var postponed = 0
+    /// The stripes of the manifests by their spare chunks; under -1 those that cannot be read.
+    package var stripes: [Int: Int] = [:]
+    /// Stripes that the first pass has left to the second.
+    var deferred = 0
 
     package init() {}
 }

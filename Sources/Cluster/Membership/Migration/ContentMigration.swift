@@ -28,7 +28,7 @@ extension Membership {
         if self.settings.injects(.noContentMigration) { return true }
         #endif
         // A new address, for example, moves nothing.
-        guard joint.record.old != joint.record.sets else { return true }
+        guard joint.movesChunks else { return true }
         let waited = progress.start(at: self.environment.time.now)
         var pass = ContentPass(
             joint,
@@ -46,7 +46,8 @@ extension Membership {
             return false
         }
         // The chunks of a replaced part are freed, and only the rows of the parts show that.
-        let needsRows = pass.isTruncated || pass.underReplicated.contains { $0.chunk.part > 0 }
+        let needsRows =
+            pass.isTruncated || pass.underReplicated.contains { $0.chunk.partNumber > 0 }
         progress.underReplicated = needsRows ? nil : pass.underReplicated
         let mayGiveUp = pass.lost.isEmpty || !self.settings.isAutomatic
         guard pass.isOverdue ? pass.scarce == 0 && mayGiveUp : pass.underReplicated.isEmpty else {
@@ -92,7 +93,11 @@ extension Membership {
             guard !Task.isCancelled, self.metadata.layouts.epoch == pass.joint.epoch else {
                 return false
             }
-            await self.migrate(chunk.chunk, as: chunk.storageClass, into: &pass)
+            if let stripe = chunk.stripe {
+                await self.migrate(stripe, into: &pass)
+            } else {
+                await self.migrate(chunk.chunk, as: chunk.storageClass, into: &pass)
+            }
         }
         await self.migrateBatch(&pass)
         return true
@@ -125,9 +130,12 @@ extension Membership {
                     ? true : await self.migrateStoredChunks(of: manifest, &pass)
             }
             let isShort = RepairBatch.isShort(record)
-            for chunk in record.chunks(of: manifest) {
-                await self.migrate(chunk, as: record.storageClass, isShort: isShort, into: &pass)
-            }
+            await self.migrate(
+                record.ownRuns(of: manifest),
+                as: record.storageClass,
+                isShort: isShort,
+                into: &pass
+            )
         case .part:
             // Chunks that only an attempt before the chosen one lists may have been deleted.
             if bodies.count > 1 {
@@ -192,11 +200,11 @@ extension Membership {
             pass.upload = (part.manifest, isOpen ? record?.storageClass : nil)
         }
         guard let storageClass = pass.upload?.storageClass else { return true }
-        for run in part.segments where run.manifest == part.manifest {
-            for index in 0..<run.count {
-                await self.migrate(run.chunk(index), as: storageClass, into: &pass)
-            }
-        }
+        await self.migrate(
+            part.segments.filter { $0.manifest == part.manifest },
+            as: storageClass,
+            into: &pass
+        )
         return true
     }
 
@@ -205,6 +213,28 @@ extension Membership {
     }
 
     // MARK: - Batches
+
+    /// Migrates the own runs of a manifest or a part, with the parity of coded ones.
+    private func migrate(
+        _ runs: [SegmentRun],
+        as storageClass: StorageClass,
+        isShort: Bool = false,
+        into pass: inout ContentPass
+    ) async {
+        for chunk in runs.replicatedChunks {
+            await self.migrate(chunk, as: storageClass, isShort: isShort, into: &pass)
+        }
+        for stripe in runs.stripes { await self.migrate(stripe, into: &pass) }
+    }
+
+    private func migrate(_ stripe: SizedStripe, into pass: inout ContentPass) async {
+        #if INJECTED_BUGS
+        if self.chunks.settings.stripeBugs.contains(.stripesNotMigrated) { return }
+        #endif
+        guard let locations = pass.joint.locations(of: stripe.stripe) else { return }
+        pass.batch.add(stripe, at: locations)
+        if pass.batch.isFull { await self.migrateBatch(&pass) }
+    }
 
     private func migrate(
         _ chunk: ChunkName,
@@ -260,11 +290,14 @@ extension Membership {
         of underReplicated: UnderReplicatedChunk,
         by joint: Layout
     ) async -> Redundancy {
+        if let stripe = underReplicated.stripe {
+            return await self.redundancy(of: stripe, by: joint)
+        }
         let chunk = underReplicated.chunk
         let remaining = joint.preferenceList(of: chunk.partition)
         let writeQuorum = underReplicated.storageClass.writeQuorum
         if underReplicated.replicas >= min(writeQuorum, remaining.count) { return .enough }
-        let sources = joint.searchList(of: chunk.partition)
+        let sources = joint.searchList(of: chunk)
         let request = PullRequest(source: chunk, target: chunk, sources: sources)
         let stored = await self.logger.attempt("store \(chunk) on handoff nodes") {
             try await self.chunks.store(
@@ -279,6 +312,29 @@ extension Membership {
         if stored != nil { return .enough }
         for node in sources where await self.hasIntactCopy(of: chunk, node) { return .scarce }
         return .lost
+    }
+
+    /// Has handoff nodes store chunks until the stripe survives the loss of a node (rule E17).
+    private func redundancy(of sized: SizedStripe, by joint: Layout) async -> Redundancy {
+        let stored: Void? = await self.logger.attempt("store \(sized.stripe) on handoff nodes") {
+            try await self.chunks.ensureStored(sized)
+        }
+        let remaining = joint.preferenceList(of: sized.stripe)
+        guard await self.repair.isLive(sized.stripe.first.manifest, afterCopiesTo: remaining) else {
+            return .notNeeded
+        }
+        if stored != nil { return .enough }
+        var intact = 0
+        for (place, nodes) in await self.repair.holders(of: [sized], up: nil)[0].sorted(by: {
+            $0.key < $1.key
+        }) {
+            for node in nodes
+            where await self.hasIntactCopy(of: sized.stripe.chunk(at: place), node) {
+                intact += 1
+                break
+            }
+        }
+        return intact >= sized.dataChunks ? .scarce : .lost
     }
 
     private func hasIntactCopy(of chunk: ChunkName, _ node: NodeID) async -> Bool {

@@ -24,6 +24,8 @@ package struct BucketDocument: Hashable, Sendable, BinaryRecord {
         case encryption = 8
         /// A ``SnapshotSchedule``; only under ``ClusterFormat/second``.
         case snapshotSchedule = 9
+        /// A ``BucketCode``; only under ``ClusterFormat/second``.
+        case code = 10
     }
 
     package let kind: Kind

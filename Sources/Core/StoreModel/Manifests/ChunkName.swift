@@ -5,9 +5,9 @@ package struct ChunkName: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
     package static let byteCount = ManifestID.byteCount + 2 + 4 + 4
 
     package let manifest: ManifestID
-    /// 0 outside multipart uploads.
+    /// The ``partNumber``, and in the two highest bits whether the chunk is coded, and is parity.
     package let part: UInt16
-    /// Distinguishes uploads of the same part.
+    /// Distinguishes uploads of the same part; the highest byte of a coded chunk is its code.
     package let attempt: UInt32
     /// Position within the part, from 0.
     package let index: UInt32

@@ -182,13 +182,11 @@ package struct ManifestRecord: Hashable, Sendable, BinaryRecord {
     /// The runs of ``list``, decoded at each call.
     package var segments: [SegmentRun] { self.list.runs }
 
-    /// The chunks owned by a manifest: all in its segments except borrowed ones.
+    /// The runs whose chunks a manifest owns: all its segments except borrowed ones.
     ///
     /// Borrowed chunks belong to another manifest, which exists at least as long.
-    package func chunks(of manifest: ManifestID) -> some Sequence<ChunkName> {
-        self.segments.lazy.filter { $0.manifest == manifest }.flatMap { run in
-            (0..<run.count).lazy.map { run.chunk($0) }
-        }
+    package func ownRuns(of manifest: ManifestID) -> [SegmentRun] {
+        self.segments.filter { $0.manifest == manifest }
     }
 
     /// The digest of a list of segments (``SegmentList/digest``).

@@ -7,7 +7,7 @@
 package struct ClusterFormat: Hashable, Comparable, Sendable, BinaryRecord {
     /// The format of release 0.2.0; lower numbers were those of development builds.
     package static let first = ClusterFormat(6)
-    /// The format of release 0.3.0, which adds zstd, jobs, locks, encryption and snapshots.
+    /// The format of release 0.3.0, which adds zstd, jobs, locks, encryption, snapshots and codes.
     package static let second = ClusterFormat(7)
     /// The newest format that this release reads.
     package static let newest = second

@@ -100,11 +100,12 @@ package struct ReplicaEntry: Hashable, Sendable, BinaryRecord {
 /// A change takes two steps, and each adds one to the epoch: stable e, joint e + 1, stable e + 2.
 /// In a joint layout every quorum needs a majority of the old replica set and one of the new.
 ///
-///     version u8 = 2 | epoch u64 | nodes: u32 count, each
+///     version u8 = 2 or 3 | epoch u64 | nodes: u32 count, each
 ///     | replica sets: u32 count (256), each u8 count and node indices u16
 ///     | system: u8 count, indices u16
 ///     | old? : replica sets and system, likewise
 ///     | entries: u32 count, each partition u16, node u16, epoch u64
+///     | in version 3, which has codes: u32 count, each ``CodedSets`` | default ``BucketCode``
 ///
 /// Source: docs/protocol/layout.md.
 package struct LayoutRecord: Hashable, Sendable, BinaryRecord {
@@ -112,6 +113,7 @@ package struct LayoutRecord: Hashable, Sendable, BinaryRecord {
     package static let entriesMax =
         2 * (Limit.partitions * Limit.replicas + Limit.systemReplicas)
     private static let version: UInt8 = 2
+    private static let codedVersion: UInt8 = 3
 
     /// 1 for the first layout; 0 means that no layout exists yet.
     package let epoch: UInt64
@@ -126,6 +128,10 @@ package struct LayoutRecord: Hashable, Sendable, BinaryRecord {
     package let old: ReplicaSets?
     /// Replicas that were added after the first layout, sorted by partition and node.
     package let entries: [ReplicaEntry]
+    /// The erasure codes that are enabled; only under ``ClusterFormat/second``.
+    package var codes: [CodedSets] = []
+    /// The code of buckets without a setting, which is among ``codes``; nil for replicas.
+    package var defaultCode: ErasureCode?
 
     package init(
         epoch: UInt64,
@@ -152,7 +158,9 @@ package struct LayoutRecord: Hashable, Sendable, BinaryRecord {
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         let version: UInt8 = try reader.read()
-        guard version == Self.version else { throw .unsupportedVersion(version) }
+        guard version == Self.version || version == Self.codedVersion else {
+            throw .unsupportedVersion(version)
+        }
         self.epoch = try reader.read()
         self.nodes = try reader.readList(limit: Limit.nodes, LayoutNode.init(from:))
         let nodes = self.nodes
@@ -167,6 +175,25 @@ package struct LayoutRecord: Hashable, Sendable, BinaryRecord {
         self.entries = try reader.readList(limit: Self.entriesMax, ReplicaEntry.init(from:))
         guard old == nil || self.epoch > 1 else { throw .invalid("joint layout without old sets") }
         try self.checkEntries()
+        guard version == Self.codedVersion else { return }
+        self.codes = try reader.readList(limit: CodedSets.countMax) { reader throws(RecordError) in
+            try CodedSets(from: &reader, of: nodes, isJoint: old != nil)
+        }
+        self.defaultCode = try BucketCode(from: &reader).code
+        let codes = Set(self.codes.map(\.code))
+        guard !codes.isEmpty, codes.count == self.codes.count,
+            self.defaultCode.map(codes.contains) ?? true
+        else { throw .invalid("codes") }
+    }
+
+    /// The sets of a code; nil if it is not enabled.
+    package func sets(of code: ErasureCode) -> CodedSets? { self.codes.first { $0.code == code } }
+
+    /// The code of new content in a bucket; nil for replicas, also if its code is not enabled.
+    package func code(of bucket: BucketSettings) -> ErasureCode? {
+        guard !self.codes.isEmpty else { return nil }
+        guard let own = bucket.code else { return self.defaultCode }
+        return own.code.flatMap(self.sets(of:))?.code
     }
 
     private static func sets(
@@ -215,12 +242,15 @@ package struct LayoutRecord: Hashable, Sendable, BinaryRecord {
     package func encode(into writer: inout ByteWriter) {
         assert(self.nodes.count <= Limit.nodes, "Nodes are bounded.")
         assert(self.entries.count <= Self.entriesMax, "Entries are bounded.")
-        writer.write(Self.version)
+        writer.write(self.codes.isEmpty ? Self.version : Self.codedVersion)
         writer.write(self.epoch)
         writer.writeList(self.nodes) { $1.encode(into: &$0) }
         Self.write(self.sets, into: &writer)
         writer.writeOptional(self.old) { Self.write($1, into: &$0) }
         writer.writeList(self.entries) { $1.encode(into: &$0) }
+        guard !self.codes.isEmpty else { return }
+        writer.writeList(self.codes) { $1.encode(into: &$0, isJoint: self.isJoint) }
+        BucketCode(self.defaultCode).encode(into: &writer)
     }
 
     private static func write(_ sets: ReplicaSets, into writer: inout ByteWriter) {

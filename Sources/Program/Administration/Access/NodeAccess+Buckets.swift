@@ -27,6 +27,7 @@ extension NodeAccess {
         let roster = try await self.roster()
         var report = BucketReport(bucket, roster)
         report.grants = Self.grants(of: bucket, roster)
+        report.code = "\(BucketCode(self.store.layout?.code(of: bucket.settings)))"
         report.usage = (try? await self.store.usage(of: bucket.name)).map(UsageReport.init)
         return report
     }

@@ -117,7 +117,7 @@ package enum Endpoints {
     ]
 
     package static let all: [any AnyEndpoint] =
-        Self.ofCluster + Self.ofNodes + Self.ofAccess + Self.ofSnapshots
+        Self.ofCluster + Self.ofNodes + Self.ofAccess + Self.ofSnapshots + Self.ofStorage
         + Self.reports.map { $0.anyEndpoint }
 }
 

@@ -49,8 +49,11 @@ final class NodeMonitor: Sendable {
             status.reserveLeftBytes = min(space.freeBytes, self.configuration.diskReserveBytes)
             let free = space.freeBytes - min(space.freeBytes, self.configuration.diskReserveBytes)
             (status.diskBytes, status.freeBytes) = (space.sizeBytes, free)
-            status.fullAt = self.trends.withLock { $0.disk.secondsLeft(freeBytes: free, at: now) }
-                .map { $0 + Date().timeIntervalSince1970 }
+            status.add(self.admin.disks(), reserveBytes: self.configuration.diskReserveBytes)
+            status.fullAt = self.trends.withLock { [left = status.freeBytes] in
+                $0.disk.secondsLeft(freeBytes: left, at: now)
+            }
+            .map { $0 + Date().timeIntervalSince1970 }
         }
         let coordinator = self.admin.coordinator
         let repair = coordinator.maintenance.repair.status
@@ -60,6 +63,7 @@ final class NodeMonitor: Sendable {
             repair.oldestSeconds > 5 ? repair.waiting : 0
         )
         status.lostChunks = repair.givenUp + repair.lost
+        status.stripes = StripeReport(repair.last.stripes)
         if let skew = coordinator.membership.clocks.skew, skew.level >= .skewed {
             status.clockSkew = skew.seconds
         }

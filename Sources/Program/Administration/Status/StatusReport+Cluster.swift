@@ -22,6 +22,11 @@ extension StatusReport {
             $1.state != .left
         }
         .map { Node($1, replies[$0.id] ?? nil) }.sorted { $0.layout.name < $1.layout.name }
+        // The quorums do not matter to a stripe that the next failure destroys.
+        if self.nodes.contains(where: { $0.status?.stripes?.noSpare ?? 0 > 0 }) {
+            self.tolerance.nodes = min(0, self.tolerance.nodes)
+            self.tolerance.zones = self.tolerance.zones.mapValues { _ in false }
+        }
         let tasks = self.nodes.flatMap { $0.status?.tasks ?? [] }
         self.tasks =
             (Self.migration(of: layout, tasks: tasks, replies: replies).map { [$0] } ?? [])
@@ -92,7 +97,10 @@ extension StatusReport {
             )
         }
         let space = "delete objects and wait a minute, or add a node: triolet layout add"
-        if status.freeBytes < UInt64(Limit.chunkBytes) * 2 {
+        let added = (status.disks ?? []).dropFirst().filter { $0.state != .unused }
+        if !added.isEmpty, !added.contains(where: { $0.state == .active }) {
+            add("has no disk that takes new content", "triolet disk add PATH --node \(name)")
+        } else if status.freeBytes < UInt64(Limit.chunkBytes) * 2 {
             let left = ByteSize.text(bytes: status.reserveLeftBytes)
             let reserve = ByteSize.text(bytes: status.reserveBytes)
             add("is full: \(left) of its reserve of \(reserve) are left for deletions", space)
@@ -117,6 +125,21 @@ extension StatusReport {
                 "correct its file and restart it; or, if the file is right: triolet layout set"
                     + " \(name) \(status.differences.joined(separator: " "))"
             )
+        }
+        for disk in status.disks ?? [] {
+            guard let reason = disk.reason else { continue }
+            let command = "\(disk.path) --node \(name)"
+            if disk.state == .failed {
+                add(
+                    "has lost the disk \(disk.path): \(reason)",
+                    "mount it and restart the node; if it is broken: triolet disk forget \(command)"
+                )
+            } else {
+                add(
+                    "does not use \(disk.path): \(reason)",
+                    "mount it and run triolet disk add \(command), or remove it from node.disks"
+                )
+            }
         }
         if status.lostChunks > 0 {
             add(
@@ -144,6 +167,17 @@ extension StatusReport {
                 Warning(
                     "\(self.missingReplicas) replicas of chunks are missing",
                     cure: "with all nodes up and not full: triolet repair start"
+                )
+            )
+        }
+        let stripes = self.nodes.compactMap(\.status?.stripes)
+        let (bare, lost) = (stripes.map(\.noSpare).reduce(0, +), stripes.map(\.lost).reduce(0, +))
+        for (count, text) in [(bare, "have no spare chunk"), (lost, "cannot be read")]
+        where count > 0 {
+            warnings.append(
+                Warning(
+                    "\(count) stripes of coded objects \(text)",
+                    cure: "stop no node; bring nodes and disks back, then: triolet repair start"
                 )
             )
         }

@@ -8,7 +8,7 @@ struct BucketCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "bucket",
         abstract: "List, create and delete buckets of any user; show their grants.",
-        subcommands: [List.self, Create.self, Info.self, Locks.self, Delete.self]
+        subcommands: [List.self, Create.self, Info.self, Set.self, Locks.self, Delete.self]
     )
 
     struct List: AsyncParsableCommand {
@@ -63,6 +63,30 @@ struct BucketCommand: AsyncParsableCommand {
         func run() async throws {
             let report = try await self.port.call(Endpoints.bucket, of: self.bucket)
             try self.port.print(report, BucketText.lines(report))
+        }
+    }
+
+    struct Set: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Choose how a bucket stores new content; existing objects stay as they are."
+        )
+
+        @Argument(help: "The bucket.")
+        var bucket: String
+        @Option(help: "4+2, replicas, or default for that of the cluster.")
+        var code: String
+        @OptionGroup var port: AdminOption
+
+        func run() async throws {
+            let report = try await self.port.send(
+                CodeRequest(code: self.code),
+                to: Endpoints.setBucketCode,
+                of: self.bucket
+            ).response
+            try self.port.print(
+                report,
+                ["new content of \(report.name) is stored as \(report.code ?? self.code)"]
+            )
         }
     }
 
@@ -157,6 +181,7 @@ enum BucketText {
             "versioning:  \(bucket.versioning)",
             "settings:    \(settings)",
         ]
+        if let code = bucket.code { lines.append("code:        \(code)") }
         if let retention = bucket.defaultRetention { lines.append("retention:   \(retention)") }
         if let usage = bucket.usage { lines.append("size:        \(StatusText.sizes(usage))") }
         return lines + (bucket.grants ?? []).map { "grant:       \(KeyText.line($0))" }

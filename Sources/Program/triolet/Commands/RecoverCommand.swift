@@ -31,7 +31,7 @@ struct RecoverCommand: AsyncParsableCommand {
 
     @Option(
         parsing: .upToNextOption,
-        help: "Data directories of the old cluster, or copies of them."
+        help: "Data directories and disks of the old cluster, or copies of them."
     )
     var from: [String]
 

@@ -140,6 +140,12 @@ enum RepairText {
             "total:     \(repair.replaced) repaired, \(repair.givenUp) without an intact copy, "
                 + "\(repair.chunksLost) chunks lost in layout changes",
         ]
+            + (repair.stripes.map {
+                [
+                    "stripes:   \($0.twoSpares) with 2 spares, \($0.oneSpare) with 1, "
+                        + "\($0.noSpare) with none, \($0.lost) lost"
+                ]
+            } ?? [])
     }
 
     static func lines(_ scrub: RepairReport.Scrub) -> [String] {

@@ -24,6 +24,13 @@ extension Salvage {
             progress.show(
                 "\(ProgressLine.bar(Double(index) / Double(paths.count)))  reading \(path)"
             )
+            guard !Self.isDisk(path) else {
+                try Self.checkIsStopped(path, lock: "/.lock")
+                sources.append(
+                    await SalvageSource(name: path, rows: nil, disk: ReadOnlyDirectory(path: path))
+                )
+                continue
+            }
             try Self.check(path)
             sources.append(
                 await SalvageSource(
@@ -73,6 +80,13 @@ extension Salvage {
         ["/rows", "/chunks"].contains { FileManager.default.isReadableFile(atPath: path + $0) }
     }
 
+    /// Whether it is a further disk of a node, which has volumes and no metadata.
+    private static func isDisk(_ path: String) -> Bool {
+        let names = (try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []
+        return names.contains { $0 == DiskLocation.markName || $0.hasPrefix("volume-") }
+            && !Self.isDataDirectory(path)
+    }
+
     private static func check(_ path: String) throws(Failure) {
         guard Self.isDataDirectory(path) else {
             throw Failure(
@@ -82,7 +96,11 @@ extension Salvage {
             )
         }
         try DirectoryFormat.check(path)
-        if let lock = try? PlainFile(path + "/lock", O_RDONLY),
+        try Self.checkIsStopped(path, lock: "/lock")
+    }
+
+    private static func checkIsStopped(_ path: String, lock name: String) throws(Failure) {
+        if let lock = try? PlainFile(path + name, O_RDONLY),
             flock(lock.descriptor, LOCK_SH | LOCK_NB) != 0, errno == EWOULDBLOCK
         {
             throw Failure("\(path) is in use: stop its node first", .usage)
@@ -95,7 +113,8 @@ extension Salvage {
             [
                 source.name,
                 self.layout?.nodes.first { $0.id == source.rows?.node }?.name ?? "?",
-                source.rows == nil ? "metadata unreadable" : Self.text(source.rows?.lastWrite),
+                source.rows.map { Self.text($0.lastWrite) }
+                    ?? (Self.isDisk(source.name) ? "a disk" : "metadata unreadable"),
                 "\(source.volumes.count)",
             ]
         }

@@ -28,9 +28,9 @@ extension Inspection {
                 let segments =
                     await self.segments(of: version.content) + self.lentSegments(to: manifest)
                 holders[manifest, default: []].append(.version(register, version.id))
-                for segment in segments {
-                    chunks.formUnion((0..<segment.count).map { segment.chunk($0) })
-                }
+                chunks.formUnion(segments.replicatedChunks)
+                // The names of empty places are on no node, and so do not count.
+                chunks.formUnion(segments.stripes.flatMap(\.stripe.chunks))
             }
         }
         return await self.wrongReferences(holders) + self.leakedChunks(chunks.sorted())

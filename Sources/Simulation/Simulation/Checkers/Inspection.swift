@@ -130,8 +130,15 @@ struct Inspection: Sendable {
         let crashCounts = self.crashCounts
         guard !crashCounts.contains(nil) else { return }
         for (key, _, version) in await self.liveVersions(keys: keys) {
-            let chunks = Self.chunks(await self.segments(of: version.content))
-            for (chunk, bytes) in chunks {
+            let segments = await self.segments(of: version.content)
+            if let risk = await self.stripeAtRisk(in: segments), crashCounts == self.crashCounts,
+                await self.liveVersions(keys: keys).contains(where: { $0.version.id == version.id })
+            {
+                self.history.report(
+                    Violation(.contentAtRisk, "k\(key), tag \(Self.tag(version)): \(risk)")
+                )
+            }
+            for (chunk, bytes) in Self.chunks(segments) {
                 let quorum = min(version.storageClass.writeQuorum, self.cluster.members.count)
                 // In a cluster of one, the only replica may have a flipped bit.
                 let needed = quorum - self.damagedReplicas
@@ -168,8 +175,9 @@ struct Inspection: Sendable {
         return body.flatMap { try? BucketRecord(decoding: $0) }?.id
     }
 
+    /// The replicated chunks of runs, each with the bytes of its content.
     private static func chunks(_ segments: [SegmentRun]) -> [(ChunkName, Int)] {
-        segments.flatMap { segment in
+        segments.filter { $0.code == nil }.flatMap { segment in
             (0..<segment.count).map { (segment.chunk($0), segment.bytes(ofChunk: $0)) }
         }
     }
@@ -182,6 +190,14 @@ struct Inspection: Sendable {
         let crashCounts = self.crashCounts
         guard !crashCounts.contains(nil) else { return }
         for (row, part) in await self.openParts(keys: keys) {
+            if let risk = await self.stripeAtRisk(in: part.segments),
+                crashCounts == self.crashCounts,
+                await self.openParts(keys: keys).contains(where: {
+                    $0.row == row && $0.part == part
+                })
+            {
+                self.history.report(Violation(.contentAtRisk, "\(row) of an open upload: \(risk)"))
+            }
             for (chunk, bytes) in Self.chunks(part.segments) {
                 // An acknowledged chunk is on two nodes; one replica may be corrupt.
                 let needed = min(2, self.cluster.members.count) - self.damagedReplicas
@@ -233,7 +249,9 @@ struct Inspection: Sendable {
         let layouts = self.cluster.members.compactMap { $0.node?.layouts.layout }
         guard let layout = layouts.max(by: { $0.epoch < $1.epoch }) else { return }
         for (key, _, version) in await self.liveVersions(keys: keys) {
-            for (chunk, bytes) in Self.chunks(await self.segments(of: version.content)) {
+            let segments = await self.segments(of: version.content)
+            await self.checkStripes(in: segments, by: layout)
+            for (chunk, bytes) in Self.chunks(segments) {
                 let primaryReplicas = layout.preferenceList(of: chunk.partition)
                     .prefix(version.storageClass.replicas)
                 let wanted = self.cluster.members.filter { member in

@@ -35,6 +35,8 @@ package struct Workload: Sendable {
     package var largeBodies = 2
     /// Bodies with one chunk per 1,000 that are not large; the others are inline.
     package var chunkedPermille = 350
+    /// Whether some of these bodies are longer, so that they fill one stripe or two.
+    package var hasStripes = false
 
     /// Objects with reduced redundancy per 1,000.
     package var reducedPermille = 200
@@ -101,6 +103,9 @@ package struct Workload: Sendable {
     func size(_ random: inout SplitMix64) -> Int {
         guard random.chance(permille: self.chunkedPermille) else {
             return random.pick([0, 1, 100, 5_000, Limit.inlineBytes])
+        }
+        if self.hasStripes, random.chance(permille: 300) {
+            return random.pick([300_000, 420_000, 600_000, 1_100_000])
         }
         return random.pick([
             Limit.inlineBytes + 1, 40_000, Limit.blockBytes, Limit.blockBytes + 1, 300_000,

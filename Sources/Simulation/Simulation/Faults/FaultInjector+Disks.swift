@@ -1,4 +1,6 @@
+import ChunkStore
 import Content
+import PeerProtocol
 import Register
 import Runtime
 import SimulatedRuntime
@@ -33,7 +35,7 @@ extension FaultInjector {
         if self.members.count > 2, self.draw({ $0.chance(permille: 500) }) {
             guard let family = victim.machine.engine.flipBit() else { return }
             self.log.record("flipped a bit of a row of \(victim.name), column family \(family)")
-        } else if let file = victim.machine.disk.flipBit() {
+        } else if let file = victim.faultyDisk.flipBit() {
             self.log.record("flipped a bit of \(victim.name)/\(file)")
         }
     }
@@ -42,6 +44,51 @@ extension FaultInjector {
     func flipBitOfNewestRow(of victim: Member) {
         guard self.members.count > 2, victim.machine.engine.flipBitOfNewestRow() else { return }
         self.log.record("flipped a bit of the newest row of \(victim.name)")
+    }
+
+    /// Injects one fault of ``FaultPlan/Kind/failedDisks``, always into the same disk.
+    func failDisk(of member: Member) {
+        guard let disk = member.machine.furtherDisks.first, let node = member.node else { return }
+        // A crash would fail the requests in flight.
+        switch self.draw({ $0.number(in: 0...(self.plan.has(.crashes) ? 9 : 2)) }) {
+        case 0...2:
+            disk.failNextSync()
+            self.log.record("the next sync of a disk of \(member.name) will fail")
+            self.simulator.after(.milliseconds(200)) {
+                member.machine.environment.background.run { await self.checkLostChunks(of: member) }
+            }
+        case 3:
+            self.log.record("a disk of \(member.name) is drained")
+            member.machine.environment.background.run {
+                try? await node.disks.store.drain("/disk1")
+            }
+        case 4...5:
+            self.crash(member)
+            guard !member.machine.isUp else { return }
+            disk.wipe()
+            self.log.record("a disk of \(member.name) was emptied")
+        default:
+            member.missDiskOnce()
+            self.log.record("a disk of \(member.name) is missing at the next start")
+            self.crash(member)
+        }
+    }
+
+    /// Checks that a node reports no chunk of a failed disk as present.
+    private func checkLostChunks(of member: Member) async {
+        guard let node = member.node else { return }
+        let failed = node.disks.store.status.compactMap {
+            if case .outOfService = $0.state { $0.number } else { nil }
+        }
+        for name in (try? await node.chunkNames(after: nil)) ?? [] {
+            guard let disk = try? await node.disks.store.disk(of: name), failed.contains(disk)
+            else { continue }
+            let violation = Violation(
+                .contentAtRisk,
+                "\(member.name) counts \(name) on a failed disk"
+            )
+            return self.state.withLock { $0.violations.append(violation) }
+        }
     }
 
     /// Isolates one machine after the other until `end`, in virtual nanoseconds.
@@ -114,6 +161,7 @@ extension FaultInjector {
     /// still accepts once it has had the time to notice.
     func fillDisk(of member: Member, until end: UInt64) async {
         member.machine.disk.adjust { $0.sizeBytes = 0 }
+        member.faultyDisk.adjust { $0.sizeBytes = 0 }
         self.log.record("the disk of \(member.name) is full")
         // A paused node notices it later.
         guard !self.plan.has(.pauses) else { return }

@@ -79,7 +79,7 @@ final class FaultInjector: Sendable {
         self.network.setFaults(faults)
         if self.plan.has(.slowDisks) {
             let slow = self.draw { $0.pick(self.members) }
-            slow.machine.disk.adjust { $0.syncMicroseconds = 20_000...200_000 }
+            slow.faultyDisk.adjust { $0.syncMicroseconds = 20_000...200_000 }
             self.log.record("the disk of \(slow.name) is slow")
         }
         if self.plan.has(.fullDisks) {
@@ -90,6 +90,7 @@ final class FaultInjector: Sendable {
         }
         self.log.record("heavy phase: \(faults)")
         if self.plan.victimIsHub { self.splitOthers() }
+        self.victim.corruptsReplies = self.plan.has(.corruptReplies)
         if self.plan.has(.rollingIsolation) {
             self.simulator.environment().background.run { await self.isolateInTurn(until: end) }
         }
@@ -98,6 +99,7 @@ final class FaultInjector: Sendable {
         }
         let sudden: [FaultPlan.Kind] = [
             .cuts, .isolation, .clogs, .crashes, .blackouts, .failedSyncs, .bitFlips, .pauses,
+            .failedDisks,
         ]
         let kinds = sudden.filter { self.plan.has($0) }
         while self.simulator.nanoseconds < end {
@@ -153,8 +155,9 @@ final class FaultInjector: Sendable {
             member.machine.pause(for: .milliseconds(duration))
             self.log.record("\(member.name) is paused for \(duration) ms")
         case .loss, .duplicates, .lateness, .skew, .resettingClocks, .slowDisks, .fullDisks,
-            .rollingIsolation, .lostDisks:
+            .rollingIsolation, .lostDisks, .corruptReplies:
             break
+        case .failedDisks: self.failDisk(of: self.victim)
         }
     }
 
@@ -209,6 +212,11 @@ final class FaultInjector: Sendable {
         for member in self.members {
             if failing.contains(member.name) { _ = member.crash(self.network) }
             member.machine.disk.adjust { $0 = SimulatedDisk.Settings() }
+            member.machine.furtherDisks.first?.adjust { settings in
+                settings = SimulatedDisk.Settings()
+                settings.sizeBytes = 4 << 30
+            }
+            member.corruptsReplies = false
             self.restart(member)
         }
     }

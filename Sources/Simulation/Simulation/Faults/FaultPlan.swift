@@ -36,6 +36,10 @@ package struct FaultPlan: Hashable, Sendable {
         ///
         /// It is the machine that bit flips would affect.
         case lostDisks
+        /// A further disk of that machine fails, is emptied, is drained, or is missing at a start.
+        case failedDisks
+        /// Bits flip in the coded blocks that this machine sends.
+        case corruptReplies
     }
 
     /// In the order of ``Kind``.
@@ -75,7 +79,7 @@ package struct FaultPlan: Hashable, Sendable {
         // One run in eight loses nothing.
         let allowed: [Kind] =
             random.chance(permille: 125)
-            ? [.duplicates, .skew, .slowDisks] : Kind.allCases.filter { $0 != .resettingClocks }
+            ? [.duplicates, .skew, .slowDisks] : Kind.allCases.filter { Self.permille($0) > 0 }
         for kind in allowed where random.chance(permille: Self.permille(kind)) {
             kinds.append(kind)
         }
@@ -95,6 +99,8 @@ package struct FaultPlan: Hashable, Sendable {
         case .lostDisks: 60
         // Only for the injected bug that needs it.
         case .resettingClocks: 0
+        // Only runs with further disks or coded content draw them.
+        case .failedDisks, .corruptReplies: 0
         }
     }
 
@@ -106,7 +112,9 @@ package struct FaultPlan: Hashable, Sendable {
     }
 
     /// Whether one replica of each chunk may be corrupt or missing.
-    var damagesReplicas: Bool { self.has(.bitFlips) || self.has(.lostDisks) }
+    var damagesReplicas: Bool {
+        self.has(.bitFlips) || self.has(.lostDisks) || self.has(.failedDisks)
+    }
 
     /// Draws rates of network faults according to the plan.
     func linkFaults(_ random: inout SplitMix64) -> LinkFaults {

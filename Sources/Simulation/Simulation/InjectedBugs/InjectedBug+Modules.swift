@@ -133,6 +133,25 @@ extension InjectedBug {
         }
     }
 
+    /// The bug, if it is one of coded content or of further disks.
+    package var stripeBugs: StripeBugs {
+        switch self {
+        case .stripeWithoutSpare: .stripeWithoutSpare
+        case .handoffDroppedBeforeParity: .handoffDroppedBeforeParity
+        case .stripesNotMigrated: .stripesNotMigrated
+        case .parityNotKept: .parityNotKept
+        case .unreachableIsZero: .unreachableIsZero
+        case .stripeTableIgnored: .stripeTableIgnored
+        case .codedBodyPiggybacked: .codedBodyPiggybacked
+        case .parityInUploadMemory: .parityInUploadMemory
+        case .codedSourcePulled: .codedSourcePulled
+        case .stripeOnOneDisk: .stripeOnOneDisk
+        case .lostDiskCounted: .lostDiskCounted
+        case .redoLogOnDataDisk: .redoLogOnDataDisk
+        default: []
+        }
+    }
+
     /// The bug, if it is one of a replica.
     package var acceptorBugs: AcceptorBugs {
         switch self {

@@ -45,6 +45,11 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
     case moveInNewerGeneration, arrivalInOwnGeneration, snapshotNotCheckedAfterRead
     case rollbackReplacesLaterWrite, jobBeginsWithoutFence, fenceLostByRestart
     case joinedWithoutFences
+    // Coded content and further disks.
+    case stripeWithoutSpare, handoffDroppedBeforeParity, stripesNotMigrated
+    case parityNotKept, unreachableIsZero, stripeTableIgnored
+    case codedBodyPiggybacked, parityInUploadMemory, codedSourcePulled
+    case stripeOnOneDisk, lostDiskCounted, redoLogOnDataDisk
     // Layout changes.
     case fenceIgnored, migrationBeforeSwitch, noRowMigration, jointQuorumOfNewSet
     case migrationIgnoresPromises, noContentMigration, contentNotReplicated, creationNotRepeated
@@ -111,7 +116,8 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
             .pruneIgnoresNewerSnapshots, .moveInNewerGeneration, .snapshotNotCheckedAfterRead,
             .rollbackReplacesLaterWrite,
 
-            .rotationSkipsPages:
+            .rotationSkipsPages, .parityNotKept, .unreachableIsZero, .stripeTableIgnored,
+            .codedBodyPiggybacked, .stripeOnOneDisk, .lostDiskCounted:
             true
         default: false
         }

@@ -3,6 +3,7 @@ import PeerProtocol
 import Runtime
 import SimulatedRuntime
 import StoreModel
+import Wire
 
 /// Bugs injected from outside of a node's code: by its disk, its network or the client.
 package struct NodeBugs: OptionSet, Hashable, Sendable {
@@ -48,6 +49,8 @@ package struct NodeBugs: OptionSet, Hashable, Sendable {
 struct BuggyNode: PeerHandler {
     let node: any PeerHandler
     let bugs: NodeBugs
+    /// Whether coded blocks are damaged in transit at the moment.
+    let corruptsReplies: @Sendable () -> Bool
 
     func tryHandle(_ request: PeerMessage, from sender: NodeID) -> PeerMessage? {
         self.node.tryHandle(request, from: sender)
@@ -62,6 +65,17 @@ struct BuggyNode: PeerHandler {
     }
 
     func handle(_ request: PeerMessage, from sender: NodeID) async -> PeerMessage {
+        if self.corruptsReplies(), case .readChunk(let name, _)? = try? PeerRequest(request),
+            name.coded != nil, !name.isParity
+        {
+            let reply = await self.node.handle(request, from: sender)
+            var body = reply.body
+            guard let byte = body.getInteger(at: body.readerIndex, as: UInt8.self) else {
+                return reply
+            }
+            body.setInteger(byte ^ 1, at: body.readerIndex)
+            return PeerMessage(kind: reply.kind, epoch: reply.epoch, head: reply.head, body: body)
+        }
         guard !self.bugs.isEmpty, let known = try? PeerRequest(request) else {
             return await self.node.handle(request, from: sender)
         }

@@ -15,6 +15,10 @@ extension Scenario {
         self.workload.versions.clients = 0
         self.expiresObjects = false
         (self.hasJobs, self.hasSnapshots) = (false, false)
+        (self.codesContent, self.workload.hasStripes, self.repairsOften) = (false, false, false)
+        self.furtherDisks = 0
+        self.faults.kinds.removeAll { $0 == .failedDisks || $0 == .corruptReplies }
+        self.nodes = min(self.nodes, 5)
         (self.hasLocks, self.faults.hasFastClock) = (false, false)
         let isExposed =
             self.exposeRegisterBug(bug) || self.exposeDiskBug(bug) || self.exposeReferenceBug(bug)
@@ -23,7 +27,7 @@ extension Scenario {
             || self.exposeRetryBug(bug) || self.exposeArchiveBug(bug)
             || self.exposeRegisterRangeBug(bug) || self.exposeExpiryBug(bug)
             || self.exposeJobBug(bug) || self.exposeLockBug(bug) || self.exposeEncryptionBug(bug)
-            || self.exposeSnapshotBug(bug)
+            || self.exposeSnapshotBug(bug) || self.exposeStripeBug(bug)
         precondition(isExposed, "\(bug) has no scenario.")
     }
 

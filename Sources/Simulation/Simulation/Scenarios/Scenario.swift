@@ -56,6 +56,14 @@ package struct Scenario: Sendable {
     package var encrypts = false
     /// Whether a further bucket has snapshots, rollbacks and forks: see ``SnapshotClient``.
     package var hasSnapshots = false
+    /// Whether buckets have the code 4+2, if there are three nodes or more: see ``CodeOperator``.
+    package var codesContent = false
+    /// Disks of each machine besides that of its data directory.
+    package var furtherDisks = 0
+    /// Whether repair rounds run every second, so that many meet faults.
+    package var repairsOften = false
+    /// Memory of the uploads of each coordinator, in bytes; nil for the default.
+    package var uploadBytes: Int?
     /// Longest pause in the slow bodies of that client.
     package var slowBodyMicroseconds = 200_000
     /// Its bodies per 1,000 that are slow.
@@ -104,6 +112,9 @@ package struct Scenario: Sendable {
         if jobs.chance(permille: 120) { self.lockVersions() }
         self.encrypts = jobs.chance(permille: 150)
         if jobs.chance(permille: 150) { self.takeSnapshots() }
+        var storage = SplitMix64(seed: seed ^ 0x7374_7269_7065_7300)
+        if storage.chance(permille: 150) { self.addDisks() }
+        if storage.chance(permille: 120), self.nodes >= 3 { self.codeContent() }
     }
 
     /// Whether the wall clocks of all nodes agree at all times.
@@ -161,7 +172,9 @@ package struct Scenario: Sendable {
     private mutating func change(_ changes: LayoutChanges) {
         self.layoutChanges = changes
         // A layout change removes one replica: the others must stay intact.
-        let kinds = self.faults.kinds.filter { $0 != .lostDisks && $0 != .bitFlips }
+        let kinds = self.faults.kinds.filter {
+            ![.lostDisks, .bitFlips, .failedDisks, .corruptReplies].contains($0)
+        }
         if kinds != self.faults.kinds { self.faults.kinds = kinds }
     }
 

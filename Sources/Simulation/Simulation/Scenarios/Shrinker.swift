@@ -204,6 +204,8 @@ extension Scenario {
             "scenario.hasLocks = \(self.hasLocks)",
             "scenario.encrypts = \(self.encrypts)",
             "scenario.hasSnapshots = \(self.hasSnapshots)",
+            "scenario.codesContent = \(self.codesContent)",
+            "scenario.furtherDisks = \(self.furtherDisks)",
             "scenario.faults.hasFastClock = \(self.faults.hasFastClock)",
             "scenario.workload.abortPercent = \(workload.abortPercent)",
             "scenario.workload.weights = [\(weights)]",

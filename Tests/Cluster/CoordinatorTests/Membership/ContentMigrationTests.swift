@@ -306,14 +306,10 @@ struct ContentMigrationTests {
     func olderLayout() throws {
         try Self.run { cluster in
             let upload = try await cluster[0].createUpload(object("a"))
-            let open = try await cluster[0].metadata.openUpload(upload).upload
+            let (target, open) = try await cluster[0].metadata.openUpload(upload)
             let writer = cluster[0].operations.partWriter
-            let place = ChunkPlace(
-                newAttemptAt: part(1),
-                of: open,
-                cluster[0].metadata.environment.random
-            )
-            let stored = try await writer.store(TestBody(Self.small), at: place)
+            let place = writer.manifests.place(ofNewAttemptAt: part(1), of: open, in: target.bucket)
+            let stored = try await writer.store(TestBody(Self.small), announced: nil, at: place)
             await cluster.wait()
             #expect(cluster.chunks == 3)
             Self.isolate(0, in: cluster)

@@ -118,6 +118,8 @@ final class Ledger: Sendable {
         case .readChunk: return "read chunk"
         case .pullChunk: return "pull chunk"
         case .composeChunk: return "compose chunk"
+        case .rebuildChunks: return "rebuild chunks"
+        case .diskLost: return "disk lost"
         case .dropManifest: return "drop manifest"
         case .pushLayout: return "push layout"
         case .describe: return "describe"

@@ -27,7 +27,9 @@ enum ManifestTarget {
             try require(before + UInt64(run.bytes(ofChunk: last)) == run.length, "length: \(run)")
             _ = run.chunk(last)
         }
-        for chunk in record.chunks(of: segments.first?.manifest ?? Self.id).prefix(Self.chunksMax) {
+        for chunk in record.ownRuns(of: segments.first?.manifest ?? Self.id).replicatedChunks
+            .prefix(Self.chunksMax)
+        {
             try require(
                 chunk.manifest == segments.first?.manifest,
                 "a chunk belongs to another manifest"

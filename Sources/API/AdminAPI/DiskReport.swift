@@ -1,0 +1,59 @@
+/// One disk of a node, or a directory of its setting `node.disks` that holds none.
+package struct DiskReport: Hashable, Sendable, Codable {
+    package enum State: String, Hashable, Sendable, Codable, CaseIterable {
+        case active
+        /// It gets no new chunks, and its chunks move to the other disks.
+        case draining
+        /// It was added, and has failed or is missing: its chunks are repaired onto the others.
+        case failed
+        /// The directory has no disk of this node.
+        case unused
+    }
+
+    /// The name of the node.
+    package var node: String
+    /// 0 for the data directory; null for a directory that is unused.
+    package var number: Int?
+    package var path: String
+    package var state: State
+    /// Why it has failed or is unused.
+    package var reason: String?
+    /// Of its file system; 0 unless it is in service.
+    package var sizeBytes: UInt64 = 0
+    package var freeBytes: UInt64 = 0
+    package var chunks = 0
+    package var chunkBytes: UInt64 = 0
+
+    package init(node: String, number: Int?, path: String, state: State) {
+        self.node = node
+        self.number = number
+        self.path = path
+        self.state = state
+    }
+}
+
+/// `GET /v1/disks`.
+package struct DiskList: Hashable, Sendable, Codable {
+    package var disks: [DiskReport]
+
+    package init(disks: [DiskReport]) { self.disks = disks }
+}
+
+/// Body of `POST /v1/disks`.
+package struct DiskRequest: Hashable, Sendable, Codable {
+    package enum Action: String, Hashable, Sendable, Codable, CaseIterable {
+        case add, drain, forget
+    }
+
+    package var action: Action
+    /// As in the node's setting `node.disks`.
+    package var path: String
+    /// The name of a member, or a prefix of its id; null for the node that answers.
+    package var node: String?
+
+    package init(_ action: Action, path: String, node: String?) {
+        self.action = action
+        self.path = path
+        self.node = node
+    }
+}

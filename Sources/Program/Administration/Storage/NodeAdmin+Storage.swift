@@ -1,0 +1,149 @@
+import AdminAPI
+import ChunkStore
+import Configuration
+import Coordinator
+import Membership
+import ObjectStore
+import Placement
+import Runtime
+import StorageNode
+import StoreModel
+
+/// The disks of the local node, and the codes of the cluster.
+extension NodeAdmin {
+    /// The disk of the data directory, then the further ones.
+    func disks() -> [DiskReport] {
+        self.node.disks.store.status.map { disk in
+            var report = DiskReport(
+                node: self.node.settings.name,
+                number: disk.number.map(Int.init),
+                path: disk.path,
+                state: .active
+            )
+            switch disk.state {
+            case .inService: break
+            case .draining: report.state = .draining
+            case .outOfService(let reason): (report.state, report.reason) = (.failed, reason)
+            case .unused(let reason): (report.state, report.reason) = (.unused, reason)
+            }
+            (report.sizeBytes, report.freeBytes) = (disk.sizeBytes, disk.freeBytes)
+            if disk.number == 0, let space = self.diskSpace() {
+                (report.sizeBytes, report.freeBytes) = space
+            }
+            (report.chunks, report.chunkBytes) = (disk.chunks, disk.chunkBytes)
+            return report
+        }
+    }
+
+    /// - Throws: `conflict` with the reason if the node refuses the change.
+    func changeDisk(_ action: DiskRequest.Action, at path: String) async throws(AdminError) {
+        let path = NodeConfiguration.diskPath(path)
+        do throws(DiskRefusal) {
+            switch action {
+            case .add: try await self.node.disks.add(path)
+            case .drain: try await self.node.disks.store.drain(path)
+            case .forget: try await self.node.disks.store.forget(path)
+            }
+        } catch { throw AdminError(.conflict, error.text) }
+    }
+
+    func codes() throws(AdminError) -> CodeReport {
+        guard let layout = self.node.layouts.layout else {
+            throw AdminError(.unavailable, "the cluster has not formed yet")
+        }
+        return CodeReport(layout)
+    }
+
+    /// Enables a code; returns once it is in the layout.
+    func enable(_ request: CodeRequest) async throws(AdminError) -> CodeReport {
+        let code = ErasureCode.standard
+        guard request.code == "\(code)" else {
+            throw AdminError(.invalid, "invalid code \"\(request.code)\" (valid: \(code))")
+        }
+        let layout = try self.stableLayout()
+        let change = MembershipChange.enable(
+            code,
+            isDefault: request.isDefault ?? (layout.record.defaultCode == code)
+        )
+        try Self.checkCodes(after: change, in: layout.record)
+        guard try await self.begin(change) else {
+            throw AdminError(
+                .unavailable,
+                "the layout change is still in progress: see triolet status"
+            )
+        }
+        return try self.codes()
+    }
+
+    /// Refuses a change that leaves too few nodes for a code (rule E19).
+    static func checkCodes(after change: MembershipChange, in layout: LayoutRecord)
+        throws(AdminError)
+    {
+        var codes = layout.codes.map(\.code)
+        if case .enable(let code, _) = change { codes.append(code) }
+        let count = change.members(after: layout).count
+        guard let code = codes.first(where: { count < $0.nodesMin }) else { return }
+        throw AdminError(
+            .conflict,
+            "the code \(code) needs at least \(code.nodesMin) nodes, and this leaves \(count):"
+                + " add a node first"
+        )
+    }
+
+    /// The job that enables the code of the setting `code` as the default, unless it is enabled.
+    struct CodeWorker: Worker {
+        let name = "enable-code"
+        let admin: NodeAdmin
+        let code: ErasureCode
+
+        func step() async throws -> NextStep {
+            guard let layout = self.admin.coordinator.layout else {
+                return .after(.milliseconds(200))
+            }
+            guard layout.sets(of: self.code) == nil else { return .never }
+            _ = try await self.admin.enable(CodeRequest(code: "\(self.code)", isDefault: true))
+            return .never
+        }
+    }
+}
+
+extension NodeAccess {
+    /// Sets the code of a bucket's new content; `text` is as in ``CodeRequest/code``.
+    func setCode(_ text: String, of bucket: String) async throws -> BucketReport {
+        let codes = [BucketCode.replicas] + (self.store.layout?.codes ?? []).map { .coded($0.code) }
+        let code = codes.first { "\($0)" == text }
+        guard code != nil || text == "default" else {
+            guard text != "\(ErasureCode.standard)" else {
+                throw AdminError(
+                    .conflict,
+                    "the code \(text) is not enabled: run triolet code enable \(text)"
+                )
+            }
+            throw AdminError(
+                .invalid,
+                "invalid code \"\(text)\" (valid: \(ErasureCode.standard), replicas, default)"
+            )
+        }
+        try await self.store.set(
+            .document(.code, code?.encoded),
+            of: try Self.bucketName(bucket, kind: .unknown)
+        )
+        return try await self.bucket(bucket)
+    }
+}
+
+extension NodeStatus {
+    /// Adds the further disks, whose space then replaces that of the data directory.
+    mutating func add(_ disks: [DiskReport], reserveBytes: UInt64) {
+        guard disks.count > 1 else { return }
+        self.disks = disks
+        let further = disks.dropFirst().filter { $0.state != .unused }
+        guard !further.isEmpty else { return }
+        self.diskBytes = further.reduce(0) { $0 + $1.sizeBytes }
+        // A node whose metadata has no room is full, whatever its other disks have.
+        guard self.freeBytes > 0 else { return }
+        self.freeBytes = further.filter { $0.state == .active }.reduce(0) {
+            $0 + $1.freeBytes - min($1.freeBytes, reserveBytes)
+        }
+    }
+}

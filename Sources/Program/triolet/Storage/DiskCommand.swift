@@ -1,0 +1,101 @@
+import AdminAPI
+import Administration
+import ArgumentParser
+import Configuration
+
+/// Administration of the disks of nodes.
+struct DiskCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "disk",
+        abstract: "List the disks of all nodes; add, drain and forget disks.",
+        subcommands: [List.self, Add.self, Drain.self, Forget.self],
+        defaultSubcommand: List.self
+    )
+
+    struct List: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "List the disks of the nodes that are up. Exit code 3 if one has failed."
+        )
+
+        @OptionGroup var port: AdminOption
+
+        func run() async throws {
+            let disks = try await self.port.call(Endpoints.disks).disks
+            try DiskCommand.print(disks, to: self.port)
+            if disks.contains(where: { $0.state == .failed }) {
+                throw ExitCode(Failure.Kind.degraded.rawValue)
+            }
+        }
+    }
+
+    struct Add: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Begin to use empty directories of the setting node.disks; mount them first."
+        )
+
+        @OptionGroup var disks: Selection
+
+        func run() async throws { try await self.disks.run(.add) }
+    }
+
+    struct Drain: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Start to move all chunks of disks to the other disks of their node."
+        )
+
+        @OptionGroup var disks: Selection
+
+        func run() async throws { try await self.disks.run(.drain) }
+    }
+
+    struct Forget: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Give up disks that have failed or are drained; their chunks never return."
+        )
+
+        @OptionGroup var disks: Selection
+
+        func run() async throws { try await self.disks.run(.forget) }
+    }
+
+    /// Some disks of one node.
+    struct Selection: ParsableArguments {
+        @Argument(help: "Directories, as triolet disk lists them.")
+        var paths: [String]
+        @Option(help: "The member: its name or a prefix of its id. Default: the node at --admin.")
+        var node: String?
+        @OptionGroup var port: AdminOption
+
+        func run(_ action: DiskRequest.Action) async throws {
+            var disks: [DiskReport] = []
+            for path in self.paths {
+                let request = DiskRequest(action, path: path, node: self.node)
+                do {
+                    disks = try await self.port.send(request, to: Endpoints.changeDisk).response
+                        .disks
+                } catch {
+                    // The earlier disks have been changed, which the operator has to see.
+                    if !disks.isEmpty { try DiskCommand.print(disks, to: self.port) }
+                    throw error
+                }
+            }
+            try DiskCommand.print(disks, to: self.port)
+        }
+    }
+
+    private static func print(_ disks: [DiskReport], to port: AdminOption) throws {
+        let rows = disks.map { disk in
+            let sizes = [disk.chunkBytes, disk.freeBytes, disk.sizeBytes].map {
+                ByteSize.text(bytes: $0)
+            }
+            return [disk.node, disk.number.map { "\($0)" } ?? "-", disk.path, disk.state.rawValue]
+                + (["\(disk.chunks)"] + sizes).map { disk.reason == nil ? $0 : "-" } + [
+                    disk.reason ?? ""
+                ]
+        }
+        let header = [
+            "node", "disk", "path", "state", "chunks", "stored", "free", "size", "reason",
+        ]
+        try port.print(disks, [header] + rows, empty: "no node responds")
+    }
+}

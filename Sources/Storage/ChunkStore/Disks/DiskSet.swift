@@ -1,0 +1,249 @@
+import Logging
+import Runtime
+import StoreModel
+import Synchronization
+import Wire
+
+/// The disks of a chunk store, and the choice of the disk for each new record.
+///
+/// A store that has further disks writes no new chunks to disk 0, which is left to the metadata.
+/// Source: docs/protocol/erasure-coding.md, "Several disks".
+final class DiskSet: Sendable {
+    struct State {
+        /// Every disk that was ever added, and disk 0 once it is drained.
+        var rows: [UInt8: DiskRow] = [:]
+        /// The further disks that were found or added since the start, in service or not.
+        var disks: [UInt8: VolumeDisk] = [:]
+        /// Why a location holds no disk of this node, by path.
+        var unused: [String: String] = [:]
+        /// Disks that are out of service, and whose rows have been deleted from the index.
+        var purged: Set<UInt8> = []
+        /// The disks of the coded chunks that are being written.
+        fileprivate var placed: [ChunkName: UInt8] = [:]
+    }
+
+    let first: VolumeDisk
+    let further: FurtherDisks
+    let state = Mutex(State())
+    /// Serializes the changes of operators.
+    let changing = AsyncMutex()
+    /// Serializes the choices for coded chunks, so that each sees the others of its stripe.
+    private let placing = AsyncMutex()
+    private let index: ChunkIndex
+    private let settings: ChunkStoreSettings
+    private let logger: Logger
+
+    init(
+        _ data: any Disk,
+        further: FurtherDisks,
+        index: ChunkIndex,
+        settings: ChunkStoreSettings,
+        logger: Logger
+    ) {
+        self.first = VolumeDisk(
+            data,
+            number: 0,
+            path: DiskLocation.dataPath,
+            settings: settings,
+            logger: logger
+        )
+        self.further = further
+        self.index = index
+        self.settings = settings
+        self.logger = logger
+    }
+
+    // MARK: Opening
+
+    /// Reads the rows of disks, and finds the disks by their marks, wherever they are mounted.
+    func open() async throws(ChunkStoreError) {
+        try await self.readRows()
+        for location in self.further.locations {
+            guard let reason = try await self.open(location) else { continue }
+            self.state.withLock { $0.unused[location.path] = reason }
+        }
+    }
+
+    private func readRows() async throws(ChunkStoreError) {
+        let rows = try await onEngine { () async throws(EngineError) in
+            try await self.index.engine.scan(
+                .node,
+                from: ChunkKey.disks,
+                to: ChunkKey.disksEnd,
+                limit: 256
+            )
+        }
+        for (key, value) in rows where key.count == 2 {
+            // A damaged row keeps its number taken, and its disk counts as missing.
+            let row = (try? DiskRow(sealed: value, under: key)) ?? DiskRow(nonce: 0, path: "")
+            self.state.withLock { $0.rows[key[1]] = row }
+        }
+        let isDraining = self.state.withLock { $0.rows[0]?.state == .draining } && self.hasFurther
+        self.first.state.withLock { $0.isDraining = isDraining }
+    }
+
+    /// - Returns: nil if the location has a disk of this node; otherwise the reason.
+    private func open(_ location: DiskLocation) async throws(ChunkStoreError) -> String? {
+        let (directory, found): (any Disk, DiskMark?)
+        do throws(DiskError) {
+            directory = try await location.open(false)
+            found = try await DiskMark(in: directory)
+        } catch {
+            if case .notFound = error { return "it is not mounted, or was never added" }
+            return "it cannot be read (\(error.text))"
+        }
+        guard let mark = found else { return "it has no intact file \(DiskLocation.markName)" }
+        guard mark.node == self.further.node else { return "it belongs to node \(mark.node.short)" }
+        guard var row = self.row(of: mark) else { return "it was forgotten" }
+        guard self[mark.number] == nil else { return "it is a copy of disk \(mark.number)" }
+        if row.path != location.path {
+            row.path = location.path
+            try await self.store(row, as: mark.number)
+        }
+        await self.attach(directory, as: mark.number, row)
+        return nil
+    }
+
+    /// The row of the disk that has a mark of this node; nil if it was forgotten or never stored.
+    func row(of mark: DiskMark) -> DiskRow? {
+        let row = self.state.withLock { $0.rows[mark.number] }
+        return mark.number > 0 && row?.nonce == mark.nonce && row?.state != .forgotten ? row : nil
+    }
+
+    func attach(_ directory: any Disk, as number: UInt8, _ row: DiskRow) async {
+        let disk = VolumeDisk(
+            directory,
+            number: number,
+            path: row.path,
+            settings: self.settings,
+            logger: self.logger
+        )
+        disk.state.withLock { $0.isDraining = row.state == .draining }
+        // A failure takes the disk out of service.
+        _ = try? await disk.space()
+        self.state.withLock { ($0.disks[number], $0.unused[row.path]) = (disk, nil) }
+    }
+
+    /// Writes the row of a disk durably.
+    func store(_ row: DiskRow, as number: UInt8) async throws(ChunkStoreError) {
+        let key = ChunkKey.disks + [number]
+        var batch = RowBatch()
+        batch.put(.node, key, row.sealed(under: key))
+        try await self.index.commit(batch, durable: true)
+        self.state.withLock { $0.rows[number] = row }
+    }
+
+    // MARK: Lookups
+
+    subscript(number: UInt8) -> VolumeDisk? {
+        number == 0 ? self.first : self.state.withLock { $0.disks[number] }
+    }
+
+    /// All disks that are in service, by number.
+    var inService: [VolumeDisk] {
+        let further = self.state.withLock { $0.disks.values.sorted { $0.number < $1.number } }
+        return [self.first] + further.filter(\.isInService)
+    }
+
+    /// Whether a further disk was added and not forgotten, in service or not.
+    var hasFurther: Bool {
+        self.state.withLock { $0.rows.contains { $0.key > 0 && $0.value.state != .forgotten } }
+    }
+
+    /// The further disks that get new chunks.
+    var accepting: [VolumeDisk] { self.inService.filter { $0.number > 0 && !$0.isDraining } }
+
+    /// Whether a record lies on a disk that is out of service, and so counts as absent.
+    func isLost(_ row: IndexRow) -> Bool {
+        #if INJECTED_BUGS
+        if self.settings.injectedBugs.contains(.lostDiskCounted) { return false }
+        #endif
+        return row.disk > 0 && self[row.disk]?.isInService != true
+    }
+
+    /// Whether records may carry attachments, which must not be lost with a disk (rule E33).
+    var takesAttachments: Bool {
+        #if INJECTED_BUGS
+        if self.settings.injectedBugs.contains(.redoLogOnDataDisk) { return true }
+        #endif
+        return !self.hasFurther
+    }
+
+    // MARK: Choosing
+
+    /// Chooses the disk of a record (rule E29); ``endPlacement(of:)`` must follow its insertion.
+    ///
+    /// Of the disks with room it considers those with the fewest chunks of the same stripe, each in
+    /// proportion to its free space.
+    ///
+    /// - Returns: nil if every disk that gets new chunks is among `tried`.
+    func place(_ record: PendingRecord, excluding tried: [UInt8], random: any RandomSource)
+        async throws(ChunkStoreError) -> VolumeDisk?
+    {
+        // The first further disk may have been added since the record has got its attachment.
+        guard self.hasFurther, record.attachment == nil || self.takesAttachments else {
+            return tried.isEmpty ? self.first : nil
+        }
+        let candidates = self.accepting.filter { !tried.contains($0.number) }
+        guard record.name.coded != nil else { return Self.draw(from: candidates, [:], random) }
+        return try await self.placing.run { () async throws(ChunkStoreError) in
+            let disk = Self.draw(from: candidates, try await self.siblings(of: record.name), random)
+            self.state.withLock { $0.placed[record.name] = disk?.number }
+            return disk
+        }
+    }
+
+    func endPlacement(of name: ChunkName) {
+        if name.coded != nil { self.state.withLock { $0.placed[name] = nil } }
+    }
+
+    /// Whether a disk with room has fewer other chunks of a chunk's stripe than its own disk.
+    func isCrowded(_ name: ChunkName, on disk: UInt8) async throws(ChunkStoreError) -> Bool {
+        let siblings = try await self.siblings(of: name)
+        return self.accepting.contains {
+            $0.roomBytes > 0 && siblings[$0.number, default: 0] < siblings[disk, default: 0]
+        }
+    }
+
+    /// Counts the other chunks of a chunk's stripe by disk, with those that are being written.
+    private func siblings(of name: ChunkName) async throws(ChunkStoreError) -> [UInt8: Int] {
+        #if INJECTED_BUGS
+        if self.settings.injectedBugs.contains(.stripeOnOneDisk) { return [:] }
+        #endif
+        let others = (name.coded?.stripe.chunks ?? []).filter { $0 != name }
+        // A write that ends after this line is in the index before it leaves `placed`.
+        let placed = self.state.withLock { state in others.map { state.placed[$0] } }
+        var counts: [UInt8: Int] = [:]
+        for (other, disk) in zip(others, placed) {
+            if let disk {
+                counts[disk, default: 0] += 1
+            } else if case .row(let row) = try await self.index.row(other) {
+                counts[row.disk, default: 0] += 1
+            }
+        }
+        return counts
+    }
+
+    private static func draw(
+        from disks: [VolumeDisk],
+        _ siblings: [UInt8: Int],
+        _ random: any RandomSource
+    ) -> VolumeDisk? {
+        let roomy = disks.map { (disk: $0, room: $0.roomBytes) }.filter { $0.room > 0 }
+        let fewest = roomy.map { siblings[$0.disk.number, default: 0] }.min()
+        let best = roomy.filter { siblings[$0.disk.number, default: 0] == fewest }
+        // A disk without room may still have preallocated space, or room again.
+        guard !best.isEmpty else { return disks.first }
+        var ticket = random.next() % best.reduce(0) { $0 + $1.room }
+        for (disk, room) in best {
+            if ticket < room { return disk }
+            ticket -= room
+        }
+        preconditionFailure("The ticket is below the sum of the weights.")
+    }
+}
+
+extension IndexRow {
+    /// The number of the disk that has the record.
+    var disk: UInt8 { VolumeDisk.number(ofVolume: self.place.volume) }
+}

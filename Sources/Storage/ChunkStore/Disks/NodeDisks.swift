@@ -1,0 +1,275 @@
+import Logging
+import Runtime
+package import StoreModel
+import Synchronization
+
+extension ChunkStore {
+    package var disks: NodeDisks { NodeDisks(store: self) }
+}
+
+/// What operators and background jobs do with the disks of a chunk store.
+///
+///     unused ── add ──► in service ── drain ──► draining ── forget ──► unused
+///                         │    ▲
+///                 failure ▼    │ start
+///                     out of service ── forget ──► unused
+///
+/// Source: docs/operate/disks.md.
+package struct NodeDisks: Sendable {
+    /// Index rows that are read, and deleted, in one batch.
+    private static let pageRows = 512
+
+    fileprivate let store: ChunkStore
+
+    private var all: DiskSet { self.store.diskSet }
+
+    /// Whether the settings name further disks, or the node has had some.
+    package var areConfigured: Bool { !self.all.further.locations.isEmpty || self.all.hasFurther }
+
+    /// Whether a volume may serve as a redo log (rule E33).
+    package var takeAttachments: Bool { self.all.takesAttachments }
+
+    /// Disk 0, then the further disks by number, then the unused locations.
+    package var status: [DiskStatus] {
+        let (rows, unused) = self.all.state.withLock { ($0.rows, $0.unused) }
+        let known = rows.filter { $0.key > 0 && $0.value.state != .forgotten }.sorted {
+            $0.key < $1.key
+        }
+        let added = known.map { number, row in
+            self.all[number].map(Self.status(of:))
+                ?? DiskStatus(
+                    number: number,
+                    path: row.path,
+                    state: .outOfService(
+                        reason: unused[row.path] ?? "it was not found in node.disks"
+                    )
+                )
+        }
+        let others = self.all.further.locations.map(\.path).filter { path in
+            !added.contains { $0.path == path }
+        }
+        return [Self.status(of: self.all.first)] + added
+            + others.map {
+                DiskStatus(path: $0, state: .unused(reason: unused[$0] ?? "it was forgotten"))
+            }
+    }
+
+    private static func status(of disk: VolumeDisk) -> DiskStatus {
+        disk.state.withLock { state in
+            var status = DiskStatus(
+                number: disk.number,
+                path: disk.path,
+                state: state.isDraining ? .draining : .inService
+            )
+            if let reason = state.failure {
+                status.state = .outOfService(reason: reason)
+                return status
+            }
+            (status.sizeBytes, status.freeBytes) = (state.space.sizeBytes, state.space.freeBytes)
+            (status.chunks, status.chunkBytes) = (state.chunks, state.recordBytes)
+            return status
+        }
+    }
+
+    /// The number of the disk that has a chunk; nil if the node lacks it.
+    package func disk(of chunk: ChunkName) async throws(ChunkStoreError) -> UInt8? {
+        try await self.store.row(chunk)?.disk
+    }
+
+    // MARK: - Operators
+
+    /// Marks an empty location as a disk of this node, which gets new chunks from now on.
+    ///
+    /// If a disk is in service there, only its drain is cancelled.
+    package func add(_ path: String) async throws(DiskRefusal) {
+        let locations = self.all.further.locations
+        guard let location = locations.first(where: { $0.path == path }) else {
+            let valid = locations.isEmpty ? "none" : locations.map(\.path).joined(separator: ", ")
+            throw DiskRefusal(
+                "\(path) is not in node.disks (valid: \(valid)): put it there and restart the node"
+            )
+        }
+        try await self.change(path) {
+            if let disk = self.all.inService.first(where: { $0.path == path }) {
+                if disk.isDraining { try await self.setDraining(false, of: disk) }
+                return
+            }
+            let last = self.all.state.withLock { $0.rows.keys.max() ?? 0 }
+            guard last < .max else { throw DiskRefusal("this node has had 255 disks: replace it") }
+            let directory = try await location.open(true)
+            try await self.checkIsEmpty(directory, at: path)
+            let mark = DiskMark(
+                node: self.all.further.node,
+                number: last + 1,
+                nonce: self.store.environment.random.next()
+            )
+            // A crash in between leaves a mark without a row, which the next attempt replaces.
+            try await mark.write(to: directory)
+            let row = DiskRow(nonce: mark.nonce, path: path)
+            try await self.all.store(row, as: mark.number)
+            await self.all.attach(directory, as: mark.number, row)
+            self.store.logger.info("disk added", metadata: ["disk.path": "\(path)"])
+        }
+    }
+
+    private func checkIsEmpty(_ directory: any Disk, at path: String) async throws {
+        if let mark = try await DiskMark(in: directory) {
+            guard mark.node == self.all.further.node else {
+                throw DiskRefusal(
+                    "\(path) belongs to node \(mark.node.short): if that node was replaced,"
+                        + " delete the files in it"
+                )
+            }
+            guard self.all.row(of: mark) == nil else {
+                throw DiskRefusal(
+                    "\(path) is disk \(mark.number) of this node: restart the node to use it again"
+                )
+            }
+        }
+        guard try await directory.list().allSatisfy({ $0 == DiskLocation.markName }) else {
+            throw DiskRefusal("\(path) is not empty: delete its files, or choose another directory")
+        }
+    }
+
+    /// Stops new chunks on a disk, durably; ``moveDrained()`` then moves its chunks to the others.
+    package func drain(_ path: String) async throws(DiskRefusal) {
+        try await self.change(path) {
+            guard let disk = self.all.inService.first(where: { $0.path == path }) else {
+                throw self.unknown(path, valid: self.all.inService.map(\.path))
+            }
+            guard self.all.accepting.contains(where: { $0 !== disk }) else {
+                throw DiskRefusal("no other disk could take the chunks of \(path): add one first")
+            }
+            try await self.setDraining(true, of: disk)
+        }
+    }
+
+    private func setDraining(_ isDraining: Bool, of disk: VolumeDisk) async throws {
+        var row =
+            self.all.state.withLock { $0.rows[disk.number] } ?? DiskRow(nonce: 0, path: disk.path)
+        row.state = isDraining ? .draining : .active
+        try await self.all.store(row, as: disk.number)
+        disk.state.withLock { $0.isDraining = isDraining }
+    }
+
+    /// Gives up a disk for good that is out of service, or has been drained.
+    package func forget(_ path: String) async throws(DiskRefusal) {
+        try await self.change(path) {
+            let added = self.status.filter { $0.number ?? 0 > 0 }
+            // A replacement may have the path of a lost disk, and has a higher number.
+            guard let status = added.first(where: { $0.path == path || $0.number == UInt8(path) }),
+                let number = status.number,
+                var row = self.all.state.withLock({ $0.rows[number] })
+            else { throw self.unknown(path, valid: added.map(\.path)) }
+            let disk = self.all[number].flatMap { $0.isInService ? $0 : nil }
+            let hasVolumes = self.store.state.withLock {
+                $0.volumes.values.contains { $0.disk === disk }
+            }
+            guard disk == nil || status.state == .draining && !hasVolumes else {
+                throw DiskRefusal(
+                    status.state == .draining
+                        ? "\(path) still has \(status.chunks) chunks: wait until it is drained"
+                        : "\(path) is in service: run triolet disk drain first"
+                )
+            }
+            row.state = .forgotten
+            try await self.all.store(row, as: number)
+            // Disk 0 gets new chunks again after the last further disk.
+            if !self.all.hasFurther { self.all.first.state.withLock { $0.isDraining = false } }
+            guard let disk else { return }
+            self.all.state.withLock { $0.disks[number] = nil }
+            try await disk.run { disk throws(DiskError) in
+                try await disk.remove(DiskLocation.markName)
+            }
+        }
+    }
+
+    private func unknown(_ path: String, valid: [String]) -> DiskRefusal {
+        let names = valid.isEmpty ? "none" : valid.joined(separator: ", ")
+        return DiskRefusal("no such disk: \(path) (valid: \(names))")
+    }
+
+    private func change(_ path: String, _ body: () async throws -> Void) async throws(DiskRefusal) {
+        do { try await self.all.changing.run(body) } catch let refusal as DiskRefusal {
+            throw refusal
+        } catch {
+            throw DiskRefusal("cannot use \(path): \((error as? DiskError)?.text ?? "\(error)")")
+        }
+    }
+
+    // MARK: - Background work
+
+    /// Starts a check of each further disk.
+    package func check() {
+        for disk in self.all.inService.dropFirst() {
+            disk.check(in: self.store.environment.background)
+        }
+    }
+
+    /// Moves the chunks of draining disks to the others, as far as these have room.
+    package func moveDrained() async throws(ChunkStoreError) {
+        let draining = self.all.inService.filter(\.isDraining)
+        guard !draining.isEmpty, self.all.hasFurther else { return }
+        for disk in draining {
+            await disk.allocation.run { disk.state.withLock { $0.active = nil } }
+        }
+        _ = try await self.store.compactSparseVolumes()
+        try await self.store.removeEmptyVolumes()
+    }
+
+    /// Moves a coded chunk to another disk if it shares its own with a chunk of its stripe.
+    ///
+    /// That happens while a node has handoff copies, or too few disks with room (rule E29).
+    func spread(_ name: ChunkName) async throws(ChunkStoreError) {
+        guard name.coded != nil, self.all.hasFurther, let row = try await self.store.row(name),
+            try await self.all.isCrowded(name, on: row.disk)
+        else { return }
+        do throws(ChunkStoreError) { try await self.store.move(name, from: row) } catch {
+            guard error == .full else { throw error }
+        }
+    }
+
+    /// The disks that have failed since the last ``purge(_:)``.
+    package var failed: [UInt8] {
+        self.all.state.withLock { state in
+            state.disks.filter { !$1.isInService && !state.purged.contains($0) }.keys.sorted()
+        }
+    }
+
+    /// Closes the volumes of failed disks, and deletes their rows (rule E30).
+    ///
+    /// - Complexity: reads the whole index.
+    package func purge(_ disks: [UInt8]) async throws(ChunkStoreError) {
+        let volumes = self.store.state.withLock { state in
+            state.volumes.values.filter { disks.contains($0.disk.number) }.sorted {
+                $0.number < $1.number
+            }
+        }
+        // Without checkpoints a disk that returns is read from the beginning.
+        var batch = RowBatch()
+        for volume in volumes { batch.delete(.node, ChunkKey.volume(volume.number)) }
+        try await self.store.index.commit(batch, durable: true)
+        for volume in volumes {
+            self.store.state.withLock { $0.remove(volume) }?.users.leave()
+        }
+        var start: [UInt8]? = []
+        while let from = start {
+            let page = try await self.store.index.page(from: from, to: nil, limit: Self.pageRows)
+            try await self.deleteRows(of: page.rows.filter { self.all.isLost($0.row) }.map(\.name))
+            start = page.last.map { $0 + [0] }
+        }
+        self.all.state.withLock { $0.purged.formUnion(disks) }
+    }
+
+    /// Deletes the index rows of lost chunks, unless repair has written them again meanwhile.
+    private func deleteRows(of names: [ChunkName]) async throws(ChunkStoreError) {
+        guard !names.isEmpty else { return }
+        for name in names { await self.store.beginWriting(name) }
+        defer { for name in names { self.store.endWriting(name) } }
+        var batch = RowBatch()
+        for name in names where try await self.store.row(name) == nil {
+            batch.delete(.chunks, name.encoded)
+        }
+        try await self.store.index.commit(batch, durable: false)
+    }
+}

@@ -1,0 +1,176 @@
+import Logging
+import Runtime
+import Synchronization
+
+/// One disk of a chunk store: its active volume, its free space, and whether it is in service.
+///
+/// The highest byte of a volume's number is the number of its disk (rule E32). Disk 0 is that of
+/// the data directory: it is never taken out of service alone, because the index lies on it.
+final class VolumeDisk: Sendable {
+    struct State {
+        /// Nil once the disk is out of service, so that its file system can be unmounted.
+        fileprivate var directory: (any Disk)?
+        fileprivate(set) var failure: String?
+        /// The volume that records are appended to.
+        var active: UInt32?
+        var nextNumber: UInt32
+        var isDraining = false
+        var chunks = 0
+        var recordBytes: UInt64 = 0
+        /// The last measurement.
+        fileprivate(set) var space = DiskSpaceMonitor.Space(freeBytes: 0, sizeBytes: 0)
+        fileprivate var monitor: DiskSpaceMonitor
+        /// Checks that were due while the last one has not ended; nil if none is in flight.
+        fileprivate var checksMissed: Int?
+    }
+
+    /// A disk is out of service if one check takes as long as so many intervals between checks.
+    private static let checksMissedMax = 12
+
+    let number: UInt8
+    let path: String
+    /// Serializes allocation, and changes of the disk's set of volumes.
+    let allocation = AsyncMutex()
+    let state: Mutex<State>
+    private let settings: ChunkStoreSettings
+    private let logger: Logger
+
+    init(
+        _ directory: any Disk,
+        number: UInt8,
+        path: String,
+        settings: ChunkStoreSettings,
+        logger: Logger
+    ) {
+        var logger = logger
+        if number > 0 { logger[metadataKey: "disk.path"] = "\(path)" }
+        self.number = number
+        self.path = path
+        self.settings = settings
+        self.logger = logger
+        self.state = Mutex(
+            State(
+                directory: directory,
+                nextNumber: UInt32(number) << 24 + 1,
+                monitor: DiskSpaceMonitor(settings)
+            )
+        )
+    }
+
+    /// The number of the disk that has a volume.
+    static func number(ofVolume volume: UInt32) -> UInt8 { UInt8(volume >> 24) }
+
+    var isInService: Bool { self.state.withLock { $0.failure == nil } }
+    var isDraining: Bool { self.state.withLock { $0.isDraining } }
+    var active: UInt32? { self.state.withLock { $0.active } }
+
+    /// Bytes that new chunks may take, by the last measurement.
+    var roomBytes: UInt64 {
+        self.state.withLock { state in
+            guard state.monitor.level != .full else { return 0 }
+            return state.space.freeBytes - min(state.space.freeBytes, self.settings.reserveBytes)
+        }
+    }
+
+    /// The largest volume file in bytes; it grows with a further disk, as each keeps a file open.
+    var volumeBytes: UInt64 {
+        guard self.number > 0 else { return self.settings.volumeBytes }
+        let share = self.state.withLock { $0.space.sizeBytes / 1_024 }
+        return max(self.settings.volumeBytes, RecordShape.wholePages(share))
+    }
+
+    // MARK: Failures
+
+    /// Calls the directory or one of its files, and maps errors as ``error(_:)`` does.
+    func run<Value>(_ body: (any Disk) async throws(DiskError) -> Value)
+        async throws(ChunkStoreError) -> Value
+    {
+        guard let directory = self.state.withLock({ $0.directory }) else { throw .full }
+        do throws(DiskError) { return try await body(directory) } catch { throw self.error(error) }
+    }
+
+    /// Takes a further disk out of service unless it is merely full (rule E30).
+    ///
+    /// - Returns: ``ChunkStoreError/full`` in both cases, on which a write tries the next disk.
+    func error(_ error: DiskError) -> ChunkStoreError {
+        guard self.number > 0, error != .full else { return ChunkStoreError(error) }
+        self.fail(error.text)
+        return .full
+    }
+
+    func fail(_ reason: String) {
+        let isFirst = self.state.withLock { state in
+            defer { (state.failure, state.directory) = (state.failure ?? reason, nil) }
+            return state.failure == nil
+        }
+        guard isFirst else { return }
+        self.logger.error(
+            "disk out of service: its chunks are repaired onto the other disks",
+            metadata: ["reason": "\(reason)"]
+        )
+    }
+
+    /// Starts to measure the free space, and to check that the disk still has its mark.
+    ///
+    /// The check runs in the background, so that a disk that hangs does not delay the others.
+    func check(in background: any Background) {
+        let missed = self.state.withLock { state in
+            state.checksMissed = state.checksMissed.map { $0 + 1 } ?? 0
+            return state.checksMissed ?? 0
+        }
+        if missed >= Self.checksMissedMax { self.fail("the disk does not answer") }
+        guard missed == 0 else { return }
+        background.runLong {
+            defer { self.state.withLock { $0.checksMissed = nil } }
+            // A failure takes the disk out of service.
+            let names = try? await self.run { disk throws(DiskError) in try await disk.list() }
+            if names?.contains(DiskLocation.markName) == false { self.fail("its files are gone") }
+            if let space = try? await self.space() { self.report(space, isRefused: false) }
+        }
+    }
+
+    // MARK: Space
+
+    @discardableResult
+    func space() async throws(ChunkStoreError) -> DiskSpaceMonitor.Space {
+        let (freeBytes, sizeBytes) = try await self.run { disk throws(DiskError) in
+            try await disk.space()
+        }
+        let space = DiskSpaceMonitor.Space(freeBytes: freeBytes, sizeBytes: sizeBytes)
+        self.state.withLock { $0.space = space }
+        return space
+    }
+
+    /// - Throws: ``ChunkStoreError/full`` if `bytes` more would take from the reserve.
+    func checkSpace(_ space: DiskSpaceMonitor.Space, for bytes: UInt64) throws(ChunkStoreError) {
+        let isRefused = space.freeBytes < self.settings.reserveBytes + bytes
+        self.report(space, isRefused: isRefused)
+        if isRefused { throw .full }
+    }
+
+    /// Logs a change between enough, little and no free space.
+    private func report(_ space: DiskSpaceMonitor.Space, isRefused: Bool) {
+        let (level, monitor) = self.state.withLock { state in
+            (state.monitor.update(space, isRefused: isRefused), state.monitor)
+        }
+        guard let level else { return }
+        var metadata: Logger.Metadata = [
+            "disk.free.bytes": "\(space.freeBytes)", "disk.size.bytes": "\(space.sizeBytes)",
+        ]
+        switch level {
+        case .enough: self.logger.info("disk has enough free space again", metadata: metadata)
+        case .low:
+            metadata["limit.bytes"] = "\(monitor.lowBytes(ofSize: space.sizeBytes))"
+            self.logger.warning(
+                "disk nearly full: chunks are still written; delete objects or add capacity",
+                metadata: metadata
+            )
+        case .full:
+            metadata["reserve.bytes"] = "\(monitor.reserveBytes)"
+            self.logger.warning(
+                "disk full: new chunks are refused until objects are deleted or capacity is added",
+                metadata: metadata
+            )
+        }
+    }
+}

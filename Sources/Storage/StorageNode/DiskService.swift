@@ -1,0 +1,97 @@
+package import ChunkStore
+import Logging
+import MetadataStore
+import PeerProtocol
+import Placement
+package import Runtime
+import StoreModel
+import Synchronization
+
+extension StorageNode {
+    package var disks: DiskService { DiskService(node: self) }
+}
+
+/// The further disks of a node: what operators do with them, and the jobs that watch them.
+///
+/// Source: docs/operate/disks.md.
+package struct DiskService: Sendable {
+    fileprivate let node: StorageNode
+
+    /// The disks as the chunk store has them.
+    package var store: NodeDisks { self.node.chunks.disks }
+
+    /// Adds the disk at a location, unless an older release may still open this node.
+    ///
+    /// That release would serve without the disk. A node that is no member yet has a new
+    /// directory, which it refuses.
+    package func add(_ path: String) async throws(DiskRefusal) {
+        let isMember = self.node.layouts.layout?.members.contains(self.node.id) ?? false
+        guard !isMember || self.node.clusterFormat >= .second else {
+            throw DiskRefusal("a member is down or runs an older release: upgrade all, and retry")
+        }
+        try await self.store.add(path)
+    }
+
+    /// Adds each location that has no disk in service and is empty.
+    func addEmpty(_ locations: [DiskLocation]) async {
+        for location in locations {
+            do throws(DiskRefusal) { try await self.add(location.path) } catch {
+                self.node.logger.warning("disk not added", metadata: ["reason": "\(error.text)"])
+            }
+        }
+    }
+
+    /// Logs each directory that is not in use.
+    func logUnused() {
+        for disk in self.store.status {
+            let metadata: Logger.Metadata = ["disk.path": "\(disk.path)"]
+            switch disk.state {
+            case .inService, .draining: break
+            case .outOfService(let reason):
+                self.node.logger.error(
+                    "disk missing, since \(reason): its chunks are repaired onto the other disks",
+                    metadata: metadata
+                )
+            case .unused(let reason):
+                self.node.logger.warning(
+                    "disk not used, since \(reason): see triolet disk add",
+                    metadata: metadata
+                )
+            }
+        }
+    }
+
+    /// The jobs of a node with further disks.
+    package var workers: [any Worker] {
+        guard self.store.areConfigured else { return [] }
+        return [
+            PeriodicWorker("check-disks", every: .seconds(5)) { self.store.check() },
+            PeriodicWorker("drain-disks", every: .seconds(1)) {
+                try await self.store.moveDrained()
+            },
+            PeriodicWorker("purge-disks", every: .milliseconds(500)) {
+                let failed = self.store.failed
+                guard !failed.isEmpty else { return }
+                self.reportLoss()
+                try await self.store.purge(failed)
+            },
+        ]
+    }
+
+    /// Has all members start a repair round, since each is responsible for some manifests.
+    ///
+    /// A member that misses all attempts runs a round when it starts, or reaches this node again.
+    private func reportLoss() {
+        guard let caller = self.node.announcement.withLock({ $0.caller }) else { return }
+        for member in self.node.layouts.layout?.members ?? [] {
+            self.node.environment.background.runLong {
+                for _ in 0..<5 {
+                    if (try? await caller.reportLostDisk(to: member, within: .seconds(2))) != nil {
+                        return
+                    }
+                    await self.node.environment.time.sleep(for: .seconds(1))
+                }
+            }
+        }
+    }
+}

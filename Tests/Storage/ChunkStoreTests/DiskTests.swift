@@ -1,0 +1,184 @@
+import ChunkStore
+import Runtime
+import SimulatedRuntime
+import StoreModel
+import Testing
+import Wire
+
+/// Several disks of one store (rules E27 to E33).
+struct DiskTests {
+    private static let stripe = Samples.name(1, 0).nextStripe(of: .standard)
+
+    /// Opens the store with the machine's further disks, in this order; nil is not mounted.
+    private static func open(_ machine: SimulatedMachine, _ mounts: [Int?], as node: UInt64 = 1)
+        async throws -> ChunkStore
+    {
+        let locations = mounts.enumerated().map { place, disk in
+            DiskLocation(path: "/\(place)") { _ throws(DiskError) in
+                guard let disk else { throw .notFound("the mount") }
+                return machine.furtherDisks[disk]
+            }
+        }
+        return try await ChunkStore.open(
+            disk: machine.disk,
+            further: FurtherDisks(locations, of: NodeID(high: 0, low: node)),
+            engine: machine.engine,
+            environment: machine.environment,
+            settings: Samples.settings()
+        )
+    }
+
+    private static func restart(_ machine: SimulatedMachine, _ mounts: [Int?]) async throws
+        -> ChunkStore
+    {
+        machine.crash()
+        machine.restart()
+        return try await Self.open(machine, mounts)
+    }
+
+    private static func write(_ names: [ChunkName], to store: ChunkStore) async throws {
+        for name in names { try await store.write(name, Samples.chunk(name)) }
+    }
+
+    /// Runs `body` on a store with two further disks, which have the chunks `names`.
+    private static func run(
+        _ body:
+            @escaping @Sendable (SimulatedMachine, ChunkStore, _ names: [ChunkName]) async throws ->
+            Void
+    ) throws {
+        try Simulator.run(seed: 1) { simulator in
+            let machine = simulator.machine("n1")
+            machine.addDisks(2)
+            let store = try await Self.open(machine, [0, 1])
+            #expect(machine.furtherDisks.allSatisfy { $0.fileNames.isEmpty })
+            for path in ["/0", "/1"] { try await store.disks.add(path) }
+            let names = (0..<20).map { Samples.name($0, 0) }
+            try await Self.write(names, to: store)
+            let counts = store.disks.status.map(\.chunks)
+            #expect(
+                counts[0] == 0 && counts[1] > 0 && counts[2] > 0 && machine.disk.fileNames.isEmpty
+            )
+            try await body(machine, store, names)
+        }
+    }
+
+    @Test("A disk is known by its mark, wherever it is mounted, and only to its node")
+    func marks() throws {
+        try Self.run { machine, _, names in
+            let swapped = try await Self.restart(machine, [1, 0])
+            #expect(try await swapped.missing(names).isEmpty)
+            #expect(swapped.disks.status.map(\.path) == ["node.data", "/1", "/0"])
+            machine.crash()
+            machine.engine.wipe()
+            machine.restart()
+            let files = machine.furtherDisks.map(\.fileNames)
+            let other = try await Self.open(machine, [0, 1], as: 2)
+            await #expect(throws: DiskRefusal.self) { try await other.disks.add("/0") }
+            await #expect(throws: DiskRefusal.self) { try await other.disks.add("/elsewhere") }
+            #expect(other.statistics.chunks == 0 && machine.furtherDisks.map(\.fileNames) == files)
+        }
+    }
+
+    @Test("A failed sync takes its disk out of service; the write succeeds on another one")
+    func failedSync() throws {
+        try Self.run { machine, store, names in
+            let lost = store.disks.status[1].chunks
+            machine.furtherDisks[0].failNextSync()
+            let later = (20..<40).map { Samples.name($0, 0) }
+            try await Self.write(later, to: store)
+            let missing = try await store.missing(names + later)
+            #expect(store.disks.failed == [1] && missing.count == lost)
+            try await Self.write(Array(missing.dropFirst()), to: store)
+            try await store.disks.purge([1])
+            #expect(
+                try await store.names(after: nil, limit: 100).count == 39
+                    && store.statistics.chunks == 39
+            )
+            // The disk returns with the chunk that was not repaired, and without second copies.
+            let again = try await Self.restart(machine, [0, 1])
+            #expect(again.disks.status.map(\.chunks) == [0, 1, 39])
+            for name in names + later {
+                #expect(try await again.chunk(name) == Samples.chunk(name))
+            }
+        }
+    }
+
+    @Test("A disk that returns supplies the chunks whose other disk is missing by then")
+    func takeTurns() throws {
+        try Self.run { machine, _, names in
+            let second = try await Self.restart(machine, [nil, 1])
+            let repaired = try await second.missing(names)
+            try await Self.write(repaired, to: second)
+            let first = try await Self.restart(machine, [0, nil])
+            let found = try await first.names(after: nil, limit: 100)
+            #expect(!found.isEmpty && found == repaired.sorted())
+        }
+    }
+
+    @Test("Without a disk in service a write is refused, and nothing lands in the data directory")
+    func noDisk() throws {
+        try Self.run { machine, _, names in
+            let store = try await Self.restart(machine, [nil, nil])
+            await #expect(throws: ChunkStoreError.full) { try await Self.write(names, to: store) }
+            #expect(machine.disk.fileNames.isEmpty)
+        }
+    }
+
+    @Test("A full disk leaves new chunks to the others, and stays in service")
+    func full() throws {
+        try Self.run { machine, store, _ in
+            machine.furtherDisks[0].adjust { $0.sizeBytes = 0 }
+            try await Self.write((20..<80).map { Samples.name($0, 0) }, to: store)
+            #expect(store.statistics.chunks == 80 && store.disks.failed.isEmpty)
+        }
+    }
+
+    @Test("A drain survives a restart; its disk can be forgotten only once it is empty")
+    func drain() throws {
+        try Self.run { machine, store, names in
+            await #expect(throws: DiskRefusal.self) { try await store.disks.forget("/0") }
+            try await store.disks.drain("/0")
+            await #expect(throws: DiskRefusal.self) { try await store.disks.drain("/1") }
+            await #expect(throws: DiskRefusal.self) { try await store.disks.forget("/0") }
+            let again = try await Self.restart(machine, [0, 1])
+            try await again.disks.moveDrained()
+            try await again.disks.forget("/0")
+            #expect(machine.furtherDisks[0].fileNames.isEmpty)
+            for name in names { #expect(try await again.chunk(name) == Samples.chunk(name)) }
+            // Its number is not used again.
+            try await again.disks.add("/0")
+            #expect(again.disks.status.map(\.number) == [0, 2, 3])
+        }
+    }
+
+    @Test("Adding a draining disk cancels its drain for good")
+    func cancelledDrain() throws {
+        try Self.run { machine, store, _ in
+            try await store.disks.drain("/0")
+            try await store.disks.add("/0")
+            let again = try await Self.restart(machine, [0, 1])
+            #expect(again.disks.status.allSatisfy { $0.state == .inService })
+        }
+    }
+
+    @Test("Two chunks of a stripe lie on different disks, also after handoff copies have gone")
+    func stripes() throws {
+        try Self.run { _, store, _ in
+            var stripe = Self.stripe
+            for _ in 0..<8 {
+                let chunks = Array(stripe.chunks.prefix(4))
+                try await withThrowingTaskGroup(of: Void.self) { group in
+                    for name in chunks { group.addTask { try await Self.write([name], to: store) } }
+                    try await group.waitForAll()
+                }
+                _ = try await store.drop([chunks[1], chunks[2]])
+                let (first, last) = (
+                    try await store.disks.disk(of: chunks[0]),
+                    try await store.disks.disk(of: chunks[3])
+                )
+                #expect(first != last)
+                stripe = stripe.following
+            }
+        }
+    }
+}
