@@ -47,17 +47,19 @@ package struct SymmetricKey: Hashable, Sendable, CustomStringConvertible, Custom
         let context = CipherContext(.gcm, key: self.bytes, iv: Self.iv(nonce), encrypts: true)
         var tag = [UInt8](repeating: 0, count: Self.tagBytes)
         let isDone =
-            unsafe context.authenticate(data) && context.update(bytes) && context.finish()
-            && context.control(EVP_CTRL_AEAD_GET_TAG, &tag)
+            unsafe context.authenticate(data) && context.update(.init(bytes), into: bytes)
+            && context.finish() && context.control(EVP_CTRL_AEAD_GET_TAG, &tag)
         precondition(isDone, "libcrypto does not encrypt.")
         return tag
     }
 
-    /// Decrypts bytes in place.
+    /// Decrypts bytes into the beginning of `target`, which may be the same memory.
     ///
-    /// - Returns: false if they are not authentic; the caller then discards them.
+    /// - Returns: false if they are not authentic; the caller then discards the target.
+    /// - Precondition: the target has room for all bytes.
     package func decrypt(
-        _ bytes: UnsafeMutableRawBufferPointer,
+        _ source: UnsafeRawBufferPointer,
+        into target: UnsafeMutableRawBufferPointer,
         nonce: UInt64,
         authenticating data: [UInt8],
         tag: [UInt8]
@@ -65,7 +67,7 @@ package struct SymmetricKey: Hashable, Sendable, CustomStringConvertible, Custom
         let context = CipherContext(.gcm, key: self.bytes, iv: Self.iv(nonce), encrypts: false)
         var tag = tag
         return unsafe tag.count == Self.tagBytes && context.authenticate(data)
-            && context.update(bytes) && context.control(EVP_CTRL_AEAD_SET_TAG, &tag)
+            && context.update(source, into: target) && context.control(EVP_CTRL_AEAD_SET_TAG, &tag)
             && context.finish()
     }
 
@@ -145,10 +147,18 @@ private final class CipherContext {
         return unsafe EVP_CipherUpdate(self.context, nil, &count, data, Int32(data.count)) == 1
     }
 
-    func update(_ bytes: UnsafeMutableRawBufferPointer) -> Bool {
+    func update(_ source: UnsafeRawBufferPointer, into target: UnsafeMutableRawBufferPointer)
+        -> Bool
+    {
+        precondition(source.count <= target.count, "The target has room for the output.")
         var count: Int32 = 0
-        let start = unsafe bytes.baseAddress?.assumingMemoryBound(to: UInt8.self)
-        return unsafe EVP_CipherUpdate(self.context, start, &count, start, Int32(bytes.count)) == 1
+        return unsafe EVP_CipherUpdate(
+            self.context,
+            target.baseAddress?.assumingMemoryBound(to: UInt8.self),
+            &count,
+            source.baseAddress?.assumingMemoryBound(to: UInt8.self),
+            Int32(source.count)
+        ) == 1
     }
 
     /// Ends GCM, which has no output left.

@@ -119,7 +119,13 @@ extension AccessKey {
         var bytes = stored.ciphertext
         let data = Array(self.id.utf8)
         let isAuthentic = unsafe bytes.withUnsafeMutableBytes {
-            unsafe key.decrypt($0, nonce: 0, authenticating: data, tag: stored.tag.encoded)
+            unsafe key.decrypt(
+                .init($0),
+                into: $0,
+                nonce: 0,
+                authenticating: data,
+                tag: stored.tag.encoded
+            )
         }
         let secret = String(decoding: bytes, as: UTF8.self)
         guard isAuthentic, Self.isSecret(secret) else { return nil }

@@ -20,14 +20,13 @@ package struct DataKey: Sendable {
     /// Encrypts the stored bytes of a plain chunk that begins at this offset of the body.
     package func encrypt(_ chunk: StoredChunk, at offset: UInt64) -> StoredChunk {
         let first = offset / UInt64(Limit.blockBytes)
-        let encrypted = try? chunk.whole.transformed { index, entry, contentBytes, stored in
+        let encrypted = chunk.whole.transformed { index, entry, contentBytes, stored in
             let data = Self.associatedData(entry.codec, contentBytes)
             let tag = unsafe stored.withUnsafeMutableReadableBytes {
                 unsafe self.key.encrypt($0, nonce: first + UInt64(index), authenticating: data)
             }
             return AuthenticationTag(exactly: tag)
         }
-        guard let encrypted else { preconditionFailure("Encryption refuses no block.") }
         return StoredChunk(encrypted)
     }
 
@@ -36,17 +35,24 @@ package struct DataKey: Sendable {
     /// - Throws: ``BlockError/notAuthentic(block:)``, also for a plain block.
     package func content(of slice: ChunkSlice, at offset: UInt64) throws(BlockError) -> ByteBuffer {
         let first = offset / UInt64(Limit.blockBytes)
-        return try slice.transformed { index, entry, contentBytes, stored throws(BlockError) in
+        return try slice.content { index, entry, contentBytes, stored, target in
             let data = Self.associatedData(entry.codec, contentBytes)
             let (nonce, tag) = (first + UInt64(index), entry.tag?.encoded ?? [])
-            let isAuthentic = unsafe stored.withUnsafeMutableReadableBytes {
-                unsafe self.key.decrypt($0, nonce: nonce, authenticating: data, tag: tag)
+            var isAuthentic = false
+            _ = unsafe stored.withUnsafeReadableBytes { source in
+                unsafe target.writeWithUnsafeMutableBytes(minimumWritableBytes: source.count) {
+                    isAuthentic = unsafe self.key.decrypt(
+                        source,
+                        into: $0,
+                        nonce: nonce,
+                        authenticating: data,
+                        tag: tag
+                    )
+                    return source.count
+                }
             }
-            guard isAuthentic else {
-                throw .notAuthentic(block: slice.header.blocks.lowerBound + index)
-            }
-            return nil
-        }.content()
+            return isAuthentic
+        }
     }
 
     /// Encrypts inline content like a chunk of one uncompressed block.
@@ -71,10 +77,7 @@ extension StoredChunk {
     /// - Precondition: the content is not empty.
     package init(inline bytes: [UInt8], tag: AuthenticationTag?) {
         let plain = StoredChunk.encode(ByteBuffer(bytes: bytes), with: .raw)
-        guard let tagged = try? plain.whole.transformed({ _, _, _, _ in tag }) else {
-            preconditionFailure("Adding a tag refuses no block.")
-        }
-        self.init(tagged)
+        self.init(plain.whole.transformed { _, _, _, _ in tag })
     }
 }
 

@@ -36,7 +36,13 @@ struct SymmetricKeyTests {
         {
             var copy = bytes
             let isAuthentic = unsafe copy.withUnsafeMutableBytes {
-                unsafe key.decrypt($0, nonce: nonce, authenticating: data, tag: tag)
+                unsafe key.decrypt(
+                    .init($0),
+                    into: $0,
+                    nonce: nonce,
+                    authenticating: data,
+                    tag: tag
+                )
             }
             #expect(isAuthentic == isRight)
         }

@@ -72,20 +72,55 @@ package struct ChunkSlice: Hashable, Sendable {
         return content
     }
 
+    /// The content of encrypted blocks, which their tags verify in place of the checksums.
+    ///
+    /// `decrypt` gets the position of a block in this slice, its entry, the length of its content
+    /// and its stored bytes. It appends the plain bytes to the last argument, and returns whether
+    /// the block is authentic.
+    ///
+    /// - Throws: ``BlockError/notAuthentic(block:)`` or ``BlockError/undecodable(block:)``.
+    package func content(
+        decrypting decrypt: (Int, BlockEntry, _ contentBytes: Int, ByteBuffer, inout ByteBuffer) ->
+            Bool
+    ) throws(BlockError) -> ByteBuffer {
+        var content = ByteBufferAllocator().buffer(capacity: self.header.contentRange.count)
+        var (decoder, compressed, offset) = (BlockDecoder(), ByteBuffer(), 0)
+        for (index, entry) in self.header.table.enumerated() {
+            let block = self.header.firstBlock + index
+            let bytes = ChunkHeader.contentBytes(ofBlock: block, in: self.header.contentBytes)
+            let stored = self.stored(at: offset, entry.storedBytes)
+            offset += entry.storedBytes
+            // An uncompressed block is decrypted straight into the content.
+            if entry.codec == .raw {
+                guard decrypt(index, entry, bytes, stored, &content) else {
+                    throw .notAuthentic(block: block)
+                }
+                continue
+            }
+            compressed.clear()
+            guard decrypt(index, entry, bytes, stored, &compressed) else {
+                throw .notAuthentic(block: block)
+            }
+            guard
+                decoder.decode(compressed, codec: entry.codec, contentBytes: bytes, into: &content)
+            else { throw .undecodable(block: block) }
+        }
+        return content
+    }
+
     /// The same blocks after a change of their stored bytes that keeps the lengths.
     ///
     /// `transform` gets the position of a block in this slice, its entry, the length of its content
     /// and a copy of its bytes to change. It returns the block's new tag.
     package func transformed(
-        _ transform: (Int, BlockEntry, _ contentBytes: Int, inout ByteBuffer) throws(BlockError) ->
-            AuthenticationTag?
-    ) throws(BlockError) -> ChunkSlice {
+        _ transform: (Int, BlockEntry, _ contentBytes: Int, inout ByteBuffer) -> AuthenticationTag?
+    ) -> ChunkSlice {
         var blocks = ByteBufferAllocator().buffer(capacity: self.header.storedBytes)
         var table: [BlockEntry] = []
         for (block, entry) in zip(self.header.blocks, self.header.table) {
             var stored = self.stored(at: blocks.readableBytes, entry.storedBytes)
             let bytes = ChunkHeader.contentBytes(ofBlock: block, in: self.header.contentBytes)
-            let tag = try transform(table.count, entry, bytes, &stored)
+            let tag = transform(table.count, entry, bytes, &stored)
             table.append(
                 BlockEntry(
                     codec: entry.codec,

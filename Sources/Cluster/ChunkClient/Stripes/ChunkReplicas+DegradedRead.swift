@@ -239,8 +239,7 @@ private struct DegradedRead: Sendable {
                         blocks: $0
                     )
                 }
-                return try? unchecked?.transformed { _, entry, _, _ throws(BlockError) in entry.tag
-                }
+                return unchecked?.transformed { _, entry, _, _ in entry.tag }
             }
             #endif
             return coder.data(at: self.place, blocks: self.blocks, of: header)
