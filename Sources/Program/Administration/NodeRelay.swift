@@ -124,11 +124,7 @@ struct NodeRelay: Sendable {
             case .reachable?:
                 let up = await admin.answering(admin.node.layouts.layout?.members ?? [])
                 return Self.encode(Reply(value: up.map { "\($0)" }))
-            case .stopIntent?:
-                let isReady = await admin.readiness() == .ready
-                return Self.encode(
-                    Reply(value: StopClaim.Report(isReady: isReady, intent: admin.stopClaim.intent))
-                )
+            case .stopIntent?: return Self.encode(Reply(value: await StopClaim.Report(of: admin)))
             case .repairs(let work)?:
                 if let work { await admin.start(work) }
                 return Self.encode(Reply(value: await admin.repairs()))

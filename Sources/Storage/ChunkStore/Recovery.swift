@@ -287,7 +287,6 @@ struct Recovery {
     private mutating func count(_ row: IndexRow) {
         self.volumes[row.place.volume]?.liveRecords += 1
         self.volumes[row.place.volume]?.liveBytes += row.recordBytes
-
     }
 
     /// Deletes the index; the scans then rebuild it from all records of all volumes.

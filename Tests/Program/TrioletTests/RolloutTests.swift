@@ -61,6 +61,35 @@ struct RolloutTests {
         #expect(try mayStop(of: 1, []) && mayStop(of: 2, [.staying]))
     }
 
+    @Test("With a code, a node waits until the stripes of another node's failed disk are repaired")
+    func mayStopWithFailedDisk() throws {
+        let plain = try LayoutPlan.first(nodes: self.nodes)
+        let coded = LayoutPlan.stable(
+            after: try MembershipChange.enable(.standard, isDefault: true).joint(after: plain)
+        )
+        func reason(_ record: LayoutRecord, hasFailed: Bool = true, repairing: Int?) -> String? {
+            let replies = (1...2).map { index in
+                var report = StopClaim.Report(isReady: true, intent: .staying)
+                report.hasFailedDisk = hasFailed && index == 1
+                report.mayHaveDegradedStripes = repairing == index
+                return (self.nodes[index].id, Optional(report))
+            }
+            return StopReport(
+                of: self.nodes[0].id,
+                in: Layout(record),
+                replies: Dictionary(uniqueKeysWithValues: replies),
+                mayHaveDegradedStripes: repairing == 0,
+                orAll: false
+            ).reason
+        }
+        for index in 0...2 {
+            #expect(reason(coded, repairing: index)?.contains("failed disk of n2") == true)
+        }
+        #expect(reason(coded, repairing: nil) == nil)
+        #expect(reason(coded, hasFailed: false, repairing: 2) == nil)
+        #expect(reason(plain, repairing: 2) == nil)
+    }
+
     @Test("The variables of Services are ignored, and no setting has such a name")
     func serviceLinks() throws {
         let names = [

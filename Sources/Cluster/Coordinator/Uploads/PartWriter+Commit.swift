@@ -96,8 +96,7 @@ extension ManifestStore {
     ///
     /// Attempts, even concurrent ones through other nodes, must not use the same names. They are
     /// drawn at random: the attempt and the higher bits of the index, 52 bits in all, or 44
-    /// in coded names. Only attempts
-    /// at the same part could collide.
+    /// in coded names. Only attempts at the same part could collide.
     func place(ofNewAttemptAt number: PartNumber, of upload: Upload, in bucket: BucketRecord)
         -> ChunkPlace
     {

@@ -86,6 +86,18 @@ extension ChunkRepair {
         return status
     }
 
+    /// Whether a stripe that this node is responsible for may be readable but lack a chunk.
+    ///
+    /// That is so if the last round has left one, and unknown while a round is due or in progress.
+    package var mayHaveDegradedStripes: Bool {
+        self.state.update { state in
+            state.repair.isRunning || state.repair.rounds == 0 || state.requestedRound != nil
+                || state.repair.last.stripes.keys.contains(
+                    where: (0..<ErasureCode.standard.parity).contains
+                )
+        }
+    }
+
     package var scrubStatus: ScrubStatus { self.state.update { $0.scrub } }
 
     /// Requests a round now.

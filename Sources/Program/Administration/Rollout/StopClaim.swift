@@ -1,4 +1,6 @@
 import AdminAPI
+import Coordinator
+import Maintenance
 import Placement
 import StorageNode
 import StoreModel
@@ -12,7 +14,7 @@ package struct StopRequest: Codable, Sendable {
     package init(orAll: Bool) { self.orAll = orAll }
 }
 
-/// Whether a node may stop without costing any partition its quorum.
+/// Whether a node may stop without costing a partition its quorum, or a stripe too many chunks.
 package struct StopReport: Codable, Equatable, Sendable {
     package let mayStop: Bool
     /// Why it may not; null if it may.
@@ -36,6 +38,8 @@ final class StopClaim: Sendable {
     struct Report: Codable, Sendable {
         let isReady: Bool
         let intent: Intent
+        var hasFailedDisk = false
+        var mayHaveDegradedStripes = false
     }
 
     private let state = Mutex((intent: Intent.staying, expiry: ContinuousClock.now))
@@ -50,7 +54,15 @@ final class StopClaim: Sendable {
 
 extension StopReport {
     /// Judges by the layout; `replies` has the other members that respond, nil for an old release.
-    init(of own: NodeID, in layout: Layout, replies: [NodeID: StopClaim.Report?], orAll: Bool) {
+    ///
+    /// `mayHaveDegradedStripes` is the state of the node's own repair.
+    init(
+        of own: NodeID,
+        in layout: Layout,
+        replies: [NodeID: StopClaim.Report?],
+        mayHaveDegradedStripes: Bool = false,
+        orAll: Bool
+    ) {
         let staying = Set(
             replies.filter { $0.value.map { $0.isReady && $0.intent != .claiming } ?? true }.keys
         )
@@ -59,12 +71,37 @@ extension StopReport {
         let after = FaultTolerance(of: layout, up: staying)
         let lost = after.unavailablePartitions - before.unavailablePartitions
         let areAllStopping = replies.values.allSatisfy { $0.map { $0.intent != .staying } ?? false }
-        // With one or two nodes a quorum is always lost; waiting would not help.
-        self.mayStop = missing.isEmpty || lost == 0 || orAll && areAllStopping
-        guard !self.mayStop else { return }
-        self.reason =
-            "\(lost) partitions would lose their quorum (down, not ready or stopping: "
-            + missing.map(\.name).sorted().joined(separator: ", ") + ")"
+        // A stripe that has lost a chunk with another node's disk may need those of this node.
+        let failed = layout.nodes(besides: own).filter { replies[$0.id]??.hasFailedDisk == true }
+        let isRepairing =
+            mayHaveDegradedStripes || replies.values.contains { $0?.mayHaveDegradedStripes == true }
+        func names(of nodes: [LayoutNode]) -> String {
+            nodes.map(\.name).sorted().joined(separator: ", ")
+        }
+        let reason: String? =
+            if orAll && areAllStopping {
+                nil
+            } else if !missing.isEmpty, lost != 0 {
+                // One or two nodes always lose a quorum: only a missing node is a reason to wait.
+                "\(lost) partitions would lose their quorum (down, not ready or stopping: "
+                    + names(of: missing) + ")"
+            } else if !layout.record.codes.isEmpty, !failed.isEmpty, isRepairing {
+                "coded objects may be unreadable without this node until the failed disk of "
+                    + names(of: failed) + " is repaired: see triolet repair status"
+            } else { nil }
+        self.init(mayStop: reason == nil, reason: reason)
+    }
+}
+
+extension StopClaim.Report {
+    /// The report of the local node.
+    init(of admin: NodeAdmin) async {
+        self.init(
+            isReady: await admin.readiness() == .ready,
+            intent: admin.stopClaim.intent,
+            hasFailedDisk: admin.disks().contains { $0.state == .failed },
+            mayHaveDegradedStripes: admin.coordinator.maintenance.repair.mayHaveDegradedStripes
+        )
     }
 }
 
@@ -77,7 +114,14 @@ extension ClusterOperations {
         }
         let replies: [NodeID: StopClaim.Report?] =
             await self.relay.gather(.stopIntent, from: layout.nodes(besides: node.id))
-        return StopReport(of: node.id, in: layout, replies: replies, orAll: orAll)
+        let repair = self.relay.monitor.admin.coordinator.maintenance.repair
+        return StopReport(
+            of: node.id,
+            in: layout,
+            replies: replies,
+            mayHaveDegradedStripes: repair.mayHaveDegradedStripes,
+            orAll: orAll
+        )
     }
 
     /// Like ``mayStop(orAll:)``; if the node may stop, the others count it as down from now on.
