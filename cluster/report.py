@@ -3,6 +3,7 @@
 
     pytest cluster/clients -o junit_family=xunit1 --junitxml=results.xml
     cluster/report.py results.xml           fails unless the page matches the results
+    cluster/report.py                       fails unless the page matches the names and docstrings of the tests
     cluster/report.py results.xml --write   writes the page
     cluster/report.py results.xml --only clients    only one of the sections, cases and clients
 
@@ -165,14 +166,15 @@ def client_table(section, files, is_writing):
 
 def main():
     parser = argparse.ArgumentParser()
-    parser.add_argument("results", type=Path, nargs="+")
+    parser.add_argument("results", type=Path, nargs="*")
     parser.add_argument("--write", action="store_true")
     parser.add_argument("--only", choices=["cases", "clients"])
     arguments = parser.parse_args()
     if arguments.only != "clients":
         section = Section("cases", RESULTS)
         committed = dict(re.findall(r"\| `(\w+)` \| (.*) \|$", section.text, re.MULTILINE))
-        section.update(table(outcomes(arguments.results), committed), arguments.write)
+        results = outcomes(arguments.results) if arguments.results else committed
+        section.update(table(results, committed), arguments.write)
     if arguments.only != "cases":
         section = Section("clients")
         text = client_table(section, arguments.results, arguments.write)
