@@ -8,6 +8,7 @@ import hashlib
 import itertools
 import json
 import os
+import resource
 import shutil
 import struct
 import subprocess
@@ -73,6 +74,14 @@ def coded(tmp_path_factory, large):
 
 def check(cluster, node, large, keys=("put", "parts")):
     assert [sha256(cluster.s3(node), "coded", key) for key in keys] == [large[1]] * len(keys)
+
+
+def wait_for_spread(cluster, node):
+    """Waits until both disks of a node have one chunk of each stripe; short stripes may make a difference."""
+    def is_even():
+        first, second = (report["chunks"] for report in disk_list(cluster, node))
+        return abs(first - second) <= 2
+    wait_until(is_even, "the chunks of each stripe are moved apart", 120)
 
 
 def test_coded_objects_take_half_the_space_and_are_read_with_each_node_down(coded, large):
@@ -154,12 +163,10 @@ def test_a_disk_that_is_not_mounted_is_not_written_and_returns_without_second_co
     disk.rmdir()
     disk.with_name("away").rename(disk)
     start_again(coded, 2)
-    assert stored(coded, [2]) == before
+    wait_for_spread(coded, 2)
+    wait_until(lambda: stored(coded, [2]) == before, "no chunk is counted twice")
     # Each disk may have preallocated 64 MiB.
-    assert sum(file.stat().st_blocks * 512 for path in coded.disks[2] for file in path.iterdir()) < before + 2 * 65 * MIB
-    coded.command("scrub", "start", "--node", "n2", "--wait", "2m")
-    first, second = (report["chunks"] for report in disk_list(coded, 2))
-    assert abs(first - second) <= 2, "the scrub has moved the chunks of each stripe apart"
+    wait_until(lambda: sum(file.stat().st_blocks * 512 for path in coded.disks[2] for file in path.iterdir()) < before + 2 * 65 * MIB, "no chunk is stored twice")
 
 
 def test_a_disk_emptied_at_two_nodes_loses_nothing(coded, large):
@@ -175,6 +182,8 @@ def test_a_disk_emptied_at_two_nodes_loses_nothing(coded, large):
         coded.command("disk", "forget", str(coded.disks[node][1]), node=node)
         coded.command("disk", "add", str(coded.disks[node][1]), node=node)
     wait_for_repair(coded)
+    for node in (1, 3):
+        wait_for_spread(coded, node)
     # The orphan search and garbage collection pass over everything once a second.
     time.sleep(3)
     assert stored(coded) == before and coded.status()["health"] == "ok"
@@ -208,6 +217,42 @@ def pull(disk):
     descriptor = os.open(disk, os.O_RDONLY)
     fcntl.ioctl(descriptor, 0x8004587D, struct.pack("I", 2))
     os.close(descriptor)
+
+
+def test_a_disk_that_dies_while_idle_is_noticed_and_no_other_node_may_stop_before_its_repair(tmp_path):
+    def may_stop():
+        return cluster.command("may-stop", check=False).returncode == 0
+
+    with with_disks(tmp_path, 2, SETTINGS, "200M") as cluster:
+        enable(cluster)
+        cluster.s3(1).put_object(Bucket="coded", Key="k", Body=content(1, 3 * MIB))
+        wait_for_repair(cluster)
+        # The first scrub of a new node would find the failure.
+        cluster.command("scrub", "start", "--node", "n2", "--wait", "2m")
+        assert may_stop()
+        for disk in cluster.disks[2]:
+            pull(disk)
+        wait_until(lambda: {report["state"] for report in disk_list(cluster, 2)} == {"failed"}, "the disks are out of service")
+        wait_until(lambda: stripes(cluster)["no_spare"] == 1, "a repair round has missed the chunks")
+        assert not may_stop() and cluster.status()["tolerance"]["nodes"] == 0
+
+        first = cluster.disks[2][0]
+        cluster.command("disk", "forget", str(first), node=2)
+        assert not may_stop()
+        wait_until(lambda: subprocess.run(["umount", first], capture_output=True).returncode == 0, "the node releases the disk")
+        cluster.command("disk", "add", str(first), node=2)
+        wait_for_repair(cluster)
+        wait_until(may_stop, "the node may stop")
+
+
+def test_disks_stay_in_service_while_the_node_can_open_no_file(tmp_path):
+    with with_disks(tmp_path, 1, SETTINGS) as cluster:
+        process = cluster.served[2].pid
+        limits = resource.prlimit(process, resource.RLIMIT_NOFILE)
+        resource.prlimit(process, resource.RLIMIT_NOFILE, (0, limits[1]))
+        time.sleep(7)  # Disks are checked every 5 s.
+        resource.prlimit(process, resource.RLIMIT_NOFILE, limits)
+        assert [report["state"] for report in disk_list(cluster, 2)] == ["active"]
 
 
 def test_clients_notice_no_pulled_disk_killed_node_or_full_disk(tmp_path, large):

@@ -32,6 +32,17 @@ package struct DiskService: Sendable {
         try await self.store.add(path)
     }
 
+    /// Gives up a disk that has failed or is drained.
+    ///
+    /// The disk is not listed afterwards, so the members have to remember a loss until its repair.
+    package func forget(_ path: String) async throws(DiskRefusal) {
+        let hasFailed = self.store.status.contains {
+            if case .outOfService = $0.state { true } else { false }
+        }
+        try await self.store.forget(path)
+        if hasFailed { self.reportLoss() }
+    }
+
     /// Adds each location that has no disk in service and is empty.
     func addEmpty(_ locations: [DiskLocation]) async {
         for location in locations {
@@ -68,6 +79,10 @@ package struct DiskService: Sendable {
             PeriodicWorker("check-disks", every: .seconds(5)) { self.store.check() },
             PeriodicWorker("drain-disks", every: .seconds(1)) {
                 try await self.store.moveDrained()
+            },
+            PeriodicWorker("spread-stripes", every: .seconds(1)) {
+                guard self.node.layouts.layout?.record.codes.isEmpty == false else { return }
+                try await self.store.spreadStripes()
             },
             PeriodicWorker("purge-disks", every: .milliseconds(500)) {
                 let failed = self.store.failed

@@ -49,6 +49,7 @@ struct RolloutTests {
                 of: self.nodes[0].id,
                 in: layout,
                 replies: Dictionary(uniqueKeysWithValues: replies),
+                local: .init(isReady: true, intent: .claiming),
                 orAll: orAll
             ).mayStop
         }
@@ -67,27 +68,41 @@ struct RolloutTests {
         let coded = LayoutPlan.stable(
             after: try MembershipChange.enable(.standard, isDefault: true).joint(after: plain)
         )
-        func reason(_ record: LayoutRecord, hasFailed: Bool = true, repairing: Int?) -> String? {
-            let replies = (1...2).map { index in
-                var report = StopClaim.Report(isReady: true, intent: .staying)
-                report.hasFailedDisk = hasFailed && index == 1
-                report.mayHaveDegradedStripes = repairing == index
-                return (self.nodes[index].id, Optional(report))
+        // The numbers are indices of nodes, of which node 0 asks.
+        func mayStop(_ record: LayoutRecord, failed: Int?, degraded: Int?, isReported: Bool = false)
+            -> Bool
+        {
+            let reports = (0...2).map { index in
+                StopClaim.Report(
+                    isReady: true,
+                    intent: .staying,
+                    hasFailedDisk: failed == index,
+                    mayHaveDegradedStripes: degraded == index,
+                    isRepairingDisk: isReported && degraded == index
+                )
             }
             return StopReport(
                 of: self.nodes[0].id,
                 in: Layout(record),
-                replies: Dictionary(uniqueKeysWithValues: replies),
-                mayHaveDegradedStripes: repairing == 0,
+                replies: [self.nodes[1].id: reports[1], self.nodes[2].id: reports[2]],
+                local: reports[0],
                 orAll: false
-            ).reason
+            ).mayStop
         }
         for index in 0...2 {
-            #expect(reason(coded, repairing: index)?.contains("failed disk of n2") == true)
+            #expect(!mayStop(coded, failed: 1, degraded: index))
+            #expect(
+                !mayStop(coded, failed: nil, degraded: index, isReported: true),
+                "The disk was forgotten."
+            )
         }
-        #expect(reason(coded, repairing: nil) == nil)
-        #expect(reason(coded, hasFailed: false, repairing: 2) == nil)
-        #expect(reason(plain, repairing: 2) == nil)
+        #expect(
+            mayStop(coded, failed: 0, degraded: 2, isReported: true),
+            "A restart may bring the disk back."
+        )
+        #expect(mayStop(coded, failed: 1, degraded: nil))
+        #expect(mayStop(coded, failed: nil, degraded: 2))
+        #expect(mayStop(plain, failed: 1, degraded: 2))
     }
 
     @Test("The variables of Services are ignored, and no setting has such a name")

@@ -103,6 +103,32 @@ struct DiskTests {
         }
     }
 
+    @Test("A check finds a dead disk that gets no write")
+    func idleFailure() throws {
+        try Self.run { machine, store, _ in
+            machine.furtherDisks[0].failNextSync()
+            store.disks.check()
+            await machine.environment.time.sleep(for: .seconds(1))
+            #expect(store.disks.failed == [1])
+        }
+    }
+
+    @Test("Chunks of a stripe that had to share a disk move apart once another disk takes chunks")
+    func crowdedStripe() throws {
+        try Self.run { _, store, _ in
+            try await store.disks.drain("/0")
+            let chunks = Array(Self.stripe.chunks.prefix(2))
+            try await Self.write(chunks, to: store)
+            for isAdded in [false, true] {
+                if isAdded { try await store.disks.add("/0") }
+                for _ in 0..<2 { try await store.disks.spreadStripes() }
+                let first = try await store.disks.disk(of: chunks[0])
+                let second = try await store.disks.disk(of: chunks[1])
+                #expect((first != second) == isAdded)
+            }
+        }
+    }
+
     @Test("A disk that returns supplies the chunks whose other disk is missing by then")
     func takeTurns() throws {
         try Self.run { machine, _, names in

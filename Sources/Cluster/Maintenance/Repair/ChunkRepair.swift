@@ -67,6 +67,7 @@ package final class ChunkRepair: MaintenancePart {
             state.repair.rounds += 1
             state.repair.last = completed
             state.repair.lastEnd = self.environment.time.wallMicroseconds
+            if !state.mayHaveDegradedStripes { state.repair.isRepairingDisk = false }
         }
         self.instruments.recordRound(summary)
         return summary
@@ -77,25 +78,17 @@ package final class ChunkRepair: MaintenancePart {
 
 extension ChunkRepair {
     package var status: RepairStatus {
-        var status = self.state.update { $0.repair }
+        var status = self.state.update { state in
+            var status = state.repair
+            status.mayHaveDegradedStripes = state.mayHaveDegradedStripes
+            return status
+        }
         let queue = self.queue.status
         status.waiting = queue.waiting
         status.oldestSeconds = queue.oldest / .seconds(1)
         status.repaired = queue.repaired
 
         return status
-    }
-
-    /// Whether a stripe that this node is responsible for may be readable but lack a chunk.
-    ///
-    /// That is so if the last round has left one, and unknown while a round is due or in progress.
-    package var mayHaveDegradedStripes: Bool {
-        self.state.update { state in
-            state.repair.isRunning || state.repair.rounds == 0 || state.requestedRound != nil
-                || state.repair.last.stripes.keys.contains(
-                    where: (0..<ErasureCode.standard.parity).contains
-                )
-        }
     }
 
     package var scrubStatus: ScrubStatus { self.state.update { $0.scrub } }
@@ -132,7 +125,9 @@ extension ChunkRepair {
     }
 
     /// Requests a round, because a member has lost the chunks of a disk.
-    package func foundLostDisk() { self.state.update { $0.requestedRound = .diskLost } }
+    package func foundLostDisk() {
+        self.state.update { ($0.requestedRound, $0.repair.isRepairingDisk) = (.diskLost, true) }
+    }
 
     /// Queues a copy of the local node that a client's read has found damaged.
     package func foundDamaged(_ chunk: ChunkName) {

@@ -20,6 +20,14 @@ final class RepairState: Sendable {
         var incarnations: [NodeID: UInt32] = [:]
         /// Storage classes of manifests whose chunks are here: they never change.
         var storageClasses = BoundedCache<ManifestID, StorageClass>(countMax: 65_536)
+
+        /// Whether the last round has left a readable stripe incomplete, or another round is due.
+        var mayHaveDegradedStripes: Bool {
+            self.repair.isRunning || self.repair.rounds == 0 || self.requestedRound != nil
+                || (0..<ErasureCode.standard.parity).contains {
+                    self.repair.last.stripes[$0] != nil
+                }
+        }
     }
 
     private let state = Mutex(State())

@@ -45,6 +45,10 @@ package struct RepairStatus: Hashable, Sendable {
     package var givenUp = 0
     /// Chunks that no responding node had when a layout change completed without them.
     package var lost = 0
+    /// Whether a stripe that this node is responsible for may be readable but lack a chunk.
+    package var mayHaveDegradedStripes = false
+    /// Whether a member has reported a lost disk, and no round has left all stripes complete since.
+    package var isRepairingDisk = false
 
     package init() {}
 }

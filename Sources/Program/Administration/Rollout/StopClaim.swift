@@ -39,7 +39,9 @@ final class StopClaim: Sendable {
         let isReady: Bool
         let intent: Intent
         var hasFailedDisk = false
+        /// As in the node's `RepairStatus`.
         var mayHaveDegradedStripes = false
+        var isRepairingDisk = false
     }
 
     private let state = Mutex((intent: Intent.staying, expiry: ContinuousClock.now))
@@ -55,12 +57,12 @@ final class StopClaim: Sendable {
 extension StopReport {
     /// Judges by the layout; `replies` has the other members that respond, nil for an old release.
     ///
-    /// `mayHaveDegradedStripes` is the state of the node's own repair.
+    /// `local` is the report of the node itself.
     init(
         of own: NodeID,
         in layout: Layout,
         replies: [NodeID: StopClaim.Report?],
-        mayHaveDegradedStripes: Bool = false,
+        local: StopClaim.Report,
         orAll: Bool
     ) {
         let staying = Set(
@@ -72,22 +74,23 @@ extension StopReport {
         let lost = after.unavailablePartitions - before.unavailablePartitions
         let areAllStopping = replies.values.allSatisfy { $0.map { $0.intent != .staying } ?? false }
         // A stripe that has lost a chunk with another node's disk may need those of this node.
-        let failed = layout.nodes(besides: own).filter { replies[$0.id]??.hasFailedDisk == true }
-        let isRepairing =
-            mayHaveDegradedStripes || replies.values.contains { $0?.mayHaveDegradedStripes == true }
-        func names(of nodes: [LayoutNode]) -> String {
-            nodes.map(\.name).sorted().joined(separator: ", ")
-        }
+        let others = replies.values.compactMap { $0 }
+        let all = others + [local]
+        let isOtherDiskLost =
+            others.contains(where: \.hasFailedDisk)
+            || !local.hasFailedDisk && all.contains(where: \.isRepairingDisk)
         let reason: String? =
             if orAll && areAllStopping {
                 nil
             } else if !missing.isEmpty, lost != 0 {
                 // One or two nodes always lose a quorum: only a missing node is a reason to wait.
                 "\(lost) partitions would lose their quorum (down, not ready or stopping: "
-                    + names(of: missing) + ")"
-            } else if !layout.record.codes.isEmpty, !failed.isEmpty, isRepairing {
-                "coded objects may be unreadable without this node until the failed disk of "
-                    + names(of: failed) + " is repaired: see triolet repair status"
+                    + missing.map(\.name).sorted().joined(separator: ", ") + ")"
+            } else if !layout.record.codes.isEmpty, isOtherDiskLost,
+                all.contains(where: \.mayHaveDegradedStripes)
+            {
+                "coded objects may be unreadable without this node until a lost disk is repaired:"
+                    + " see triolet repair status"
             } else { nil }
         self.init(mayStop: reason == nil, reason: reason)
     }
@@ -96,11 +99,13 @@ extension StopReport {
 extension StopClaim.Report {
     /// The report of the local node.
     init(of admin: NodeAdmin) async {
+        let repair = admin.coordinator.maintenance.repair.status
         self.init(
             isReady: await admin.readiness() == .ready,
             intent: admin.stopClaim.intent,
             hasFailedDisk: admin.disks().contains { $0.state == .failed },
-            mayHaveDegradedStripes: admin.coordinator.maintenance.repair.mayHaveDegradedStripes
+            mayHaveDegradedStripes: repair.mayHaveDegradedStripes,
+            isRepairingDisk: repair.isRepairingDisk
         )
     }
 }
@@ -114,14 +119,8 @@ extension ClusterOperations {
         }
         let replies: [NodeID: StopClaim.Report?] =
             await self.relay.gather(.stopIntent, from: layout.nodes(besides: node.id))
-        let repair = self.relay.monitor.admin.coordinator.maintenance.repair
-        return StopReport(
-            of: node.id,
-            in: layout,
-            replies: replies,
-            mayHaveDegradedStripes: repair.mayHaveDegradedStripes,
-            orAll: orAll
-        )
+        let local = await StopClaim.Report(of: self.relay.monitor.admin)
+        return StopReport(of: node.id, in: layout, replies: replies, local: local, orAll: orAll)
     }
 
     /// Like ``mayStop(orAll:)``; if the node may stop, the others count it as down from now on.

@@ -23,7 +23,13 @@ extension StatusReport {
         }
         .map { Node($1, replies[$0.id] ?? nil) }.sorted { $0.layout.name < $1.layout.name }
         // The quorums do not matter to a stripe that the next failure destroys.
-        if self.nodes.contains(where: { $0.status?.stripes?.noSpare ?? 0 > 0 }) {
+        let stripes = self.nodes.compactMap(\.status?.stripes)
+        let hasTwoOnOneNode = layout.record.codes.flatMap(\.lists).contains {
+            Set($0).count < $0.count
+        }
+        if stripes.contains(where: {
+            $0.noSpare + $0.lost > 0 || hasTwoOnOneNode && $0.oneSpare > 0
+        }) {
             self.tolerance.nodes = min(0, self.tolerance.nodes)
             self.tolerance.zones = self.tolerance.zones.mapValues { _ in false }
         }

@@ -42,7 +42,7 @@ extension NodeAdmin {
             switch action {
             case .add: try await self.node.disks.add(path)
             case .drain: try await self.node.disks.store.drain(path)
-            case .forget: try await self.node.disks.store.forget(path)
+            case .forget: try await self.node.disks.forget(path)
             }
         } catch { throw AdminError(.conflict, error.text) }
     }

@@ -64,6 +64,24 @@ struct DiskMark: Hashable, Sendable, BinaryRecord {
         writer.write(CRC32C.checksum(of: self.fields))
     }
 
+    /// Reads and syncs the mark of a directory; returns false if there is none.
+    ///
+    /// The kernel lists the files of a dead device from its cache, and a disk that is full or idle
+    /// gets no write that could fail.
+    static func probe(in directory: any Disk) async throws(DiskError) -> Bool {
+        guard try await directory.list().contains(DiskLocation.markName) else { return false }
+        let file = try await directory.open(DiskLocation.markName)
+        do throws(DiskError) {
+            _ = try await file.read(Self.byteCount, at: 0, .passing)
+            try await file.sync()
+        } catch {
+            await file.close()
+            throw error
+        }
+        await file.close()
+        return true
+    }
+
     /// Writes the mark durably.
     func write(to directory: any Disk) async throws(DiskError) {
         let file = try await directory.open(DiskLocation.markName)

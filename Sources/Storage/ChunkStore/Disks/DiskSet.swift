@@ -18,6 +18,10 @@ final class DiskSet: Sendable {
         var unused: [String: String] = [:]
         /// Disks that are out of service, and whose rows have been deleted from the index.
         var purged: Set<UInt8> = []
+        /// The disks that have had room ever since the last search for crowded stripes began.
+        var roomy: Set<UInt8> = []
+        /// The key of the index at which that search goes on; nil once it has ended.
+        var searchPosition: [UInt8]?
         /// The disks of the coded chunks that are being written.
         fileprivate var placed: [ChunkName: UInt8] = [:]
     }

@@ -18,6 +18,8 @@ extension ChunkStore {
 package struct NodeDisks: Sendable {
     /// Index rows that are read, and deleted, in one batch.
     private static let pageRows = 512
+    /// Index rows that one call of ``spreadStripes()`` checks.
+    private static let searchRows = 2_048
 
     fileprivate let store: ChunkStore
 
@@ -215,6 +217,25 @@ package struct NodeDisks: Sendable {
         }
         _ = try await self.store.compactSparseVolumes()
         try await self.store.removeEmptyVolumes()
+    }
+
+    /// Continues the search for chunks of one stripe that share a disk, and moves them apart.
+    ///
+    /// A search begins when a disk has gained room: at a start, when it is added, and when it is no
+    /// longer full. Calls must not overlap.
+    package func spreadStripes() async throws(ChunkStoreError) {
+        let roomy = Set(self.all.accepting.filter { $0.roomBytes > 0 }.map(\.number))
+        let position = self.all.state.withLock { state in
+            state.roomy.formIntersection(roomy)
+            if state.searchPosition == nil, state.roomy != roomy {
+                (state.roomy, state.searchPosition) = (roomy, [])
+            }
+            return state.searchPosition
+        }
+        guard let position else { return }
+        let page = try await self.store.index.page(from: position, to: nil, limit: Self.searchRows)
+        for (name, _) in page.rows where !Task.isCancelled { try await self.spread(name) }
+        self.all.state.withLock { $0.searchPosition = page.last.map { $0 + [0] } }
     }
 
     /// Moves a coded chunk to another disk if it shares its own with a chunk of its stripe.

@@ -26,6 +26,8 @@ final class VolumeDisk: Sendable {
 
     /// A disk is out of service if one check takes as long as so many intervals between checks.
     private static let checksMissedMax = 12
+    /// ENOMEM, ENFILE and EMFILE, which are no faults of a disk.
+    private static let exhaustionErrors: Set<Int32> = [12, 23, 24]
 
     let number: UInt8
     let path: String
@@ -89,11 +91,14 @@ final class VolumeDisk: Sendable {
         do throws(DiskError) { return try await body(directory) } catch { throw self.error(error) }
     }
 
-    /// Takes a further disk out of service unless it is merely full (rule E30).
+    /// Takes a further disk out of service unless it is full or the process lacks resources (E30).
     ///
-    /// - Returns: ``ChunkStoreError/full`` in both cases, on which a write tries the next disk.
+    /// - Returns: ``ChunkStoreError/full`` in all cases, on which a write tries the next disk.
     func error(_ error: DiskError) -> ChunkStoreError {
         guard self.number > 0, error != .full else { return ChunkStoreError(error) }
+        if case .failed(_, let number) = error, Self.exhaustionErrors.contains(number) {
+            return .full
+        }
         self.fail(error.text)
         return .full
     }
@@ -110,7 +115,7 @@ final class VolumeDisk: Sendable {
         )
     }
 
-    /// Starts to measure the free space, and to check that the disk still has its mark.
+    /// Starts to measure the free space, and to check that the device still delivers its mark.
     ///
     /// The check runs in the background, so that a disk that hangs does not delay the others.
     func check(in background: any Background) {
@@ -123,8 +128,10 @@ final class VolumeDisk: Sendable {
         background.runLong {
             defer { self.state.withLock { $0.checksMissed = nil } }
             // A failure takes the disk out of service.
-            let names = try? await self.run { disk throws(DiskError) in try await disk.list() }
-            if names?.contains(DiskLocation.markName) == false { self.fail("its files are gone") }
+            let hasMark = try? await self.run { disk throws(DiskError) in
+                try await DiskMark.probe(in: disk)
+            }
+            if hasMark == false { self.fail("its files are gone") }
             if let space = try? await self.space() { self.report(space, isRefused: false) }
         }
     }
