@@ -80,7 +80,10 @@ struct ClusterOperations: Sendable {
             .disks(change: nil),
             from: self.members
         )
-        return DiskList(disks: self.members.flatMap { replies[$0.id].flatMap(\.self) ?? [] })
+        // A new node gets its disks before it joins.
+        let isMember = self.members.contains { $0.id == self.admin.node.id }
+        let disks = self.members.flatMap { replies[$0.id].flatMap(\.self) ?? [] }
+        return DiskList(disks: isMember ? disks : disks + self.admin.disks())
     }
 
     /// - Returns: the disks of the node afterwards.

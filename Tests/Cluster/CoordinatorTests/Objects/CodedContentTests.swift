@@ -278,7 +278,10 @@ struct CodedContentTests {
                 throw TestBody.BrokenOff()
             }
         }
-        try Self.run(settings: { $0.chunks.parityBytes = 4 << 20 }) { cluster in
+        let small: @Sendable (inout CoordinatorSettings) -> Void = {
+            $0.chunks.parityBytes = 4 << 20
+        }
+        try Self.run(settings: small) { cluster in
             let time = cluster.simulator.environment().time
             try await withThrowingTaskGroup(of: Void.self) { group in
                 for number in 0..<20 {
