@@ -13,11 +13,13 @@ struct OperationTableTests {
         #expect(Set(routes).count == routes.count)
     }
 
-    @Test("Each kind of document has one type, but lock, encryption and schedule have none")
+    @Test("Each kind of document has one type, but lock, encryption, schedule and code have none")
     func documents() {
         #expect(
-            (BucketDocumentType.all.map(\.kind) + [.objectLock, .encryption, .snapshotSchedule])
-                .map(\.rawValue).sorted()
+            (BucketDocumentType.all.map(\.kind) + [
+                .objectLock, .encryption, .snapshotSchedule, .code,
+            ])
+            .map(\.rawValue).sorted()
                 == BucketDocument.Kind.allCases.map(\.rawValue).sorted()
         )
     }
