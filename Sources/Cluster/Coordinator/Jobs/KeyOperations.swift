@@ -95,7 +95,7 @@ final class KeyOperations: Sendable {
         let copied = history.entries.lastIndex { $0.mark == previous?.id.low }
         if copied == nil { try self.checkReplacing(record, at: target, by: history.newest) }
 
-        for entry in history.entries[((copied ?? -1) + 1)...] {
+        for (index, entry) in history.entries.enumerated().dropFirst((copied ?? -1) + 1) {
             guard let version = try await self.version(entry, of: history, at: source) else {
                 continue
             }
@@ -112,7 +112,12 @@ final class KeyOperations: Sendable {
             )
             guard !isStored || self.definition.includesVersions else { return }
             previous = try await self.metadata.record(target).newest
-            guard previous?.id.low == entry.mark else { throw JobProblem.targetChanged }
+            guard previous?.id.low == entry.mark else {
+                // A second runner of this job may be ahead, in which case the key starts over.
+                let isAhead = history.entries[index...].contains { $0.mark == previous?.id.low }
+                if isAhead { throw ClusterError(.preconditionFailed) }
+                throw JobProblem.targetChanged
+            }
             if self.definition.includesVersions, previous?.isNull == true {
                 throw JobProblem.targetNotVersioned
             }

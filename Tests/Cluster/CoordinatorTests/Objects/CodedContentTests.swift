@@ -211,7 +211,7 @@ struct CodedContentTests {
                 while var piece = try await reader.next() { found.writeBuffer(&piece) }
                 #expect(found == body)
             }
-            // The first object has two chunks on two nodes, and the last the four chunks of its source
+            // The first object has two chunks on two nodes, and the last the four of its source
             // on two nodes. The two others have a stripe with its handoffs.
             await cluster.wait()
             #expect(cluster.chunks == 4 + 8 + 2 * 8)
