@@ -145,6 +145,8 @@ struct CodedContentTests {
             #expect(try await whole[1].get(object("a")) == content(Self.mebibyte))
             let again = try await whole.restarted(0)
             await again.wait()
+            // The node that has missed the manifest may be the one that is responsible for it.
+            _ = await again[2].maintenance.antiEntropy.compare()
             let stripes = await Self.repair(again)
             #expect(stripes == [2: 1])
             #expect(again.chunks == 6)
