@@ -29,7 +29,8 @@ ACCESS_KEY, SECRET_KEY = "bench", "benchsecret"
 def free_ports(offsets):
     """A port such that it and those so far behind it are free."""
     for _ in range(200):
-        base = random.randrange(20_000, 40_000)
+        # Linux gives the ports from 32768 on to outgoing connections.
+        base = random.randrange(20_000, 32_768 - max(offsets))
         taken = []
         try:
             for offset in offsets:

@@ -2,6 +2,7 @@
 
 import contextlib
 import hashlib
+import itertools
 import json
 import os
 import random
@@ -36,6 +37,8 @@ QUIET = {
     "TRIOLET_TUNING_ORPHAN_INTERVAL": "24h",
     "TRIOLET_TUNING_REPAIR_INTERVAL": "168h",
 }
+# Clusters get blocks of 100 ports in turn, so that one that grows or is stopped for a while keeps its ports.
+PORT_BLOCKS = itertools.count(random.randrange(25))
 
 
 def are_free(base, nodes):
@@ -58,10 +61,11 @@ def are_free(base, nodes):
 
 
 def free_base_port(nodes):
-    # Test processes that run in parallel have ports of their own.
+    # Test processes that run in parallel have ports of their own. All lie below 32768, from where on Linux gives
+    # ports to outgoing connections: these keep a port for a minute after their end, and may take that of a stopped node.
     worker = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0")[2:]) % 5
     for _ in range(100):
-        base = 20_000 + 7_000 * worker + random.randrange(0, 6_900)
+        base = 20_000 + 2_500 * worker + 100 * (next(PORT_BLOCKS) % 25)
         if are_free(base, nodes):
             return base
     raise RuntimeError("no free ports")

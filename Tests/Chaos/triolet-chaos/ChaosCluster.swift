@@ -73,12 +73,10 @@ final class ChaosCluster: Sendable {
         self.directory = directory
         self.links = Links()
         self.networks = Networks(scenario, self.links)
-        var ports: [Ports] = []
-        for _ in 0..<scenario.nodes {
-            let free = try await Self.freePorts(4)
-            ports.append(Ports(s3: free[0], admin: free[1], peer: free[2], proxy: free[3]))
+        let free = try await Self.freePorts(4 * scenario.nodes)
+        self.ports = stride(from: 0, to: free.count, by: 4).map {
+            Ports(s3: free[$0], admin: free[$0 + 1], peer: free[$0 + 2], proxy: free[$0 + 3])
         }
-        self.ports = ports
         self.environment = scenario.settings.reduce(into: environment) { all, setting in
             all[Self.variable(setting.key)] = setting.value
         }
@@ -87,16 +85,18 @@ final class ChaosCluster: Sendable {
         }
     }
 
+    /// The ports are distinct, and lie below those that Linux gives to outgoing connections, which
+    /// could take the port of a killed node.
     private static func freePorts(_ count: Int) async throws -> [Int] {
-        var channels: [any Channel] = []
-        for _ in 0..<count {
-            channels.append(
-                try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
-                    .bind(host: "127.0.0.1", port: 0).get()
-            )
+        var ports: [Int] = []
+        for port in (20_000..<32_768).shuffled() where ports.count < count {
+            let server = ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
+            if let channel = try? await server.bind(host: "127.0.0.1", port: port).get() {
+                try await channel.close().get()
+                ports.append(port)
+            }
         }
-        let ports = channels.compactMap { $0.localAddress?.port }
-        for channel in channels { try await channel.close().get() }
+        precondition(ports.count == count, "no free ports")
         return ports
     }
 
