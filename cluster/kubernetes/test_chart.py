@@ -91,7 +91,7 @@ def test_one_replica_with_own_secrets_users_and_tls_grows_to_three(empty, tmp_pa
     empty.install("replicas=1", "auth.existingSecret=own", "tls.existingSecret=certificate", "users[0].name=anna",
                   "users[0].keys[0].access_key=ANNAKEY", "users[0].keys[0].secret_key=secret-of-anna",
                   "ingress.enabled=true", "ingress.host=s3.example.com", "ingress.consoleHost=console.example.com", "zones.label=kubernetes.io/os",
-                  "networkPolicy.enabled=true", "settings.admin.hosts=admin.example.com")
+                  "networkPolicy.enabled=true", "settings.admin.hosts={admin.example.com}")
     empty.endpoint = "https://triolet:7330"
     empty.start_client_pod("own")
     session = json.loads(empty.shell("""curl --silent --insecure https://triolet-admin:7333/api/session -H 'Content-Type: application/json' \
@@ -106,3 +106,45 @@ def test_one_replica_with_own_secrets_users_and_tls_grows_to_three(empty, tmp_pa
     assert '"anna"' in empty.triolet("key", "list", "--json")
     export = "triolet settings export /dev/shm/s >&2 && cat /dev/shm/s && rm /dev/shm/s"
     assert '"data"' in empty.kubectl("exec", "triolet-0", "--", "sh", "-c", export)
+
+
+def test_coded_encrypted_objects_outlive_lost_claims_of_disks_and_of_metadata(empty, tmp_path):
+    def disks(pod):
+        lines = empty.kubectl("exec", "triolet-0", "--", "triolet", "disk", "--json", check=False).splitlines()
+        reports = [json.loads(line) for line in lines if line.startswith("{")]
+        return {report["number"]: report for report in reports if report["node"] == pod and report.get("number")}
+
+    def s3(options):
+        empty.shell(f"""curl --fail --silent --aws-sigv4 aws:amz:local:s3 -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' \
+            --user "root:$(cat /secrets/root-secret-key)" {empty.endpoint}/data/large {options}""")
+
+    def wait_for_repair():
+        def is_repaired():
+            return empty.members() and empty.run("kubectl", "exec", "triolet-0", "--", "triolet", "may-stop", check=False).returncode == 0
+        wait_until(is_repaired, "the chunks are not repaired", 300)
+
+    subprocess.run([BINARY, "encryption", "new-key", tmp_path / "keys"], check=True, capture_output=True)
+    empty.kubectl("create", "secret", "generic", "triolet-keys", f"--from-file={tmp_path}/keys")
+    empty.install("persistence.disks.count=2", "persistence.disks.size=2Gi", "code=4+2", "encryption.existingSecret=triolet-keys")
+    empty.start_client_pod()
+    empty.shell("head -c 64M /dev/urandom >/work/large")
+    s3("-T /work/large -H 'x-amz-server-side-encryption: AES256'")
+    old = wait_until(empty.members, "not healthy")
+    stored = [report["chunk_bytes"] for pod in old for report in disks(pod).values()]
+    assert len(stored) == 6 and all(15 << 20 < size < 20 << 20 for size in stored), stored
+
+    with empty.load("4+2: the claim of a disk is deleted, then all claims of a pod"):
+        empty.kubectl("delete", "pvc", "disk-1-triolet-1", "--wait=false")
+        empty.kubectl("delete", "pod", "triolet-1")
+        wait_until(lambda: len(disks("triolet-1")) == 3, "the new disk is not added", 300)
+        empty.triolet("disk", "forget", "1", "--node", "triolet-1")
+        wait_for_repair()
+        empty.kubectl("delete", "pvc", "data-triolet-2", "disk-1-triolet-2", "disk-2-triolet-2", "--wait=false")
+        empty.kubectl("delete", "pod", "triolet-2")
+        wait_until(lambda: empty.members().get("triolet-2") not in (None, old["triolet-2"]), "the member is not replaced", 300)
+        wait_for_repair()
+
+    # Three of the four chunks that remain of each stripe have been rebuilt.
+    empty.kubectl("set", "image", "pod/triolet-0", "triolet=localhost/absent:1")
+    wait_until(lambda: "is down" in empty.kubectl("exec", "triolet-1", "--", "triolet", "status", check=False), "the pod stays up", 120)
+    s3("| cmp - /work/large")

@@ -136,9 +136,10 @@ spec:
             httpGet: { path: /health/live, port: admin }
             timeoutSeconds: 5
             failureThreshold: 6
+          # Three failures must fit into shutdown.drainSeconds: if only the container restarts, nothing else takes the pod out of the Service.
           readinessProbe:
             httpGet: { path: /health/serving, port: admin }
-            periodSeconds: 2
+            periodSeconds: 1
             timeoutSeconds: 5
           lifecycle:
             preStop:
