@@ -128,6 +128,8 @@ def test_two_directories_of_three_restore_everything(coded, large, tmp_path):
             shutil.rmtree(tmp_path / "files")
         alone = coded.run("salvage", *places[1], "--to", str(tmp_path / "files"), check=False)
         assert alone.returncode == 3 and "missing: coded/put" in alone.stdout
+        no_disks = coded.run("salvage", places[1][0], places[2][0], "--to", str(tmp_path / "none"), check=False)
+        assert no_disks.returncode == 3 and "node.disks" in no_disks.stdout
 
         new = Cluster(tmp_path / "new")
         new.up()

@@ -21,7 +21,7 @@ struct SalvageCommand: AsyncParsableCommand {
             """
     )
 
-    @Argument(help: "Data directories of one cluster.")
+    @Argument(help: "Data directories and disks of one cluster.")
     var directories: [String]
 
     @Option(help: "A new folder, or s3://BUCKET[/PREFIX] of an existing bucket.")

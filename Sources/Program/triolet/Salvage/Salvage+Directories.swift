@@ -213,6 +213,7 @@ struct SalvageOutput {
         }
         Terminal.print("found \(Self.text(summary))")
         guard summary.losses == 0 else {
+            Terminal.print("If a node has further disks (node.disks), name their directories, too.")
             throw Failure("\(summary.losses) items are missing, as listed", .degraded)
         }
         guard !summary.lacksSettings else {
