@@ -164,6 +164,6 @@ package final class MetadataClient: Sendable {
 
     /// New generations of its bucket that one operation follows.
     ///
-    /// Snapshots are at least 100 ms apart, so they take as long as its deadline (rule B7).
+    /// At the usual 100 ms between snapshots they take as long as its deadline (rule B7).
     static let fencesMax = 100
 }

@@ -9,7 +9,7 @@ package import StoreModel
 package struct BucketSnapshots: Sendable {
     /// How long a bucket may be paused before a writer ends the pause.
     private static let pauseMax = Duration.seconds(1)
-    /// Pauses in a row that one operation waits for; they are at least 100 ms apart.
+    /// Pauses in a row that one operation waits for; they are usually 100 ms apart or more.
     private static let pausesMax = 100
 
     let metadata: MetadataClient

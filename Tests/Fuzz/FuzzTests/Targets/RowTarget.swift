@@ -66,6 +66,8 @@ enum RowTarget {
         Sort(SignOutsRecord.self),
         Sort(LockConfiguration.self),
         Sort(Version.self, Self.checkVersion),
+        Sort(DiskMark.self),
+        Sort(DiskRow.self),
     ]
 
     static func check(_ bytes: [UInt8]) throws {
