@@ -1,580 +1,6 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-/// What is built: the variable `TRIOLET_BUILD` selects it, and everything is built without it.
-///
-///     core            the layer Core and its tests, without any other package: `cluster/core`
-///     simulation      the simulation and the tests that it speeds up, optimized, with assertions
-///     unsimulated     all the rest, so that `cluster/test` compiles no test twice
-///     fuzzer:LIBRARY  `triolet-fuzz`, linked with this library of libFuzzer: `cluster/fuzz`
-let build = Context.environment["TRIOLET_BUILD"] ?? ""
-let isSimulated = build == "simulation"
-let fuzzer = build.hasPrefix("fuzzer:") ? String(build.dropFirst("fuzzer:".count)) : nil
-
-let instruments: [SwiftSetting] =
-    fuzzer == nil ? [] : [.unsafeFlags(["-sanitize=address,fuzzer", "-enable-testing"])]
-
-/// Injected bugs and assertions (docs/internals/testing.md): in debug builds, and in release builds
-/// of the simulation; never in the program that is shipped.
-let checks: [SwiftSetting] =
-    isSimulated
-    ? [
-        .define("INJECTED_BUGS"),
-        .unsafeFlags(["-assert-config", "Debug", "-enable-testing"]),
-    ] : [.define("INJECTED_BUGS", .when(configuration: .debug))]
-
-/// Every target is built alike (docs/decisions/0001-package-settings.md).
-let settings: [SwiftSetting] =
-    instruments + checks + [
-        .swiftLanguageMode(.v6),
-        .enableUpcomingFeature("ExistentialAny"),
-        .enableUpcomingFeature("MemberImportVisibility"),
-        .enableUpcomingFeature("InternalImportsByDefault"),
-        .enableUpcomingFeature("NonisolatedNonsendingByDefault"),
-        .strictMemorySafety(),
-        .treatAllWarnings(as: .error),
-    ]
-
-/// A module of the store.
-///
-/// `on` names our own modules, `using` products of other packages.
-func module(
-    _ name: String,
-    on modules: [String] = [],
-    using products: [Target.Dependency] = [],
-    excluding others: [String] = []
-) -> Target {
-    .target(
-        name: name,
-        dependencies: modules.map { .target(name: $0) } + products,
-        exclude: others,
-        swiftSettings: settings
-    )
-}
-
-func tests(
-    _ name: String,
-    on modules: [String] = [],
-    using products: [Target.Dependency] = []
-) -> Target {
-    .testTarget(
-        name: name,
-        dependencies: modules.map { .target(name: $0) } + products,
-        // Optimizing the tests themselves takes longer than it saves.
-        swiftSettings: settings + (isSimulated ? [.unsafeFlags(["-Onone"])] : [])
-    )
-}
-
-func tool(
-    _ name: String,
-    on modules: [String] = [],
-    using products: [Target.Dependency] = [],
-    linked: [LinkerSetting] = []
-) -> Target {
-    .executableTarget(
-        name: name,
-        dependencies: modules.map { .target(name: $0) } + products,
-        swiftSettings: settings,
-        linkerSettings: linked
-    )
-}
-
-/// Puts targets into their folders: `Sources/LAYER/NAME`, and `Tests/LAYER/NAME` for tests.
-func layer(_ name: String, _ targets: [Target]) -> [Target] {
-    for target in targets {
-        target.path = "\(target.type == .test ? "Tests" : "Sources")/\(name)/\(target.name)"
-    }
-    return targets
-}
-
-let nioCore = Target.Dependency.product(name: "NIOCore", package: "swift-nio")
-let nioPosix = Target.Dependency.product(name: "NIOPosix", package: "swift-nio")
-let nioHTTP1 = Target.Dependency.product(name: "NIOHTTP1", package: "swift-nio")
-let nioEmbedded = Target.Dependency.product(name: "NIOEmbedded", package: "swift-nio")
-let nioSSL = Target.Dependency.product(name: "NIOSSL", package: "swift-nio-ssl")
-let logging = Target.Dependency.product(name: "Logging", package: "swift-log")
-let metrics = Target.Dependency.product(name: "Metrics", package: "swift-metrics")
-let coreMetrics = Target.Dependency.product(name: "CoreMetrics", package: "swift-metrics")
-let lifecycle = Target.Dependency.product(
-    name: "ServiceLifecycle",
-    package: "swift-service-lifecycle"
-)
-let unixSignals = Target.Dependency.product(
-    name: "UnixSignals",
-    package: "swift-service-lifecycle"
-)
-let arguments = Target.Dependency.product(name: "ArgumentParser", package: "swift-argument-parser")
-let histogram = Target.Dependency.product(name: "Histogram", package: "hdrhistogram-swift")
-
-/// What dependencies need in turn: named so that SwiftPM takes one version of each, and two builds
-/// of one commit are equal.
-let pinned: [Target.Dependency] = [
-    .product(name: "AsyncAlgorithms", package: "swift-async-algorithms"),
-    .product(name: "Atomics", package: "swift-atomics"),
-    .product(name: "DequeModule", package: "swift-collections"),
-    .product(name: "Numerics", package: "swift-numerics"),
-]
-
-/// The program that is shipped runs without a Swift installation.
-///
-/// The option `--static-swift-stdlib` would compile every package once more.
-let staticRuntime: [LinkerSetting] = [
-    .unsafeFlags(
-        ["-static-stdlib", "-l_FoundationCollections", "-l_FoundationCShims"],
-        .when(configuration: .release)
-    )
-]
-
-// MARK: Layers
-
-/// Rules that take values and return values, without any other package.
-let core = layer(
-    "Core",
-    [
-        module("StoreModel"),
-        module("Placement", on: ["StoreModel"]),
-        module("Register", on: ["StoreModel"]),
-        module("Content", on: ["Register", "StoreModel"]),
-        tests("StoreModelTests", on: ["StoreModel", "TestSupport"]),
-        tests("PlacementTests", on: ["Placement", "StoreModel", "TestSupport"]),
-        tests("RegisterTests", on: ["Register", "StoreModel", "TestSupport"]),
-        tests("ContentTests", on: ["Content", "Register", "StoreModel", "TestSupport"]),
-    ]
-)
-
-/// The environment of simulated code, its production implementation, and encodings.
-let base = layer(
-    "Base",
-    [
-        module("Runtime", on: ["StoreModel"], using: [nioCore, logging, metrics]),
-        module("Platform", on: ["CPlatform", "Runtime"], using: [nioCore, nioPosix]),
-        module(
-            "Wire",
-            on: ["CChecksum", "CErasure", "CLibdeflate", "CZstd", "StoreModel"],
-            using: [nioCore]
-        ),
-        module("Cryptography", on: ["CLibcrypto", "CXxhash"]),
-        module(
-            "Encryption",
-            on: ["Cryptography", "Runtime", "StoreModel", "Wire"],
-            using: [nioCore]
-        ),
-        tests("RuntimeTests", on: ["Runtime"], using: [logging]),
-        tests(
-            "PlatformTests",
-            on: ["EventLoopSupport", "Platform", "Runtime", "TestSupport"],
-            using: [nioCore, nioPosix]
-        ),
-        tests("WireTests", on: ["CZlib", "StoreModel", "TestSupport", "Wire"], using: [nioCore]),
-        tests("CryptographyTests", on: ["Cryptography", "StoreModel"]),
-    ]
-)
-
-/// Messages between nodes, and their connections.
-let peer = layer(
-    "Peer",
-    [
-        module(
-            "PeerProtocol",
-            on: ["Placement", "Register", "Runtime", "StoreModel", "Wire"],
-            using: [nioCore]
-        ),
-        module(
-            "Peering",
-            on: ["Cryptography", "Runtime", "StoreModel", "Wire"],
-            using: [nioCore, nioPosix, logging, metrics]
-        ),
-        module("PeerCertificates", on: ["Cryptography", "Peering"], using: [nioCore, nioSSL]),
-        tests(
-            "PeerProtocolTests",
-            on: ["PeerProtocol", "Register", "Runtime", "StoreModel", "TestSupport", "Wire"],
-            using: [nioCore]
-        ),
-        tests(
-            "PeeringTests",
-            on: [
-                "EventLoopSupport", "PeerCertificates", "Peering", "Runtime", "StoreModel",
-                "TestSupport", "Wire",
-            ],
-            using: [nioCore, nioPosix, nioSSL, nioEmbedded, logging]
-        ),
-    ]
-)
-
-/// The disks of one node.
-let storage = layer(
-    "Storage",
-    [
-        module("ChunkStore", on: ["Runtime", "StoreModel", "Wire"], using: [nioCore, logging]),
-        module(
-            "MetadataStore",
-            on: ["CRocksDB", "CRocksReads", "Register", "Runtime", "StoreModel", "Wire"],
-            using: [nioPosix, logging]
-        ),
-        module(
-            "StorageNode",
-            on: [
-                "ChunkStore", "Cryptography", "MetadataStore", "PeerProtocol", "Placement",
-                "Register", "Runtime", "StoreModel", "Wire",
-            ],
-            using: [nioCore, logging, metrics]
-        ),
-        tests(
-            "ChunkStoreTests",
-            on: [
-                "ChunkStore", "MetadataStore", "Platform", "Runtime", "SimulatedRuntime",
-                "StoreModel", "TestSupport", "Wire",
-            ],
-            using: [nioCore]
-        ),
-        tests(
-            "MetadataStoreTests",
-            on: [
-                "MetadataStore", "Register", "Runtime", "SimulatedRuntime", "StoreModel",
-                "TestSupport", "Wire",
-            ]
-        ),
-        tests(
-            "StorageNodeTests",
-            on: [
-                "ChunkStore", "Cryptography", "PeerProtocol", "Placement", "Register", "Runtime",
-                "SimulatedRuntime", "StorageNode", "StoreModel", "Wire",
-            ],
-            using: [nioCore, logging]
-        ),
-    ]
-)
-
-/// A coordinator: from the API that the gateway calls down to the nodes.
-let cluster = layer(
-    "Cluster",
-    [
-        module("ObjectStore", on: ["Content", "Encryption", "StoreModel"], using: [nioCore]),
-        module(
-            "MetadataClient",
-            on: [
-                "Content", "Encryption", "ObjectStore", "PeerProtocol", "Placement", "Register",
-                "Runtime", "StoreModel",
-            ],
-            using: [logging, metrics]
-        ),
-        module(
-            "ChunkClient",
-            on: [
-                "Cryptography", "Encryption", "ObjectStore", "PeerProtocol", "Placement",
-                "Runtime", "StoreModel", "Wire",
-            ],
-            using: [nioCore, logging, metrics]
-        ),
-        module(
-            "Manifests",
-            on: [
-                "ChunkClient", "Content", "MetadataClient", "ObjectStore", "PeerProtocol",
-                "Placement", "Register", "Runtime", "StoreModel",
-            ],
-            using: [logging, metrics]
-        ),
-        module(
-            "Maintenance",
-            on: [
-                "ChunkClient", "Content", "Encryption", "Manifests", "MetadataClient",
-                "ObjectStore", "PeerProtocol", "Placement", "Register", "Runtime", "StoreModel",
-            ],
-            using: [logging, metrics]
-        ),
-        module(
-            "Membership",
-            on: [
-                "ChunkClient", "Content", "Maintenance", "Manifests", "MetadataClient",
-                "ObjectStore", "PeerProtocol", "Placement", "Register", "Runtime", "StoreModel",
-            ],
-            using: [logging]
-        ),
-        module(
-            "Coordinator",
-            on: [
-                "ChunkClient", "Content", "Cryptography", "Encryption", "Maintenance", "Manifests",
-                "Membership", "MetadataClient", "ObjectStore", "PeerProtocol", "Placement",
-                "Register", "Runtime", "StoreModel", "Wire",
-            ],
-            using: [nioCore, logging, metrics]
-        ),
-        module(
-            "Salvage",
-            on: [
-                "ChunkClient", "ChunkStore", "Content", "Coordinator", "Encryption", "Membership",
-                "MetadataClient", "MetadataStore", "ObjectStore", "Placement", "Runtime",
-                "StoreModel", "Wire",
-            ],
-            using: [nioCore]
-        ),
-        tests(
-            "CoordinatorTests",
-            on: [
-                "ChunkClient", "ChunkStore", "Content", "Coordinator", "Cryptography",
-                "Encryption", "Maintenance", "Manifests", "Membership", "MetadataClient",
-                "MetadataStore", "Node", "ObjectStore", "PeerProtocol", "Placement", "Register",
-                "Runtime", "Salvage", "SimulatedRuntime", "StorageNode", "StoreModel",
-                "TestSupport", "Wire",
-            ],
-            using: [nioCore, logging]
-        ),
-    ]
-)
-
-/// What users meet.
-let api = layer(
-    "API",
-    [
-        module(
-            "HTTPServer",
-            on: ["Runtime", "StoreModel"],
-            using: [nioCore, nioPosix, nioHTTP1, logging, lifecycle]
-        ),
-        module("S3Protocol", on: ["Cryptography", "StoreModel"]),
-        module(
-            "S3Gateway",
-            on: [
-                "CChecksum", "Cryptography", "Encryption", "HTTPServer", "ObjectStore", "Runtime",
-                "S3Protocol", "StoreModel",
-            ],
-            using: [nioCore, nioHTTP1, logging, metrics, lifecycle]
-        ),
-        module(
-            "AdminAPI",
-            on: ["HTTPServer", "Runtime", "S3Protocol"],
-            using: [nioCore, nioHTTP1, logging, coreMetrics, lifecycle]
-        ),
-        module(
-            "Console",
-            on: [
-                "AdminAPI", "CConsoleFiles", "Cryptography", "HTTPServer", "ObjectStore", "Runtime",
-                "S3Gateway", "S3Protocol", "StoreModel",
-            ],
-            using: [nioCore, nioHTTP1, logging, lifecycle],
-            excluding: ["Web"]
-        ),
-        module("S3Client", on: ["S3Protocol"], using: [nioCore, nioPosix, nioHTTP1]),
-        tests("S3ProtocolTests", on: ["Cryptography", "S3Protocol", "StoreModel", "TestSupport"]),
-        tests(
-            "S3GatewayTests",
-            on: [
-                "CChecksum", "Cryptography", "Encryption", "HTTPServer", "ObjectStore", "Runtime",
-                "S3Gateway", "S3Protocol", "StoreModel",
-            ],
-            using: [nioCore, nioPosix, nioHTTP1, nioSSL, nioEmbedded, logging, lifecycle]
-        ),
-        tests(
-            "AdminAPITests",
-            on: ["AdminAPI", "HTTPServer", "S3Client"],
-            using: [nioCore, nioPosix, nioHTTP1, logging, coreMetrics]
-        ),
-        tests("S3ClientTests", on: ["S3Client"]),
-    ]
-)
-
-/// The composition of a node, and the executable.
-let program = layer(
-    "Program",
-    [
-        module(
-            "Configuration",
-            on: [
-                "CYAML", "ChunkClient", "ChunkStore", "Console", "Content", "Coordinator",
-                "Cryptography", "Encryption", "HTTPServer", "Maintenance", "Membership",
-                "MetadataClient", "MetadataStore", "Platform", "S3Client", "S3Gateway",
-                "StoreModel", "Wire",
-            ],
-            using: [nioCore, nioPosix, logging]
-        ),
-        module(
-            "Node",
-            on: [
-                "Coordinator", "Maintenance", "Membership", "MetadataClient", "ObjectStore",
-                "PeerProtocol", "Placement", "Runtime", "StorageNode", "StoreModel",
-            ],
-            using: [logging]
-        ),
-        module(
-            "Administration",
-            on: [
-                "AdminAPI", "ChunkStore", "Configuration", "Console", "Content", "Coordinator",
-                "Cryptography", "Encryption", "HTTPServer", "Maintenance", "Membership",
-                "MetadataClient", "Node", "ObjectStore", "PeerProtocol", "Placement", "Platform",
-                "Runtime", "S3Gateway", "S3Protocol", "StorageNode", "StoreModel",
-            ],
-            using: [nioHTTP1, logging, metrics]
-        ),
-        module(
-            "NodeProcess",
-            on: [
-                "AdminAPI", "Administration", "ChunkStore", "Configuration", "Console",
-                "Coordinator", "Encryption", "HTTPServer", "MetadataClient", "MetadataStore",
-                "Node", "ObjectStore", "PeerCertificates", "PeerProtocol", "Peering", "Placement",
-                "Platform", "Runtime", "S3Gateway", "S3Protocol", "StorageNode", "StoreModel",
-            ],
-            using: [nioCore, nioPosix, nioSSL, logging, metrics, lifecycle, unixSignals]
-        ),
-        module(
-            "LoadGenerator",
-            on: ["Cryptography", "Platform", "S3Protocol", "StoreModel", "Wire"],
-            using: [histogram]
-        ),
-        tool(
-            "triolet",
-            on: [
-                "AdminAPI", "Administration", "ChunkStore", "Configuration", "Console",
-                "Coordinator", "Cryptography", "Encryption", "LoadGenerator", "MetadataClient",
-                "MetadataStore",
-                "Node", "NodeProcess", "ObjectStore", "Platform", "Runtime", "S3Client",
-                "S3Gateway", "S3Protocol", "Salvage", "StorageNode", "StoreModel",
-            ],
-            using: [nioCore, nioPosix, nioHTTP1, nioSSL, logging, unixSignals, arguments] + pinned,
-            linked: staticRuntime
-        ),
-        tests(
-            "LoadGeneratorTests",
-            on: ["LoadGenerator", "S3Protocol", "Wire"],
-            using: [nioCore, nioPosix, nioHTTP1]
-        ),
-        tests(
-            "TrioletTests",
-            on: [
-                "AdminAPI", "Administration", "Configuration", "Coordinator", "LoadGenerator",
-                "Maintenance", "NodeProcess", "Placement", "Runtime", "S3Protocol", "StoreModel",
-                "TestSupport", "triolet",
-            ],
-            using: [nioCore, nioHTTP1, logging, arguments]
-        ),
-    ]
-)
-
-/// The proof; never shipped.
-let simulation = layer(
-    "Simulation",
-    [
-        module("SimulatedRuntime", on: ["Runtime", "StoreModel"], using: [nioCore]),
-        module(
-            "Simulation",
-            on: [
-                "ChunkClient", "ChunkStore", "Content", "Coordinator", "Cryptography",
-                "Encryption", "Maintenance", "Manifests", "Membership", "MetadataClient",
-                "MetadataStore", "Node", "ObjectStore", "PeerProtocol", "Placement", "Register",
-                "Runtime", "SimulatedRuntime", "StorageNode", "StoreModel", "Wire",
-            ],
-            using: [nioCore, logging]
-        ),
-        tool("triolet-sim", on: ["Placement", "Simulation"], using: [arguments]),
-        tests(
-            "SimulatedRuntimeTests",
-            on: ["Runtime", "SimulatedRuntime", "StoreModel"],
-            using: [nioCore, logging]
-        ),
-        tests("SimulationTests", on: ["SimulatedRuntime", "Simulation"]),
-    ]
-)
-
-/// C code, and the libraries of the system.
-let c = layer(
-    "C",
-    [
-        .target(name: "CChecksum", linkerSettings: [.linkedLibrary("isal")]),
-        .target(name: "CConsoleFiles"),
-        .target(name: "CErasure", linkerSettings: [.linkedLibrary("isal")]),
-        .target(name: "CPlatform"),
-        .target(name: "CRocksReads", linkerSettings: [.linkedLibrary("rocksdb")]),
-        .systemLibrary(
-            name: "CZlib",
-            pkgConfig: "zlib",
-            providers: [.apt(["libz-dev"])]
-        ),
-        .systemLibrary(
-            name: "CLibcrypto",
-            pkgConfig: "libcrypto",
-            providers: [.apt(["libssl-dev"])]
-        ),
-        .systemLibrary(
-            name: "CYAML",
-            pkgConfig: "yaml-0.1",
-            providers: [.apt(["libyaml-dev"])]
-        ),
-        .systemLibrary(
-            name: "CXxhash",
-            pkgConfig: "libxxhash",
-            providers: [.apt(["libxxhash-dev"])]
-        ),
-        .systemLibrary(name: "CZstd", providers: [.apt(["libzstd-dev"])]),
-        .systemLibrary(name: "CLibdeflate", providers: [.apt(["libdeflate-dev"])]),
-        .systemLibrary(name: "CRocksDB", providers: [.apt(["librocksdb-dev"])]),
-
-    ]
-)
-
-// MARK: Tests across layers
-
-let support: [Target] =
-    [
-        .target(
-            name: "TestSupport",
-            dependencies: ["StoreModel"],
-            path: "Tests/Support/TestSupport",
-            swiftSettings: settings
-        ),
-        .target(
-            name: "EventLoopSupport",
-            dependencies: [nioCore],
-            path: "Tests/Support/EventLoopSupport",
-            swiftSettings: settings
-        ),
-        .executableTarget(
-            name: "triolet-chaos",
-            dependencies: [
-                "S3Client", "S3Protocol", "Simulation", "SimulatedRuntime", arguments, nioCore,
-                nioPosix, nioHTTP1,
-            ],
-            path: "Tests/Chaos/triolet-chaos",
-            exclude: ["clock", "scenarios"],
-            swiftSettings: settings
-        ),
-    ] + layer("Chaos", [tests("ChaosTests", on: ["triolet-chaos"], using: [nioCore, nioPosix])])
-    + layer("House", [tests("HouseTests")])
-
-/// The modules whose parsers of bytes from outside are fuzzed.
-let fuzzed: [Target.Dependency] = [
-    "StoreModel", "Register", "Content", "Wire", "S3Protocol", "Runtime", "PeerProtocol",
-    "Peering", "ChunkStore", "MetadataStore", "ObjectStore", "MetadataClient", "ChunkClient",
-    "Manifests", "Maintenance", "Membership", "Coordinator", "HTTPServer", "S3Gateway",
-]
-
-/// The same sources twice: a program that makes inputs up, and tests that replay those kept.
-let fuzzing: [Target] =
-    if let fuzzer {
-        [
-            .target(name: "CFuzzer", path: "Tests/Fuzz/CFuzzer"),
-            .executableTarget(
-                name: "triolet-fuzz",
-                dependencies: fuzzed + ["CFuzzer", nioCore, nioHTTP1],
-                path: "Tests/Fuzz/FuzzTests",
-                exclude: ["Corpus", "CorpusTests.swift"],
-                swiftSettings: settings,
-                linkerSettings: [
-                    .unsafeFlags(["-sanitize=address", "-Xlinker", fuzzer]),
-                    .linkedLibrary("stdc++"),
-                ]
-            ),
-        ]
-    } else {
-        [
-            .testTarget(
-                name: "FuzzTests",
-                dependencies: fuzzed + [nioCore, nioHTTP1],
-                path: "Tests/Fuzz/FuzzTests",
-                exclude: ["Corpus", "Runner.swift"],
-                swiftSettings: settings
-            )
-        ]
-    }
-
 let package = Package(
     name: "triolet",
     products: [
@@ -588,43 +14,580 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-argument-parser", exact: "1.8.2"),
         .package(url: "https://github.com/swift-server/swift-service-lifecycle", exact: "2.13.0"),
         .package(url: "https://github.com/HdrHistogram/hdrhistogram-swift", exact: "0.2.0"),
-        // What these need (`pinned`).
+        // The packages above need these. The program names them, too, so that SwiftPM takes one
+        // version of each, and two builds of one commit are equal.
         .package(url: "https://github.com/apple/swift-async-algorithms", exact: "1.1.4"),
         .package(url: "https://github.com/apple/swift-atomics", exact: "1.3.0"),
         .package(url: "https://github.com/apple/swift-collections", exact: "1.6.0"),
         .package(url: "https://github.com/apple/swift-numerics", exact: "1.1.1"),
     ],
-    targets: [c, core, base, peer, storage, cluster, api, program, simulation, support, fuzzing]
-        .flatMap { $0 }
+    targets: [
+        // MARK: Core
+        // Rules that take values and return values, without any other package.
+        .target(name: "StoreModel", path: "Sources/Core/StoreModel"),
+        .target(name: "Placement", dependencies: ["StoreModel"], path: "Sources/Core/Placement"),
+        .target(name: "Register", dependencies: ["StoreModel"], path: "Sources/Core/Register"),
+        .target(
+            name: "Content",
+            dependencies: ["Register", "StoreModel"],
+            path: "Sources/Core/Content"
+        ),
+        .testTarget(
+            name: "StoreModelTests",
+            dependencies: ["StoreModel", "TestSupport"],
+            path: "Tests/Core/StoreModelTests"
+        ),
+        .testTarget(
+            name: "PlacementTests",
+            dependencies: ["Placement", "StoreModel", "TestSupport"],
+            path: "Tests/Core/PlacementTests"
+        ),
+        .testTarget(
+            name: "RegisterTests",
+            dependencies: ["Register", "StoreModel", "TestSupport"],
+            path: "Tests/Core/RegisterTests"
+        ),
+        .testTarget(
+            name: "ContentTests",
+            dependencies: ["Content", "Register", "StoreModel", "TestSupport"],
+            path: "Tests/Core/ContentTests"
+        ),
+
+        // MARK: Base
+        // The environment of simulated code, its production implementation, and encodings.
+        .target(
+            name: "Runtime",
+            dependencies: ["StoreModel", .nioCore, .logging, .metrics],
+            path: "Sources/Base/Runtime"
+        ),
+        .target(
+            name: "Platform",
+            dependencies: ["CPlatform", "Runtime", .nioCore, .nioPosix],
+            path: "Sources/Base/Platform"
+        ),
+        .target(
+            name: "Wire",
+            dependencies: [
+                "CChecksum", "CErasure", "CLibdeflate", "CZstd", "StoreModel", .nioCore,
+            ],
+            path: "Sources/Base/Wire"
+        ),
+        .target(
+            name: "Cryptography",
+            dependencies: ["CLibcrypto", "CXxhash"],
+            path: "Sources/Base/Cryptography"
+        ),
+        .target(
+            name: "Encryption",
+            dependencies: ["Cryptography", "Runtime", "StoreModel", "Wire", .nioCore],
+            path: "Sources/Base/Encryption"
+        ),
+        .testTarget(
+            name: "RuntimeTests",
+            dependencies: ["Runtime", .logging],
+            path: "Tests/Base/RuntimeTests"
+        ),
+        .testTarget(
+            name: "PlatformTests",
+            dependencies: [
+                "EventLoopSupport", "Platform", "Runtime", "TestSupport", .nioCore, .nioPosix,
+            ],
+            path: "Tests/Base/PlatformTests"
+        ),
+        .testTarget(
+            name: "WireTests",
+            dependencies: ["CZlib", "StoreModel", "TestSupport", "Wire", .nioCore],
+            path: "Tests/Base/WireTests"
+        ),
+        .testTarget(
+            name: "CryptographyTests",
+            dependencies: ["Cryptography", "StoreModel"],
+            path: "Tests/Base/CryptographyTests"
+        ),
+
+        // MARK: Peer
+        // Messages between nodes, and their connections.
+        .target(
+            name: "PeerProtocol",
+            dependencies: ["Placement", "Register", "Runtime", "StoreModel", "Wire", .nioCore],
+            path: "Sources/Peer/PeerProtocol"
+        ),
+        .target(
+            name: "Peering",
+            dependencies: [
+                "Cryptography", "Runtime", "StoreModel", "Wire", .nioCore, .nioPosix, .logging,
+                .metrics,
+            ],
+            path: "Sources/Peer/Peering"
+        ),
+        .target(
+            name: "PeerCertificates",
+            dependencies: ["Cryptography", "Peering", .nioCore, .nioSSL],
+            path: "Sources/Peer/PeerCertificates"
+        ),
+        .testTarget(
+            name: "PeerProtocolTests",
+            dependencies: [
+                "PeerProtocol", "Register", "Runtime", "StoreModel", "TestSupport", "Wire",
+                .nioCore,
+            ],
+            path: "Tests/Peer/PeerProtocolTests"
+        ),
+        .testTarget(
+            name: "PeeringTests",
+            dependencies: [
+                "EventLoopSupport", "PeerCertificates", "Peering", "Runtime", "StoreModel",
+                "TestSupport", "Wire", .nioCore, .nioPosix, .nioSSL, .nioEmbedded, .logging,
+            ],
+            path: "Tests/Peer/PeeringTests"
+        ),
+
+        // MARK: Storage
+        // The disks of one node.
+        .target(
+            name: "ChunkStore",
+            dependencies: ["Runtime", "StoreModel", "Wire", .nioCore, .logging],
+            path: "Sources/Storage/ChunkStore"
+        ),
+        .target(
+            name: "MetadataStore",
+            dependencies: [
+                "CRocksDB", "CRocksReads", "Register", "Runtime", "StoreModel", "Wire", .nioPosix,
+                .logging,
+            ],
+            path: "Sources/Storage/MetadataStore"
+        ),
+        .target(
+            name: "StorageNode",
+            dependencies: [
+                "ChunkStore", "Cryptography", "MetadataStore", "PeerProtocol", "Placement",
+                "Register", "Runtime", "StoreModel", "Wire", .nioCore, .logging, .metrics,
+            ],
+            path: "Sources/Storage/StorageNode"
+        ),
+        .testTarget(
+            name: "ChunkStoreTests",
+            dependencies: [
+                "ChunkStore", "MetadataStore", "Platform", "Runtime", "SimulatedRuntime",
+                "StoreModel", "TestSupport", "Wire", .nioCore,
+            ],
+            path: "Tests/Storage/ChunkStoreTests"
+        ),
+        .testTarget(
+            name: "MetadataStoreTests",
+            dependencies: [
+                "MetadataStore", "Register", "Runtime", "SimulatedRuntime", "StoreModel",
+                "TestSupport", "Wire",
+            ],
+            path: "Tests/Storage/MetadataStoreTests"
+        ),
+        .testTarget(
+            name: "StorageNodeTests",
+            dependencies: [
+                "ChunkStore", "Cryptography", "PeerProtocol", "Placement", "Register", "Runtime",
+                "SimulatedRuntime", "StorageNode", "StoreModel", "Wire", .nioCore, .logging,
+            ],
+            path: "Tests/Storage/StorageNodeTests"
+        ),
+
+        // MARK: Cluster
+        // A coordinator: from the API that the gateway calls down to the nodes.
+        .target(
+            name: "ObjectStore",
+            dependencies: ["Content", "Encryption", "StoreModel", .nioCore],
+            path: "Sources/Cluster/ObjectStore"
+        ),
+        .target(
+            name: "MetadataClient",
+            dependencies: [
+                "Content", "Encryption", "ObjectStore", "PeerProtocol", "Placement", "Register",
+                "Runtime", "StoreModel", .logging, .metrics,
+            ],
+            path: "Sources/Cluster/MetadataClient"
+        ),
+        .target(
+            name: "ChunkClient",
+            dependencies: [
+                "Cryptography", "Encryption", "ObjectStore", "PeerProtocol", "Placement", "Runtime",
+                "StoreModel", "Wire", .nioCore, .logging, .metrics,
+            ],
+            path: "Sources/Cluster/ChunkClient"
+        ),
+        .target(
+            name: "Manifests",
+            dependencies: [
+                "ChunkClient", "Content", "MetadataClient", "ObjectStore", "PeerProtocol",
+                "Placement", "Register", "Runtime", "StoreModel", .logging, .metrics,
+            ],
+            path: "Sources/Cluster/Manifests"
+        ),
+        .target(
+            name: "Maintenance",
+            dependencies: [
+                "ChunkClient", "Content", "Encryption", "Manifests", "MetadataClient",
+                "ObjectStore", "PeerProtocol", "Placement", "Register", "Runtime", "StoreModel",
+                .logging, .metrics,
+            ],
+            path: "Sources/Cluster/Maintenance"
+        ),
+        .target(
+            name: "Membership",
+            dependencies: [
+                "ChunkClient", "Content", "Maintenance", "Manifests", "MetadataClient",
+                "ObjectStore", "PeerProtocol", "Placement", "Register", "Runtime", "StoreModel",
+                .logging,
+            ],
+            path: "Sources/Cluster/Membership"
+        ),
+        .target(
+            name: "Coordinator",
+            dependencies: [
+                "ChunkClient", "Content", "Cryptography", "Encryption", "Maintenance", "Manifests",
+                "Membership", "MetadataClient", "ObjectStore", "PeerProtocol", "Placement",
+                "Register", "Runtime", "StoreModel", "Wire", .nioCore, .logging, .metrics,
+            ],
+            path: "Sources/Cluster/Coordinator"
+        ),
+        .target(
+            name: "Salvage",
+            dependencies: [
+                "ChunkClient", "ChunkStore", "Content", "Coordinator", "Encryption", "Membership",
+                "MetadataClient", "MetadataStore", "ObjectStore", "Placement", "Runtime",
+                "StoreModel", "Wire", .nioCore,
+            ],
+            path: "Sources/Cluster/Salvage"
+        ),
+        .testTarget(
+            name: "CoordinatorTests",
+            dependencies: [
+                "ChunkClient", "ChunkStore", "Content", "Coordinator", "Cryptography", "Encryption",
+                "Maintenance", "Manifests", "Membership", "MetadataClient", "MetadataStore", "Node",
+                "ObjectStore", "PeerProtocol", "Placement", "Register", "Runtime", "Salvage",
+                "SimulatedRuntime", "StorageNode", "StoreModel", "TestSupport", "Wire", .nioCore,
+                .logging,
+            ],
+            path: "Tests/Cluster/CoordinatorTests"
+        ),
+
+        // MARK: API
+        // What users meet.
+        .target(
+            name: "HTTPServer",
+            dependencies: [
+                "Runtime", "StoreModel", .nioCore, .nioPosix, .nioHTTP1, .logging, .lifecycle,
+            ],
+            path: "Sources/API/HTTPServer"
+        ),
+        .target(
+            name: "S3Protocol",
+            dependencies: ["Cryptography", "StoreModel"],
+            path: "Sources/API/S3Protocol"
+        ),
+        .target(
+            name: "S3Gateway",
+            dependencies: [
+                "CChecksum", "Cryptography", "Encryption", "HTTPServer", "ObjectStore", "Runtime",
+                "S3Protocol", "StoreModel", .nioCore, .nioHTTP1, .logging, .metrics, .lifecycle,
+            ],
+            path: "Sources/API/S3Gateway"
+        ),
+        .target(
+            name: "AdminAPI",
+            dependencies: [
+                "HTTPServer", "Runtime", "S3Protocol", .nioCore, .nioHTTP1, .logging, .coreMetrics,
+                .lifecycle,
+            ],
+            path: "Sources/API/AdminAPI"
+        ),
+        .target(
+            name: "Console",
+            dependencies: [
+                "AdminAPI", "CConsoleFiles", "Cryptography", "HTTPServer", "ObjectStore", "Runtime",
+                "S3Gateway", "S3Protocol", "StoreModel", .nioCore, .nioHTTP1, .logging, .lifecycle,
+            ],
+            path: "Sources/API/Console",
+            exclude: ["Web"]
+        ),
+        .target(
+            name: "S3Client",
+            dependencies: ["S3Protocol", .nioCore, .nioPosix, .nioHTTP1],
+            path: "Sources/API/S3Client"
+        ),
+        .testTarget(
+            name: "S3ProtocolTests",
+            dependencies: ["Cryptography", "S3Protocol", "StoreModel", "TestSupport"],
+            path: "Tests/API/S3ProtocolTests"
+        ),
+        .testTarget(
+            name: "S3GatewayTests",
+            dependencies: [
+                "CChecksum", "Cryptography", "Encryption", "HTTPServer", "ObjectStore", "Runtime",
+                "S3Gateway", "S3Protocol", "StoreModel", "TestSupport", .nioCore, .nioPosix,
+                .nioHTTP1, .nioSSL, .nioEmbedded, .logging, .lifecycle,
+            ],
+            path: "Tests/API/S3GatewayTests"
+        ),
+        .testTarget(
+            name: "AdminAPITests",
+            dependencies: [
+                "AdminAPI", "HTTPServer", "S3Client", "TestSupport", .nioCore, .nioPosix, .nioHTTP1,
+                .logging, .coreMetrics,
+            ],
+            path: "Tests/API/AdminAPITests"
+        ),
+        .testTarget(
+            name: "S3ClientTests",
+            dependencies: ["S3Client"],
+            path: "Tests/API/S3ClientTests"
+        ),
+
+        // MARK: Program
+        // The composition of a node, and the executable.
+        .target(
+            name: "Configuration",
+            dependencies: [
+                "CYAML", "ChunkClient", "ChunkStore", "Console", "Content", "Coordinator",
+                "Cryptography", "Encryption", "HTTPServer", "Maintenance", "Membership",
+                "MetadataClient", "MetadataStore", "Platform", "S3Client", "S3Gateway",
+                "StoreModel", "Wire", .nioCore, .nioPosix, .logging,
+            ],
+            path: "Sources/Program/Configuration"
+        ),
+        .target(
+            name: "Node",
+            dependencies: [
+                "Coordinator", "Maintenance", "Membership", "MetadataClient", "ObjectStore",
+                "PeerProtocol", "Placement", "Runtime", "StorageNode", "StoreModel", .logging,
+            ],
+            path: "Sources/Program/Node"
+        ),
+        .target(
+            name: "Administration",
+            dependencies: [
+                "AdminAPI", "ChunkStore", "Configuration", "Console", "Content", "Coordinator",
+                "Cryptography", "Encryption", "HTTPServer", "Maintenance", "Membership",
+                "MetadataClient", "Node", "ObjectStore", "PeerProtocol", "Placement", "Platform",
+                "Runtime", "S3Gateway", "S3Protocol", "StorageNode", "StoreModel", .nioHTTP1,
+                .logging, .metrics,
+            ],
+            path: "Sources/Program/Administration"
+        ),
+        .target(
+            name: "NodeProcess",
+            dependencies: [
+                "AdminAPI", "Administration", "ChunkStore", "Configuration", "Console",
+                "Coordinator", "Encryption", "HTTPServer", "MetadataClient", "MetadataStore",
+                "Node", "ObjectStore", "PeerCertificates", "PeerProtocol", "Peering", "Placement",
+                "Platform", "Runtime", "S3Gateway", "S3Protocol", "StorageNode", "StoreModel",
+                .nioCore, .nioPosix, .nioSSL, .logging, .metrics, .lifecycle, .unixSignals,
+            ],
+            path: "Sources/Program/NodeProcess"
+        ),
+        .target(
+            name: "LoadGenerator",
+            dependencies: [
+                "Cryptography", "Platform", "S3Protocol", "StoreModel", "Wire", .histogram,
+            ],
+            path: "Sources/Program/LoadGenerator"
+        ),
+        .executableTarget(
+            name: "triolet",
+            dependencies: [
+                "AdminAPI", "Administration", "ChunkStore", "Configuration", "Console",
+                "Coordinator", "Cryptography", "Encryption", "LoadGenerator", "MetadataClient",
+                "MetadataStore", "Node", "NodeProcess", "ObjectStore", "Platform", "Runtime",
+                "S3Client", "S3Gateway", "S3Protocol", "Salvage", "StorageNode", "StoreModel",
+                .nioCore, .nioPosix, .nioHTTP1, .nioSSL, .logging, .unixSignals, .arguments,
+                .asyncAlgorithms, .atomics, .deque, .numerics,
+            ],
+            path: "Sources/Program/triolet",
+            linkerSettings: [.staticRuntime]
+        ),
+        .testTarget(
+            name: "LoadGeneratorTests",
+            dependencies: [
+                "LoadGenerator", "S3Protocol", "TestSupport", "Wire", .nioCore, .nioPosix,
+                .nioHTTP1,
+            ],
+            path: "Tests/Program/LoadGeneratorTests"
+        ),
+        .testTarget(
+            name: "TrioletTests",
+            dependencies: [
+                "AdminAPI", "Administration", "Configuration", "Coordinator", "LoadGenerator",
+                "Maintenance", "NodeProcess", "Placement", "Runtime", "S3Protocol", "StoreModel",
+                "TestSupport", "triolet", .nioCore, .nioHTTP1, .logging, .arguments,
+            ],
+            path: "Tests/Program/TrioletTests"
+        ),
+
+        // MARK: Simulation
+        // The proof; never shipped.
+        .target(
+            name: "SimulatedRuntime",
+            dependencies: ["Runtime", "StoreModel", .nioCore],
+            path: "Sources/Simulation/SimulatedRuntime"
+        ),
+        .target(
+            name: "Simulation",
+            dependencies: [
+                "ChunkClient", "ChunkStore", "Content", "Coordinator", "Cryptography", "Encryption",
+                "Maintenance", "Manifests", "Membership", "MetadataClient", "MetadataStore", "Node",
+                "ObjectStore", "PeerProtocol", "Placement", "Register", "Runtime",
+                "SimulatedRuntime", "StorageNode", "StoreModel", "Wire", .nioCore, .logging,
+            ],
+            path: "Sources/Simulation/Simulation"
+        ),
+        .executableTarget(
+            name: "triolet-sim",
+            dependencies: ["Placement", "Simulation", .arguments],
+            path: "Sources/Simulation/triolet-sim"
+        ),
+        .testTarget(
+            name: "SimulatedRuntimeTests",
+            dependencies: ["Runtime", "SimulatedRuntime", "StoreModel", .nioCore, .logging],
+            path: "Tests/Simulation/SimulatedRuntimeTests"
+        ),
+        .testTarget(
+            name: "SimulationTests",
+            dependencies: ["SimulatedRuntime", "Simulation", "TestSupport"],
+            path: "Tests/Simulation/SimulationTests"
+        ),
+
+        // MARK: C
+        // C code, and the libraries of the system.
+        .target(
+            name: "CChecksum",
+            path: "Sources/C/CChecksum",
+            linkerSettings: [.linkedLibrary("isal")]
+        ),
+        .target(name: "CConsoleFiles", path: "Sources/C/CConsoleFiles"),
+        .target(
+            name: "CErasure",
+            path: "Sources/C/CErasure",
+            linkerSettings: [.linkedLibrary("isal")]
+        ),
+        .target(name: "CPlatform", path: "Sources/C/CPlatform"),
+        .target(
+            name: "CRocksReads",
+            path: "Sources/C/CRocksReads",
+            linkerSettings: [.linkedLibrary("rocksdb")]
+        ),
+        .systemLibrary(
+            name: "CZlib",
+            path: "Sources/C/CZlib",
+            pkgConfig: "zlib",
+            providers: [.apt(["libz-dev"])]
+        ),
+        .systemLibrary(
+            name: "CLibcrypto",
+            path: "Sources/C/CLibcrypto",
+            pkgConfig: "libcrypto",
+            providers: [.apt(["libssl-dev"])]
+        ),
+        .systemLibrary(
+            name: "CYAML",
+            path: "Sources/C/CYAML",
+            pkgConfig: "yaml-0.1",
+            providers: [.apt(["libyaml-dev"])]
+        ),
+        .systemLibrary(
+            name: "CXxhash",
+            path: "Sources/C/CXxhash",
+            pkgConfig: "libxxhash",
+            providers: [.apt(["libxxhash-dev"])]
+        ),
+        .systemLibrary(name: "CZstd", path: "Sources/C/CZstd", providers: [.apt(["libzstd-dev"])]),
+        .systemLibrary(
+            name: "CLibdeflate",
+            path: "Sources/C/CLibdeflate",
+            providers: [.apt(["libdeflate-dev"])]
+        ),
+        .systemLibrary(
+            name: "CRocksDB",
+            path: "Sources/C/CRocksDB",
+            providers: [.apt(["librocksdb-dev"])]
+        ),
+
+        // MARK: Tests across layers
+        .target(
+            name: "TestSupport",
+            dependencies: ["StoreModel"],
+            path: "Tests/Support/TestSupport"
+        ),
+        .target(
+            name: "EventLoopSupport",
+            dependencies: [.nioCore],
+            path: "Tests/Support/EventLoopSupport"
+        ),
+        .executableTarget(
+            name: "triolet-chaos",
+            dependencies: [
+                "S3Client", "S3Protocol", "SimulatedRuntime", "Simulation", .arguments, .nioCore,
+                .nioPosix, .nioHTTP1,
+            ],
+            path: "Tests/Chaos/triolet-chaos",
+            exclude: ["clock", "scenarios"]
+        ),
+        .testTarget(
+            name: "ChaosTests",
+            dependencies: ["TestSupport", "triolet-chaos", .nioCore, .nioPosix],
+            path: "Tests/Chaos/ChaosTests"
+        ),
+        .testTarget(
+            name: "FuzzTests",
+            dependencies: [
+                "ChunkClient", "ChunkStore", "Content", "Coordinator", "HTTPServer", "Maintenance",
+                "Manifests", "Membership", "MetadataClient", "MetadataStore", "ObjectStore",
+                "PeerProtocol", "Peering", "Register", "Runtime", "S3Gateway", "S3Protocol",
+                "StoreModel", "Wire", .nioCore, .nioHTTP1,
+            ],
+            path: "Tests/Fuzz/FuzzTests",
+            exclude: ["Corpus", "Runner.swift"]
+        ),
+        .testTarget(name: "HouseTests", path: "Tests/House/HouseTests"),
+    ],
+    cxxLanguageStandard: .cxx17
 )
 
-// MARK: Partial builds
+// Every Swift target is built alike (docs/decisions/0001-package-settings.md).
+for target in package.targets where target.path?.hasPrefix("Sources/C/") == false {
+    target.swiftSettings = [
+        .enableUpcomingFeature("ExistentialAny"),
+        .enableUpcomingFeature("MemberImportVisibility"),
+        .enableUpcomingFeature("InternalImportsByDefault"),
+        .enableUpcomingFeature("NonisolatedNonsendingByDefault"),
+        .strictMemorySafety(),
+        // Tests switch bugs on, to see them detected. The program that is shipped has none.
+        .define("INJECTED_BUGS", .when(configuration: .debug)),
+    ]
+}
 
-/// Tests that run several times as fast with optimized modules.
-let optimizedTests: Set = [
-    "StoreModelTests", "PlacementTests", "RegisterTests", "ContentTests", "WireTests",
-    "SimulatedRuntimeTests", "ChunkStoreTests", "MetadataStoreTests", "StorageNodeTests",
-    "CoordinatorTests", "SimulationTests",
-]
+extension Target.Dependency {
+    static let arguments = product(name: "ArgumentParser", package: "swift-argument-parser")
+    static let asyncAlgorithms = product(name: "AsyncAlgorithms", package: "swift-async-algorithms")
+    static let atomics = product(name: "Atomics", package: "swift-atomics")
+    static let coreMetrics = product(name: "CoreMetrics", package: "swift-metrics")
+    static let deque = product(name: "DequeModule", package: "swift-collections")
+    static let histogram = product(name: "Histogram", package: "hdrhistogram-swift")
+    static let lifecycle = product(name: "ServiceLifecycle", package: "swift-service-lifecycle")
+    static let logging = product(name: "Logging", package: "swift-log")
+    static let metrics = product(name: "Metrics", package: "swift-metrics")
+    static let nioCore = product(name: "NIOCore", package: "swift-nio")
+    static let nioEmbedded = product(name: "NIOEmbedded", package: "swift-nio")
+    static let nioHTTP1 = product(name: "NIOHTTP1", package: "swift-nio")
+    static let nioPosix = product(name: "NIOPosix", package: "swift-nio")
+    static let nioSSL = product(name: "NIOSSL", package: "swift-nio-ssl")
+    static let numerics = product(name: "Numerics", package: "swift-numerics")
+    static let unixSignals = product(name: "UnixSignals", package: "swift-service-lifecycle")
+}
 
-switch build {
-case "core":
-    let names = Set(core.map(\.name) + ["TestSupport"])
-    package.products = []
-    package.dependencies = []
-    package.targets.removeAll { !names.contains($0.name) }
-case "simulation":
-    let others = Set(
-        (api + program).map(\.name) + [
-            "Peering", "PeerCertificates", "EventLoopSupport", "triolet-chaos",
-        ]
-    ).subtracting(["Node"])
-    package.products = []
-    package.targets.removeAll {
-        others.contains($0.name) || $0.type == .test && !optimizedTests.contains($0.name)
-    }
-case "unsimulated":
-    package.targets.removeAll { optimizedTests.contains($0.name) || $0.name == "triolet-sim" }
-default:
-    precondition(build.isEmpty || fuzzer != nil, "TRIOLET_BUILD has an unknown value: \(build)")
+extension LinkerSetting {
+    /// Links the Swift runtime into a release build, which then runs without a Swift installation.
+    ///
+    /// The option `--static-swift-stdlib` would compile every package once more.
+    static let staticRuntime = unsafeFlags(
+        ["-static-stdlib", "-l_FoundationCollections", "-l_FoundationCShims"],
+        .when(configuration: .release)
+    )
 }

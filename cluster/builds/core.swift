@@ -1,0 +1,4 @@
+// This build has the layer Core and its tests, and needs no other package: `cluster/core`.
+
+package.keep(["StoreModelTests", "PlacementTests", "RegisterTests", "ContentTests"])
+package.dependencies = []

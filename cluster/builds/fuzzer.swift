@@ -1,0 +1,23 @@
+// This build turns the sources of FuzzTests into `triolet-fuzz`, a program that generates inputs.
+// `cluster/fuzz` sets LIBFUZZER to the path of the toolchain's libFuzzer.
+
+let fuzzTests = package.target("FuzzTests")
+package.targets += [
+    .target(name: "CFuzzer", path: "Tests/Fuzz/CFuzzer"),
+    .executableTarget(
+        name: "triolet-fuzz",
+        dependencies: fuzzTests.dependencies + ["CFuzzer"],
+        path: fuzzTests.path,
+        exclude: ["Corpus", "CorpusTests.swift"],
+        swiftSettings: fuzzTests.swiftSettings,
+        linkerSettings: [
+            .unsafeFlags(["-sanitize=address", "-Xlinker", Context.environment["LIBFUZZER"] ?? ""]),
+            .linkedLibrary("stdc++"),
+        ]
+    ),
+]
+package.keep(["triolet-fuzz"])
+
+for target in package.targets {
+    target.swiftSettings? += [.unsafeFlags(["-sanitize=address,fuzzer", "-enable-testing"])]
+}
