@@ -58,6 +58,7 @@ final class ChaosCluster: Sendable {
     let links: Links
     let networks: Networks
     let environment: [String: String]
+    private let portGuard: any Channel
     private let state = Mutex(State())
 
     var numbers: ClosedRange<Int> { 1...self.ports.count }
@@ -73,11 +74,14 @@ final class ChaosCluster: Sendable {
         self.directory = directory
         self.links = Links()
         self.networks = Networks(scenario, self.links)
-        let free = try await Self.freePorts(4 * scenario.nodes)
-        self.ports = stride(from: 0, to: free.count, by: 4).map {
-            Ports(s3: free[$0], admin: free[$0 + 1], peer: free[$0 + 2], proxy: free[$0 + 3])
+        let (base, portGuard) = try await Self.reservePorts()
+        self.portGuard = portGuard
+        self.ports = stride(from: base, to: base + 4 * scenario.nodes, by: 4).map {
+            Ports(s3: $0, admin: $0 + 1, peer: $0 + 2, proxy: $0 + 3)
         }
-        self.environment = scenario.settings.reduce(into: environment) { all, setting in
+        var settings = scenario.settings
+        if scenario.isEncrypted { settings["encryption.key_file"] = directory + "/keys" }
+        self.environment = settings.reduce(into: environment) { all, setting in
             all[Self.variable(setting.key)] = setting.value
         }
         for number in self.numbers {
@@ -85,19 +89,26 @@ final class ChaosCluster: Sendable {
         }
     }
 
-    /// The ports are distinct, and lie below those that Linux gives to outgoing connections, which
-    /// could take the port of a killed node.
-    private static func freePorts(_ count: Int) async throws -> [Int] {
-        var ports: [Int] = []
-        for port in (20_000..<32_768).shuffled() where ports.count < count {
-            let server = ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
-            if let channel = try? await server.bind(host: "127.0.0.1", port: port).get() {
-                try await channel.close().get()
-                ports.append(port)
-            }
+    deinit { self.portGuard.close(promise: nil) }
+
+    /// Reserves a block of 100 ports by listening on its last one, as cluster/lib/ports.py does.
+    ///
+    /// The ports lie below those that Linux gives to outgoing connections, which could take the
+    /// port of a killed node.
+    private static func reservePorts() async throws -> (base: Int, portGuard: any Channel) {
+        func listen(_ port: Int) async throws -> any Channel {
+            try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
+                .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
+                .bind(host: "127.0.0.1", port: port).get()
         }
-        precondition(ports.count == count, "no free ports")
-        return ports
+        for base in stride(from: 20_000, to: 32_700, by: 100) {
+            guard let portGuard = try? await listen(base + 99) else { continue }
+            do {
+                for port in base..<(base + 99) { try await listen(port).close() }
+                return (base, portGuard)
+            } catch { try await portGuard.close() }
+        }
+        throw ChaosError("no block of 100 ports is free between 20000 and 32700")
     }
 
     // MARK: Files

@@ -47,6 +47,9 @@ struct ChaosRun: Sendable {
     }
 
     private func play(on cluster: ChaosCluster, _ disks: Disks) async throws -> RunSummary {
+        if let keyFile = cluster.environment["TRIOLET_ENCRYPTION_KEY_FILE"] {
+            try Command.run(self.binary, "encryption", "new-key", keyFile)
+        }
         for node in cluster.numbers { try cluster.start(node) }
         do {
             for node in cluster.numbers { try await cluster.waitUntilReady(node) }
@@ -61,7 +64,7 @@ struct ChaosRun: Sendable {
         let clients = cluster.numbers.map {
             cluster.client($0, timeout: .milliseconds(timeout))
         }
-        try await clients[0].createBucket(ChaosClient.bucket)
+        try await self.createBucket(on: cluster)
         let injector = Injector(
             scenario: self.scenario,
             cluster: cluster,
@@ -91,6 +94,23 @@ struct ChaosRun: Sendable {
         summary.violations += self.scenario.expectations.flatMap { summary.failures($0) }
         summary.links = Self.text(cluster.links.counts)
         return summary
+    }
+
+    private func createBucket(on cluster: ChaosCluster) async throws {
+        // A new cluster refuses codes and encryption until all nodes know its format and its key.
+        func runWhenAccepted(_ command: [String]) async throws {
+            let admin = ["--admin", "\(cluster.networks.host(1)):\(cluster.ports[0].admin)"]
+            for _ in 0..<300 {
+                if (try? await cluster.run(command + admin)) != nil { return }
+                try await Task.sleep(for: .milliseconds(200))
+            }
+            _ = try await cluster.run(command + admin)
+        }
+        if self.scenario.isCoded {
+            try await runWhenAccepted(["code", "enable", "4+2", "--default"])
+        }
+        let options = self.scenario.isEncrypted ? ["--encrypt"] : []
+        try await runWhenAccepted(["bucket", "create", ChaosClient.bucket] + options)
     }
 
     /// Runs the clients during the faults.

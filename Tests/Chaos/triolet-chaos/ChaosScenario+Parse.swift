@@ -54,6 +54,8 @@ extension ChaosScenario {
             try words.expect("own")
             guard self.events.isEmpty else { throw .init("expected before the first event") }
             self.hasNetworks = true
+        case "coded": self.isCoded = true
+        case "encrypted": self.isEncrypted = true
         case "set": self.settings[try words.next()] = try words.next()
         case "expect": self.expectations.append(try self.expectation(&words))
         case "disk":

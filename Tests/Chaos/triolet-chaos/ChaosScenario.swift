@@ -15,6 +15,10 @@ struct ChaosScenario: Hashable, Sendable {
     var timeout = Duration.seconds(2)
     /// Maximum number of attempts at an operation; with more than two, clients back off as SDKs do.
     var attempts = 2
+    /// Whether the bucket stores its content with the erasure code 4+2.
+    var isCoded = false
+    /// Whether the bucket encrypts its objects.
+    var isEncrypted = false
     /// Settings of all nodes, by name.
     var settings: [String: String] = [:]
     var expectations: [Expectation] = []
