@@ -3,6 +3,7 @@ import NIOCore
 import NIOHTTP1
 import S3Client
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import AdminAPI
@@ -40,6 +41,7 @@ final class FixedSource: Sendable {
     }
 }
 
+@Suite(.sockets)
 struct AdminServerTests {
     /// Runs a server on a free port while `body` runs.
     private func withServer(
@@ -87,6 +89,7 @@ struct AdminServerTests {
     }
 }
 
+@Suite(.sockets)
 struct BearerAuthenticationTests {
     @Test("The token is redacted in descriptions, mirrors and dumps of the server's settings")
     func hidden() {

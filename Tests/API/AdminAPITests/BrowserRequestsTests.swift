@@ -1,12 +1,13 @@
 import NIOCore
 import NIOPosix
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import AdminAPI
 
 /// Requests of programs and of web pages on the node's machine, over real sockets.
-@Suite(.timeLimit(.minutes(1)))
+@Suite(.sockets, .timeLimit(.minutes(1)))
 struct BrowserRequestsTests {
     private static let token = "t0ken"
     private static let changes = [

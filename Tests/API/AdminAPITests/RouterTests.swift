@@ -1,10 +1,11 @@
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import AdminAPI
 
 /// Routing by method and path.
-@Suite(.timeLimit(.minutes(1)))
+@Suite(.sockets, .timeLimit(.minutes(1)))
 struct RouterTests {
     private static func request(_ line: String, _ headers: String = "") -> String {
         "\(line) HTTP/1.1\r\nHost: localhost\r\n\(headers)Connection: close\r\n\r\n"

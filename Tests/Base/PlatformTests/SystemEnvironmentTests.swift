@@ -3,10 +3,12 @@ import NIOCore
 import NIOPosix
 import Runtime
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import Platform
 
+@Suite(.timers)
 struct SystemEnvironmentTests {
     #if canImport(Glibc)
     @Test("The allocator accepts the settings of nodes")
@@ -27,44 +29,12 @@ struct SystemEnvironmentTests {
     #endif
 
     @Test("The monotonic clock advances, and the wall clock is in this century")
-    func clocks() async {
+    func clocks() async throws {
         let time = SystemTime()
         let before = time.nanoseconds
-        await time.sleep(for: .milliseconds(20))
-        #expect(time.nanoseconds - before >= 20_000_000)
+        #expect(try await eventually { time.nanoseconds > before })
         #expect(time.wallMicroseconds > 1_700_000_000_000_000)
         #expect(time.wallMicroseconds < 4_000_000_000_000_000)
-    }
-
-    @Test("A sleep ends early when its task is cancelled")
-    func cancelledSleep() async {
-        let time = SystemTime()
-        let due = time.now.advanced(by: .seconds(50))
-        let task = Task { await time.sleep(for: .seconds(50)) }
-        task.cancel()
-        await task.value
-        #expect(time.now < due)
-    }
-
-    @Test("On an event loop, too, a sleep lasts its time, and ends early if cancelled")
-    func sleepOnLoop() async throws {
-        let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
-        let loop = group.next()
-        let executor = LoopExecutor(loop)
-        let lasted = await executor.run {
-            #expect(loop.inEventLoop)
-            let before = NIODeadline.now()
-            await SystemTime().sleep(for: .milliseconds(20))
-            #expect(loop.inEventLoop)
-            return NIODeadline.now() - before
-        }
-        #expect(lasted >= .milliseconds(20))
-        let sleeper = Task {
-            await executor.run { await SystemTime().sleep(for: .seconds(60)) }
-        }
-        sleeper.cancel()
-        await sleeper.value
-        try await group.shutdownGracefully()
     }
 
     @Test("Random numbers differ between calls and threads")

@@ -1,10 +1,12 @@
 import NIOCore
 import NIOPosix
+import TestSupport
 import Testing
 
 @testable import triolet_chaos
 
 /// The proxy between a client and an echo server.
+@Suite(.sockets)
 struct ProxyTests {
     private static let hello = [UInt8](repeating: 7, count: 56)
 

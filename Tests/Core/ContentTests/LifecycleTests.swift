@@ -193,7 +193,7 @@ struct LifecycleTests {
 
     @Test(
         "One change removes a bounded number of entries, above their ceilings, if there is room",
-        .enabled(if: Thoroughness.isFull)
+        .slow
     )
     func bounds() throws {
         let key = try Self.objectKey()

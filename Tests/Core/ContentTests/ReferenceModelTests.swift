@@ -31,7 +31,7 @@ struct ReferenceModelTests {
 
     @Test(
         "With versioned keys, too, the checks detect a broken rule",
-        .enabled(if: Thoroughness.isFull)
+        .slow
     )
     func brokenVersions() {
         for rule in [
@@ -47,7 +47,7 @@ struct ReferenceModelTests {
 
     @Test(
         "In the model operations succeed, and some content is deleted",
-        .enabled(if: Thoroughness.isFull)
+        .slow
     )
     func progress() {
         var successes = 0
@@ -66,7 +66,7 @@ struct ReferenceModelTests {
 
     @Test(
         "The checks detect each broken rule",
-        .enabled(if: Thoroughness.isFull),
+        .slow,
         arguments: BrokenRule.allCases.filter { $0 != .none }
     )
     func broken(rule: BrokenRule) {

@@ -27,7 +27,7 @@ struct RenameModelTests {
 
     @Test(
         "In every interleaving a rename is atomic for both keys, whatever crashes",
-        .enabled(if: Thoroughness.isFull)
+        .slow
     )
     func rules() {
         var states = 0
@@ -41,7 +41,7 @@ struct RenameModelTests {
 
     @Test(
         "Without any one of its rules a rename is not atomic",
-        .enabled(if: Thoroughness.isFull),
+        .slow,
         arguments: RenameModel.Broken.allCases
     )
     private func broken(_ rule: RenameModel.Broken) {

@@ -234,7 +234,7 @@ struct LayoutChangeTests {
 
     @Test(
         "The number of moves is that of docs/decisions/0008-placement.md",
-        .enabled(if: Thoroughness.isFull),
+        .slow,
         arguments: [
             (nodes: 10, zones: 10, added: 69, removed: 76),
             (nodes: 10, zones: 5, added: 69, removed: 76),

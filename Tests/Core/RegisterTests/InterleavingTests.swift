@@ -48,7 +48,7 @@ struct InterleavingTests {
 
     @Test(
         "Ten proposers far from the replicas seldom preempt each other",
-        .enabled(if: Thoroughness.isFull)
+        .slow
     )
     func contention() throws {
         var (failures, count) = (0, 0)
@@ -70,7 +70,7 @@ struct InterleavingTests {
 
     @Test(
         "The checker detects each injected bug within a few runs",
-        .enabled(if: Thoroughness.isFull),
+        .slow,
         arguments: InjectedBug.allCases.filter { $0 != .none }
     )
     func injectedBug(_ injectedBug: InjectedBug) throws {

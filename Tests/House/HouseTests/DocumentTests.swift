@@ -101,18 +101,6 @@ struct DocumentTests {
         }
     }
 
-    @Test("Every suite that cluster/test skips in quick runs exists")
-    func slowSuites() throws {
-        let script = try SourceFile("cluster/test").lines
-        let suites = script.drop { $0 != "slow_tests=(" }.dropFirst().prefix { $0 != ")" }
-        #expect(suites.count > 5)
-        for suite in suites.map({ $0.trimmingCharacters(in: .whitespaces) }) {
-            let names = suite.split(separator: ".").map(String.init)
-            let files = try SourceFile.all(of: names[0])
-            #expect(files.contains { $0.path.hasSuffix("/\(names[1]).swift") }, "\(suite)")
-        }
-    }
-
     @Test("Each decision has a number of its own")
     func decisions() throws {
         var numbers: [String: String] = [:]

@@ -2,12 +2,13 @@ import NIOCore
 import Runtime
 import StoreModel
 import Synchronization
+import TestSupport
 import Testing
 import Wire
 
 @testable import Peering
 
-@Suite(.timeLimit(.minutes(1)))
+@Suite(.sockets, .timeLimit(.minutes(1)))
 struct BackPressureTests {
     private func request(_ stream: UInt64, body: Int) -> ByteBuffer {
         var payload = ByteBuffer()
@@ -66,11 +67,11 @@ struct BackPressureTests {
             try await raw.send(ControlFrame.credit(stream: UInt64(stream), bytes: credit).encoded)
         }
         for stream in 5...100 { try await raw.send(self.request(UInt64(stream), body: 0)) }
-        try await Task.sleep(for: .milliseconds(200))
+        // Another peer gets as many replies meanwhile, so the server had the time for all of them.
+        for _ in 1...100 { #expect(try await pair.call(message("x")).kind == 64) }
+        let replies = handler.count - 100
         // The bound on unsent bytes, those that ran when it was reached, and those in the sockets.
-        #expect(handler.count <= 4 + 4 + 4, "\(handler.count) replies of 1 MiB were made")
-        // Others are served meanwhile.
-        #expect(try await pair.call(message("x")).kind == 64)
+        #expect(replies <= 4 + 4 + 4, "\(replies) replies of 1 MiB were made")
         await raw.close()
         #expect(try await eventually { pair.server.channels.count == 1 })
         await pair.shutdown()

@@ -6,7 +6,7 @@ import Testing
 
 @testable import Peering
 
-@Suite(.timeLimit(.minutes(1)))
+@Suite(.sockets, .timeLimit(.minutes(1)))
 struct BrokenConnectionTests {
     /// Rounds of calls until some have come through and some have failed.
     private static let roundsMax = 20

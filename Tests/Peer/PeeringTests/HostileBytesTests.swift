@@ -9,7 +9,7 @@ import Wire
 @testable import Peering
 
 /// Invalid bytes on the peer port close the connection and log one line, and have no other effect.
-@Suite(.timeLimit(.minutes(1)))
+@Suite(.sockets, .timeLimit(.minutes(1)))
 struct HostileBytesTests {
     /// Sends bytes to a fresh server, and states what must follow.
     private func expectRefusal(

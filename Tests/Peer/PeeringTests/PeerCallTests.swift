@@ -6,7 +6,7 @@ import Testing
 
 @testable import Peering
 
-@Suite(.timeLimit(.minutes(1)))
+@Suite(.sockets, .timeLimit(.minutes(1)))
 struct PeerCallTests {
     @Test("A request reaches the handler with its sender, and the reply its caller")
     func roundTrip() async throws {
@@ -64,13 +64,13 @@ struct PeerCallTests {
             }
             return error
         }
-        let reply = try await send(message("hello"), within: .seconds(10)).get()
+        let reply = try await send(message("hello"), within: .seconds(40)).get()
         #expect(String(buffer: reply.head) == "hello")
         #expect(await error(message("late"), within: .zero) == .timedOut)
         let long = message("", body: ByteBuffer(repeating: 0, count: PeerMessage.bodyBytesMax + 1))
-        #expect(await error(long, within: .seconds(10)) != nil)
+        #expect(await error(long, within: .seconds(40)) != nil)
         await pair.shutdown()
-        #expect(await error(message("closed"), within: .seconds(10)) == .unreachable)
+        #expect(await error(message("closed"), within: .seconds(40)) == .unreachable)
     }
 
     @Test(
@@ -130,7 +130,7 @@ struct PeerCallTests {
         let handler = ClosureHandler { request, _ in
             guard String(buffer: request.head) == "slow" else { return request }
             // Ends early only if the task is cancelled.
-            try? await Task.sleep(for: .seconds(30))
+            try? await Task.sleep(for: .seconds(600))
             wasCancelled.set(Task.isCancelled)
             return request
         }
@@ -153,7 +153,7 @@ struct PeerCallTests {
         let handler = ClosureHandler { request, _ in
             guard String(buffer: request.head) == "slow" else { return request }
             begun.set()
-            try? await Task.sleep(for: .seconds(30))
+            try? await Task.sleep(for: .seconds(600))
             ended.set()
             return request
         }

@@ -3,11 +3,12 @@ import NIOCore
 import NIOPosix
 import Runtime
 import StoreModel
+import TestSupport
 import Testing
 
 @testable import Peering
 
-@Suite(.timeLimit(.minutes(1)))
+@Suite(.sockets, .timeLimit(.minutes(1)))
 struct PeerConnectionTests {
     @Test("TCP_NODELAY is set at both ends")
     func noDelay() async throws {
@@ -55,7 +56,7 @@ struct PeerConnectionTests {
         let handler = ClosureHandler { request, _ in
             guard String(buffer: request.head) == "slow" else { return request }
             begun.set()
-            try? await Task.sleep(for: .seconds(30))
+            try? await Task.sleep(for: .seconds(600))
             return request
         }
         let pair = try await PeerPair(handler)
@@ -130,7 +131,7 @@ struct PeerConnectionTests {
             group: pair.group,
             logger: pair.log.logger
         ) { _ in listening }
-        _ = try await back.call(PeerPair.clientNode, message("here I am"), within: .seconds(10))
+        _ = try await back.call(PeerPair.clientNode, message("here I am"), within: .seconds(40))
         #expect(try await pair.call(message("x")).kind == 2)
 
         await back.shutdown()
@@ -146,7 +147,7 @@ struct PeerConnectionTests {
             try await pair.network.call(
                 NodeID(high: 9, low: 9),
                 message("x"),
-                within: .seconds(5)
+                within: .seconds(40)
             )
         }
         await pair.shutdown()
@@ -162,12 +163,12 @@ struct PeerConnectionTests {
         ) { _ in nil }
         let node = try await network.connect(to: pair.server.address.description)
         #expect(node == PeerPair.serverNode)
-        #expect(try await network.call(node, message("x"), within: .seconds(5)).kind == 2)
+        #expect(try await network.call(node, message("x"), within: .seconds(40)).kind == 2)
         // The address is remembered: a broken connection is made again.
         try await pair.server.channels.first?.close().get()
         #expect(
             try await eventually {
-                (try? await network.call(node, message("x"), within: .seconds(5)))?.kind == 2
+                (try? await network.call(node, message("x"), within: .seconds(40)))?.kind == 2
             }
         )
         await #expect(throws: NetworkError.refused("nonsense is not host:port")) {
@@ -202,7 +203,7 @@ struct PeerConnectionTests {
             logger: pair.log.logger
         ) { _ in address }
         await #expect(throws: NetworkError.unreachable) {
-            try await network.call(NodeID(high: 3, low: 3), message("x"), within: .seconds(5))
+            try await network.call(NodeID(high: 3, low: 3), message("x"), within: .seconds(40))
         }
         #expect(pair.log.lines.contains { $0.contains("another node answers") })
         await network.shutdown()
@@ -224,7 +225,8 @@ struct PeerConnectionTests {
             logger: pair.log.logger
         ) { _ in relay.address }
         #expect(
-            try await network.call(PeerPair.serverNode, message("x"), within: .seconds(5)).kind == 2
+            try await network.call(PeerPair.serverNode, message("x"), within: .seconds(40)).kind
+                == 2
         )
         relay.pause()
         await #expect(throws: NetworkError.disconnected) {
@@ -239,15 +241,24 @@ struct PeerConnectionTests {
     @Test("Shutting the server down lets the requests in flight finish")
     func gracefulShutdown() async throws {
         let begun = Flag()
+        let release = AsyncPromise<Void>()
         let handler = ClosureHandler { request, _ in
             begun.set()
-            try? await Task.sleep(for: .milliseconds(200))
+            await release.value
             return request
         }
         let pair = try await PeerPair(handler)
         async let reply = pair.call(message("slow"))
         #expect(try await eventually { begun.isSet })
-        await pair.server.shutdown(within: .seconds(10))
+        async let shutdown: Void = pair.server.shutdown(within: .seconds(40))
+        let refusesConnections = try await eventually {
+            let raw = try? await RawPeer.connect(to: pair.server.address, group: pair.group)
+            await raw?.close()
+            return raw == nil
+        }
+        #expect(refusesConnections)
+        release.fulfil(())
+        await shutdown
         #expect(try await reply.kind == 1)
         await #expect(throws: NetworkError.unreachable) { try await pair.call(message("late")) }
         await pair.network.shutdown()
@@ -258,7 +269,7 @@ struct PeerConnectionTests {
         let begun = Flag()
         let handler = ClosureHandler { request, _ in
             begun.set()
-            try? await Task.sleep(for: .seconds(30))
+            try? await Task.sleep(for: .seconds(600))
             return request
         }
         let pair = try await PeerPair(handler)

@@ -119,7 +119,7 @@ struct PeerPair {
 
     func call(
         _ request: PeerMessage,
-        within timeout: Duration = .seconds(10)
+        within timeout: Duration = .seconds(40)
     ) async throws(NetworkError) -> PeerMessage {
         try await self.network.call(Self.serverNode, request, within: timeout)
     }
@@ -134,15 +134,6 @@ enum SetUpError: Error { case badSecret }
 
 func message(_ text: String, body: ByteBuffer = ByteBuffer()) -> PeerMessage {
     PeerMessage(kind: 1, epoch: 7, head: ByteBuffer(string: text), body: body)
-}
-
-/// Waits until something holds, at most 5 s.
-func eventually(_ condition: () async throws -> Bool) async throws -> Bool {
-    for _ in 0..<500 {
-        if try await condition() { return true }
-        try await Task.sleep(for: .milliseconds(10))
-    }
-    return false
 }
 
 /// Something that happens once.

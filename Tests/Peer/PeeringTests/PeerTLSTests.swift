@@ -5,11 +5,13 @@ import PeerCertificates
 import Runtime
 import StoreModel
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import Peering
 
 /// Encryption between nodes, over loopback sockets.
+@Suite(.sockets)
 struct PeerTLSTests {
     enum Mode: CaseIterable {
         case off, preferred, required
@@ -93,7 +95,7 @@ struct PeerTLSTests {
         let reply = try? await network.call(
             PeerPair.serverNode,
             message("hello"),
-            within: .seconds(10)
+            within: .seconds(40)
         )
         await network.shutdown()
         try await relay.close()

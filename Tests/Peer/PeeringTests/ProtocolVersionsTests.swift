@@ -6,7 +6,7 @@ import Testing
 
 @testable import Peering
 
-@Suite(.timeLimit(.minutes(1)))
+@Suite(.sockets, .timeLimit(.minutes(1)))
 struct ProtocolVersionsTests {
     private let context = RequestContext(id: 0x1A2B_3C4D_5E6F_7081)
     /// Replies with the request id that its node would log.

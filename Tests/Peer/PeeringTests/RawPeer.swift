@@ -1,6 +1,7 @@
 import NIOCore
 import NIOPosix
 import StoreModel
+import TestSupport
 import Wire
 
 @testable import Peering

@@ -1,9 +1,11 @@
 import S3Protocol
+import TestSupport
 import Testing
 
 @testable import LoadGenerator
 
 /// Runs against an in-memory store, correct or with one bug.
+@Suite(.sockets)
 struct LoadRunTests {
     private struct Outcome {
         var results: [LoadResult] = []

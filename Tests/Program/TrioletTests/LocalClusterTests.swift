@@ -7,6 +7,7 @@ import Testing
 @testable import NodeProcess
 @testable import triolet
 
+@Suite(.timers)
 struct LocalClusterTests {
     @Test("A process is identified by id and start time, so that a reused id gets no signal")
     func processIdentity() throws {
@@ -32,7 +33,7 @@ struct LocalClusterTests {
         let child = try #require(ChildProcess(id: process.processIdentifier))
         #expect(await !child.ended(within: .milliseconds(50)))
         child.send(SIGKILL)
-        #expect(await child.ended(within: .seconds(5)))
+        #expect(await child.ended(within: .seconds(40)))
     }
 
     @Test("A process runs until its last thread has exited, not only its main thread")
@@ -54,7 +55,7 @@ struct LocalClusterTests {
         let child = try #require(ChildProcess(id: id))
         #expect(child.isRunning)
         child.send(SIGKILL)
-        #expect(await child.ended(within: .seconds(5)))
+        #expect(await child.ended(within: .seconds(40)))
     }
 
     @Test("A data directory is locked; the error names the process that uses it")

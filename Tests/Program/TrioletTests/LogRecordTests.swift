@@ -4,6 +4,7 @@ import Logging
 import Runtime
 import S3Protocol
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import NodeProcess
@@ -111,6 +112,7 @@ struct LogRecordTests {
     }
 }
 
+@Suite(.timers)
 struct LogOutputTests {
     private static func line(_ text: String) -> [UInt8] { Array("\(text)\n".utf8) }
 

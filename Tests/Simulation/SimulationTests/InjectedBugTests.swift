@@ -1,8 +1,9 @@
 import Simulation
+import TestSupport
 import Testing
 
 /// Mutation tests of the checkers: they must detect injected bugs.
-@Suite(.serialized)
+@Suite(.slow, .serialized)
 struct InjectedBugTests {
     /// Maximum number of seeds for each bug.
     private static let budget: UInt64 = 25

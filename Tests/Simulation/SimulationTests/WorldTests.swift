@@ -1,7 +1,8 @@
 import Simulation
+import TestSupport
 import Testing
 
-@Suite(.serialized)
+@Suite(.slow, .serialized)
 struct WorldTests {
     @Test("Runs with all kinds of faults have no violations", arguments: UInt64(1)...8)
     func faults(seed: UInt64) {

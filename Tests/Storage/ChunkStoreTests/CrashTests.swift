@@ -3,6 +3,7 @@ import Runtime
 import SimulatedRuntime
 import StoreModel
 import Synchronization
+import TestSupport
 import Testing
 import Wire
 
@@ -14,6 +15,7 @@ private enum Knowledge: Sendable {
     case unknown
 }
 
+@Suite(.slow)
 struct CrashTests {
     /// Acknowledged operations by chunk.
     private final class Ledger: Sendable {
@@ -67,7 +69,7 @@ struct CrashTests {
         manifests: Range<Int>,
         seed: UInt64
     ) async {
-        var random = SplitMix64(seed: seed)
+        var random = SimulatedRuntime.SplitMix64(seed: seed)
         for manifest in manifests {
             for index in 0..<random.number(in: 1...6) {
                 let name = Samples.name(manifest, index)
@@ -90,7 +92,7 @@ struct CrashTests {
     func crashes(seed: UInt64) throws {
         try Simulator.run(seed: seed) { simulator in
             let machine = simulator.machine("a")
-            var random = SplitMix64(seed: seed)
+            var random = SimulatedRuntime.SplitMix64(seed: seed)
             let ledger = Ledger()
             let checkpointBytes = UInt64(random.number(in: 1...64)) << 12
             var manifest = 0

@@ -2,10 +2,12 @@ import ChunkStore
 import Runtime
 import SimulatedRuntime
 import StoreModel
+import TestSupport
 import Testing
 import Wire
 
 /// Compaction of sparse volumes loses no chunk.
+@Suite(.slow)
 struct SparseVolumeTests {
     private static let bytes = 120_000
 

@@ -1,13 +1,14 @@
 import MetadataStore
 import Runtime
 import SimulatedRuntime
+import TestSupport
 import Testing
 
 /// Contract of all key-value engines.
 enum EngineContract {
     /// After random batches the engine has the same rows as a dictionary.
     static func model(_ subject: some EngineUnderTest, seed: UInt64) async throws {
-        var random = SplitMix64(seed: seed)
+        var random = SimulatedRuntime.SplitMix64(seed: seed)
         var model = EngineModel()
         for step in 0..<150 {
             let batch = model.randomBatch(using: &random)
@@ -122,6 +123,7 @@ enum EngineContract {
 }
 
 /// The contract for RocksDB, the engine of production.
+@Suite(.timers)
 struct RocksContractTests {
     @Test(
         "After random batches the engine has the same rows as a dictionary",

@@ -3,8 +3,10 @@ import Register
 import Runtime
 import SimulatedRuntime
 import StoreModel
+import TestSupport
 import Testing
 
+@Suite(.timers)
 struct MetadataStoreTests {
     static let bucket = BucketID(7)
 

@@ -1,13 +1,21 @@
 import Foundation
 
-/// How many of its random inputs a test runs.
+/// Which tests run, and how many of their random inputs.
 ///
-/// `cluster/core` and `cluster/check` set `TRIOLET_QUICK`, so that an edit is tested in seconds.
-/// `cluster/test` runs everything.
+/// A plain `swift test` is the quick run. The variable `TEST_TIER` selects more: `full` or `soak`
+/// (docs/internals/testing.md).
 package enum Thoroughness {
-    /// False in a quick run, which leaves out tests with `.enabled(if: Thoroughness.isFull)`.
-    package static let isFull =
-        (ProcessInfo.processInfo.environment["TRIOLET_QUICK"] ?? "").isEmpty
+    private static let tier: String = {
+        let tier = ProcessInfo.processInfo.environment["TEST_TIER"] ?? ""
+        precondition(["", "full", "soak"].contains(tier), "invalid TEST_TIER (valid: full, soak)")
+        return tier
+    }()
+
+    /// Whether tests with the trait `.slow` run, and all random inputs of the others.
+    package static let isFull = !Self.tier.isEmpty
+
+    /// Whether tests with the trait `.soak` run.
+    static let isSoak = Self.tier == "soak"
 
     /// The seeds to run: all of them, or in a quick run the first twentieth, at least one.
     package static func seeds<Number: FixedWidthInteger>(_ all: Range<Number>) -> Range<Number> {

@@ -1,9 +1,11 @@
 import S3Gateway
 import S3Protocol
 import StoreModel
+import TestSupport
 import Testing
 
 /// Authorization: ACLs, policies, and the settings that override them.
+@Suite(.sockets)
 struct AccessTests {
     private static let alice = "AKIAALICE"
     private static let bob = "AKIABOB"

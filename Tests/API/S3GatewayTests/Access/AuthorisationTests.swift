@@ -1,7 +1,9 @@
 import S3Gateway
 import S3Protocol
+import TestSupport
 import Testing
 
+@Suite(.sockets)
 struct AuthorisationTests {
     @Test("Missing signatures, wrong signatures and unknown keys get no information")
     func refused() async throws {

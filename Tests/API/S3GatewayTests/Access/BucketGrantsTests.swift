@@ -1,8 +1,10 @@
 import StoreModel
+import TestSupport
 import Testing
 
 @testable import S3Gateway
 
+@Suite(.sockets)
 struct BucketGrantsTests {
     private let bucket: BucketName
 

@@ -1,9 +1,11 @@
 import S3Gateway
 import S3Protocol
 import StoreModel
+import TestSupport
 import Testing
 
 /// What conditional writes reveal to users who may write an object but not read it.
+@Suite(.sockets)
 struct ConditionAccessTests {
     private typealias Headers = KeyValuePairs<String, String>
 

@@ -1,9 +1,11 @@
 import S3Gateway
 import S3Protocol
 import StoreModel
+import TestSupport
 import Testing
 
 /// AWS's published policies that enforce conditional writes and deletions.
+@Suite(.sockets)
 struct ConditionPolicyTests {
     private typealias Headers = KeyValuePairs<String, String>
 

@@ -4,8 +4,10 @@ import S3Gateway
 import S3Protocol
 import StoreModel
 import Synchronization
+import TestSupport
 import Testing
 
+@Suite(.sockets)
 struct KeyDirectoryTests {
     /// A directory with a manual clock.
     private struct Subject {

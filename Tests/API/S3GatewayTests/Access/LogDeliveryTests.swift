@@ -1,7 +1,9 @@
 import S3Gateway
+import TestSupport
 import Testing
 
 /// Grants to the group LogDelivery, which writes access logs in S3.
+@Suite(.sockets)
 struct LogDeliveryTests {
     private static let group = "http://acs.amazonaws.com/groups/s3/LogDelivery"
 

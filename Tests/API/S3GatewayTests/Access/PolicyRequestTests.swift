@@ -1,9 +1,11 @@
 import S3Gateway
 import S3Protocol
 import StoreModel
+import TestSupport
 import Testing
 
 /// Request contexts of policies: no spelling of a request evades a condition.
+@Suite(.sockets)
 struct PolicyRequestTests {
     private static func statement(
         _ effect: String,

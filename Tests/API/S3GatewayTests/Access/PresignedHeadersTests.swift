@@ -1,8 +1,10 @@
 import S3Gateway
 import S3Protocol
+import TestSupport
 import Testing
 
 /// Presigned URLs with headers in the query, as by the SDKs for JavaScript, PHP and Java.
+@Suite(.sockets)
 struct PresignedHeadersTests {
     /// Sends a presigned request, with unsigned headers.
     private func send(

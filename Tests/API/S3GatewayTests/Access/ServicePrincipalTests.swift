@@ -1,7 +1,9 @@
 import S3Gateway
+import TestSupport
 import Testing
 
 /// Policies for AWS services and identity providers, which send no requests to this server.
+@Suite(.sockets)
 struct ServicePrincipalTests {
     /// Policies that S3 documents for buckets with inventory reports, and similar ones.
     private static func statement(_ effect: String, _ principal: String) -> String {

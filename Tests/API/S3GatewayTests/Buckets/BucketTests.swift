@@ -1,7 +1,9 @@
 import S3Gateway
 import S3Protocol
+import TestSupport
 import Testing
 
+@Suite(.sockets)
 struct BucketTests {
     @Test("Buckets are created, listed, and deleted when they are empty")
     func life() async throws {

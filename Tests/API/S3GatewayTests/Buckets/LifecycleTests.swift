@@ -1,8 +1,10 @@
 import S3Gateway
 import StoreModel
+import TestSupport
 import Testing
 
 /// The XML format of lifecycle rules.
+@Suite(.sockets)
 struct LifecycleTests {
     private static func document(_ rules: String...) -> [UInt8] {
         let list = rules.map { "<Rule>\($0)</Rule>" }.joined()

@@ -1,6 +1,8 @@
 import S3Protocol
+import TestSupport
 import Testing
 
+@Suite(.sockets)
 struct ListingTests {
     private static let keys = ["a", "b/1", "b/2", "c/x/1", "d e+f", "z&<"]
 

@@ -1,7 +1,9 @@
 import S3Gateway
+import TestSupport
 import Testing
 
 /// The body of CreateBucket besides the region.
+@Suite(.sockets)
 struct NewBucketTests {
     private static func document(_ content: String) -> [UInt8] {
         Array("<CreateBucketConfiguration>\(content)</CreateBucketConfiguration>".utf8)

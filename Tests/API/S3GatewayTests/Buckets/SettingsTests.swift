@@ -1,7 +1,9 @@
 import S3Gateway
+import TestSupport
 import Testing
 
 /// Tags and CORS.
+@Suite(.sockets)
 struct SettingsTests {
     private static func tagging(_ tags: [(String, String)]) -> [UInt8] {
         let list = tags.map { "<Tag><Key>\($0.0)</Key><Value>\($0.1)</Value></Tag>" }.joined()

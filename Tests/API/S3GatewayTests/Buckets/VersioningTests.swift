@@ -1,8 +1,10 @@
 import S3Protocol
 import StoreModel
+import TestSupport
 import Testing
 
 /// Buckets with versioning.
+@Suite(.sockets)
 struct VersioningTests {
     private static func configuration(_ inner: String) -> [UInt8] {
         Array(

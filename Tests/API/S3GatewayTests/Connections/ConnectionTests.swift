@@ -2,9 +2,11 @@ import ObjectStore
 import S3Gateway
 import S3Protocol
 import StoreModel
+import TestSupport
 import Testing
 
 /// HTTP over a socket, with the habits of real clients.
+@Suite(.sockets)
 struct ConnectionTests {
     @Test("Expect: 100-continue gets 100 Continue, and then the final response")
     func continues() async throws {
@@ -172,16 +174,16 @@ struct ConnectionTests {
     @Test("Malformed input after a copy request does not cancel the copy")
     func rubbishBehindCopy() async throws {
         try await TestServer.run { server in
-            await server.store.inject(MemoryStore.Faults(copyDelay: .milliseconds(200)))
             let copy = try server.head("PUT", "/dst/c", ["x-amz-copy-source": "src/o"])
             for count in 1...2 {
+                await server.store.inject(MemoryStore.Faults(copyDelay: .untilReleased))
                 let response = try await RawConnection.with(port: server.port) { connection in
                     // Together with the request, and then while the copy is in progress.
                     try await connection.send(count == 1 ? copy + "rubbish" : copy)
-                    while await server.store.copies.count < count {
-                        try await Task.sleep(for: .milliseconds(2))
-                    }
+                    try await server.store.waitForCopies(count)
                     try await connection.send("rubbish")
+                    try await server.waitForEventLoops()
+                    await server.store.releaseCopies()
                     return try await connection.response()
                 }
                 #expect(response.status == 200 && response.header("connection") == "close")

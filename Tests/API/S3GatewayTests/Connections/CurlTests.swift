@@ -1,10 +1,12 @@
 import S3Gateway
 import S3Protocol
+import TestSupport
 import Testing
 
 /// Requests of `curl --aws-sigv4` up to version 7.88, which lack `x-amz-content-sha256`.
 ///
 /// `signed` is the body whose hash the signature covers, `host` the host that it covers.
+@Suite(.sockets)
 struct CurlTests {
     /// `signed` is the body whose hash the signature covers, `host` the one that it covers.
     private func send(

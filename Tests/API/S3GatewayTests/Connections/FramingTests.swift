@@ -1,11 +1,13 @@
 import S3Gateway
 import S3Protocol
+import TestSupport
 import Testing
 
 /// Request framing: a body of ambiguous length is never read as the next request.
 ///
 /// Each request has a signed DELETE as its body, and the object that it names must survive.
 /// Source: RFC 9112, sections 6 and 11.2.
+@Suite(.sockets)
 struct FramingTests {
     /// A request for `target`, with its own headers after the signed ones.
     struct Sent: Sendable, CustomTestStringConvertible {

@@ -1,9 +1,11 @@
 import ObjectStore
 import S3Gateway
 import S3Protocol
+import TestSupport
 import Testing
 
 /// Copies that take longer than clients wait.
+@Suite(.sockets)
 struct KeepAliveResponseTests {
     private var soon: S3Settings {
         var settings = S3Settings()
@@ -15,7 +17,7 @@ struct KeepAliveResponseTests {
     @Test("Case 101: the declaration comes first, then spaces, then the result")
     func success() async throws {
         try await TestServer.run(self.soon) { server in
-            await server.store.inject(.init(copyDelay: .seconds(1)))
+            await server.store.inject(.init(copyDelay: .untilKeptAlive))
             let response = try await server.copy("src/o", "/dst/c")
             #expect(response.status == 200 && response.isChunked && response.isWhole)
             #expect(response.header("x-amz-request-id")?.count == 16)
@@ -38,7 +40,7 @@ struct KeepAliveResponseTests {
     )
     func failure(cause: ClusterError.Code, code: String) async throws {
         try await TestServer.run(self.soon) { server in
-            await server.store.inject(.init(copyDelay: .seconds(1), copyFailure: cause))
+            await server.store.inject(.init(copyDelay: .untilKeptAlive, copyFailure: cause))
             let response = try await server.copy("src/o", "/dst/c")
             #expect(response.status == 200 && response.isChunked && !response.isWhole)
             #expect(response.code == code)
@@ -70,7 +72,7 @@ struct KeepAliveResponseTests {
             let tag = try await server.part("/dst/m", upload, 1, "x").header("etag")
             await server.store.inject(
                 .init(
-                    copyDelay: .milliseconds(300),
+                    copyDelay: .untilKeptAlive,
                     copyFailure: .quorumUnavailable,
                     openFailure: .quorumUnavailable
                 )
@@ -89,11 +91,12 @@ struct KeepAliveResponseTests {
     func majorityIsBack() async throws {
         try await TestServer.run(self.soon) { server in
             await server.store.inject(
-                .init(copyDelay: .seconds(1), openFailure: .quorumUnavailable)
+                .init(copyDelay: .untilReleased, openFailure: .quorumUnavailable)
             )
             async let copy = server.copy("src/o", "/dst/c")
-            while await server.store.copies.isEmpty { try await Task.sleep(for: .milliseconds(2)) }
-            await server.store.inject(.init())
+            try await server.store.waitForCopies(1)
+            try await server.store.waitForKeepAlive()
+            await server.store.inject(.init(copyDelay: .untilKeptAlive))
             let response = try await copy
             #expect(response.status == 200 && response.isChunked && response.isWhole)
             #expect(response.text.hasSuffix("CopyObjectResult>"))
@@ -108,7 +111,7 @@ struct KeepAliveResponseTests {
     @Test("The connection stays open after a late response")
     func keepAlive() async throws {
         try await TestServer.run(self.soon) { server in
-            await server.store.inject(.init(copyDelay: .milliseconds(500)))
+            await server.store.inject(.init(copyDelay: .untilKeptAlive))
             let copy = try Self.copyHead(server)
             let get = try server.head("GET", "/dst/c")
             try await RawConnection.with(port: server.port) { connection in
@@ -127,20 +130,15 @@ struct KeepAliveResponseTests {
         var settings = self.soon
         if !afterBeginning { settings.keepAliveDelay = .seconds(600) }
         try await TestServer.run(settings) { server in
-            await server.store.inject(.init(copyDelay: .seconds(600)))
+            await server.store.inject(.init(copyDelay: .untilReleased))
             let copy = try Self.copyHead(server)
             try await RawConnection.with(port: server.port) { connection in
                 try await connection.send(copy)
-                for _ in 0..<1_000 {
-                    if await !server.store.copies.isEmpty { break }
-                    try await Task.sleep(for: .milliseconds(5))
-                }
+                try await server.store.waitForCopies(1)
+                if afterBeginning { try await server.store.waitForKeepAlive() }
             }
             // The log line shows that the server has finished the request.
-            for _ in 0..<1_000 where !server.lines.all.contains(where: { $0["source"] != nil }) {
-                try await Task.sleep(for: .milliseconds(5))
-            }
-            #expect(server.lines.all.contains { $0["source"] != nil })
+            #expect(try await eventually { server.lines.all.contains { $0["source"] != nil } })
             #expect(await server.store.cancelledCopies == 1)
             #expect(try await server.send("GET", "/dst/c").status == 404)
         }
@@ -149,7 +147,7 @@ struct KeepAliveResponseTests {
     @Test("A client that sends more input does not count as disconnected")
     func clientStays() async throws {
         try await TestServer.run(self.soon) { server in
-            await server.store.inject(.init(copyDelay: .milliseconds(500)))
+            await server.store.inject(.init(copyDelay: .untilKeptAlive))
             let copy = try Self.copyHead(server)
             try await RawConnection.with(port: server.port) { connection in
                 for _ in 0..<3 { try await connection.send(copy) }

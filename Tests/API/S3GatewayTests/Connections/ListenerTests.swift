@@ -4,12 +4,13 @@ import NIOCore
 import NIOHTTP1
 import Runtime
 import ServiceLifecycle
+import TestSupport
 import Testing
 
 @testable import HTTPServer
 
 /// Connections during listening errors and shutdown.
-@Suite(.timeLimit(.minutes(1)))
+@Suite(.sockets, .timeLimit(.minutes(1)))
 struct ListenerTests {
     private static let request = "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n"
     private static let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }

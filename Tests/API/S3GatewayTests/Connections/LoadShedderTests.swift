@@ -1,10 +1,12 @@
 import Runtime
 import S3Protocol
+import TestSupport
 import Testing
 
 @testable import S3Gateway
 
 /// Load shedding of a node that answers nothing in time.
+@Suite(.sockets)
 struct LoadShedderTests {
     private static func instant(_ time: Duration) -> MonotonicInstant { .zero.advanced(by: time) }
 

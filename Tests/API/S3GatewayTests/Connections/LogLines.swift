@@ -1,5 +1,6 @@
 import Logging
 import Synchronization
+import TestSupport
 
 /// Log handler that collects the metadata of all lines.
 final class LogLines: LogHandler {
@@ -12,9 +13,7 @@ final class LogLines: LogHandler {
         func found() -> [Logger.Metadata] {
             self.all.filter { $0["op"]?.description == operation }
         }
-        for _ in 0..<2_000 where found().isEmpty {
-            try await Task.sleep(for: .milliseconds(2))
-        }
+        _ = try await eventually { !found().isEmpty }
         return found()
     }
 

@@ -1,12 +1,13 @@
 import HTTPServer
 import NIOCore
 import S3Gateway
+import TestSupport
 import Testing
 
 /// Clients that open more connections than the limit, over real sockets.
 ///
 /// No connection is closed by a timeout: idle ones could stay for ten minutes.
-@Suite(.timeLimit(.minutes(2)))
+@Suite(.sockets, .timeLimit(.minutes(2)))
 struct ManyConnectionsTests {
     private static let other = "127.0.0.2"
 
@@ -56,10 +57,12 @@ struct ManyConnectionsTests {
         var settings = Self.settings { $0.connectionsMax = 4 }
         settings.keepAliveDelay = .seconds(30)
         try await TestServer.run(settings) { server in
-            await server.store.inject(MemoryStore.Faults(copyDelay: .seconds(1)))
+            await server.store.inject(MemoryStore.Faults(copyDelay: .untilReleased))
             async let copy = server.copy("src/o", "/dst/c")
-            while await server.store.copies.isEmpty { try await Task.sleep(for: .milliseconds(2)) }
+            try await server.store.waitForCopies(1)
             let silent = try await Self.openSilent(20, server)
+            #expect(try await eventually { silent.count(where: \.isActive) < 4 })
+            await server.store.releaseCopies()
             #expect(try await copy.status == 200)
             await Self.close(silent)
         }
@@ -70,13 +73,12 @@ struct ManyConnectionsTests {
         var settings = Self.settings { $0.connectionsMax = 2 }
         settings.keepAliveDelay = .seconds(30)
         try await TestServer.run(settings) { server in
-            await server.store.inject(MemoryStore.Faults(copyDelay: .seconds(3)))
+            await server.store.inject(MemoryStore.Faults(copyDelay: .untilReleased))
             async let one = server.copy("src/o", "/dst/1")
             async let two = server.copy("src/o", "/dst/2")
-            while await server.store.copies.count < 2 {
-                try await Task.sleep(for: .milliseconds(2))
-            }
+            try await server.store.waitForCopies(2)
             await #expect(throws: (any Error).self) { try await server.send("GET", "/src/o") }
+            await server.store.releaseCopies()
             let statuses = try await [one.status, two.status]
             #expect(statuses == [200, 200])
         }
@@ -93,9 +95,7 @@ struct ManyConnectionsTests {
             let silent = try await Self.openSilent(7, server)
             // The last ones accepted, which need not be the last ones opened; others have ten
             // minutes.
-            while silent.count(where: \.isActive) > 5 {
-                try await Task.sleep(for: .milliseconds(2))
-            }
+            #expect(try await eventually { silent.count(where: \.isActive) <= 5 })
             #expect(silent.contains { $0.isActive })
             await Self.close(silent)
         }

@@ -2,9 +2,11 @@ import ObjectStore
 import Runtime
 import S3Gateway
 import Synchronization
+import TestSupport
 import Testing
 
 /// The request id in the log lines of one request.
+@Suite(.sockets)
 struct RequestContextTests {
     @Test("Work for a request has the request id of its response as context")
     func context() async throws {

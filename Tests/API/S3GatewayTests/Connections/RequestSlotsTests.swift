@@ -1,7 +1,9 @@
+import TestSupport
 import Testing
 
 @testable import S3Gateway
 
+@Suite(.sockets)
 struct RequestSlotsTests {
     /// Takes as many slots as a user gets.
     private func takeAll(_ slots: RequestSlots, for user: String) -> Int {
@@ -42,17 +44,16 @@ struct RequestSlotsTests {
         settings.requestsMax = 8
         settings.keepAliveDelay = .seconds(30)
         try await TestServer.run(settings) { server in
-            await server.store.inject(MemoryStore.Faults(copyDelay: .seconds(3)))
+            await server.store.inject(MemoryStore.Faults(copyDelay: .untilReleased))
             try await withThrowingTaskGroup(of: Int.self) { group in
                 for number in 0..<6 {
                     group.addTask { try await server.copy("src/o", "/dst/\(number)").status }
                 }
-                while await server.store.copies.count < 6 {
-                    try await Task.sleep(for: .milliseconds(2))
-                }
+                try await server.store.waitForCopies(6)
                 let refused = try await server.send("GET", "/src/o")
                 #expect(refused.status == 503 && refused.code == "SlowDown")
                 #expect(try await server.as("AKIAALICE").send("GET", "/").status == 200)
+                await server.store.releaseCopies()
                 for try await status in group { #expect(status == 200) }
             }
             #expect(try await server.send("GET", "/src/o").status == 200)

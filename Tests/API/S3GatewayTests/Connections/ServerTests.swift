@@ -4,9 +4,11 @@ import ObjectStore
 import S3Gateway
 import S3Protocol
 import ServiceLifecycle
+import TestSupport
 import Testing
 
 /// The server as a whole: logs and shutdown.
+@Suite(.sockets)
 struct ServerTests {
     @Test("Each request has one log line with its properties")
     func log() async throws {
@@ -75,10 +77,13 @@ struct ServerTests {
     @Test("Graceful shutdown completes the request in flight, and accepts no other")
     func stops() async throws {
         try await TestServer.run { server in
-            await server.store.inject(MemoryStore.Faults(copyDelay: .seconds(2)))
+            await server.store.inject(MemoryStore.Faults(copyDelay: .untilReleased))
             async let slow = server.copy("src/o", "/dst/c")
-            while await server.store.copies.isEmpty { try await Task.sleep(for: .milliseconds(2)) }
+            try await server.store.waitForCopies(1)
             await server.services.triggerGracefulShutdown()
+            #expect(try await eventually { (try? await server.send("GET", "/src/o")) == nil })
+            try await server.waitForEventLoops()
+            await server.store.releaseCopies()
             let response = try await slow
             #expect(response.status == 200 && response.header("connection") == "close")
             await #expect(throws: (any Error).self) { try await server.send("GET", "/src/o") }
@@ -91,9 +96,9 @@ struct ServerTests {
         settings.limits.stopTimeout = .milliseconds(50)
         settings.keepAliveDelay = .seconds(60)
         try await TestServer.run(settings) { server in
-            await server.store.inject(MemoryStore.Faults(copyDelay: .seconds(60)))
+            await server.store.inject(MemoryStore.Faults(copyDelay: .untilReleased))
             async let slow = server.copy("src/o", "/dst/c")
-            while await server.store.copies.isEmpty { try await Task.sleep(for: .milliseconds(2)) }
+            try await server.store.waitForCopies(1)
             await server.services.triggerGracefulShutdown()
             // The copy is cancelled. Its error may or may not leave before the connection closes.
             let status = try? await slow.status

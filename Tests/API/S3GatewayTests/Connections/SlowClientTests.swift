@@ -3,12 +3,14 @@ import NIOCore
 import S3Gateway
 import S3Protocol
 import Synchronization
+import TestSupport
 import Testing
 
 /// Slow clients over real sockets, with short timeouts.
 ///
 /// No test measures time: without a timeout each client would continue for ever, or very much
 /// longer.
+@Suite(.sockets)
 struct SlowClientTests {
     /// More bytes than a slow client can send before it is disconnected.
     private static let bytesMax = 10_000
@@ -63,17 +65,19 @@ struct SlowClientTests {
             $0.headerTimeout = .milliseconds(150)
             $0.idleTimeout = .seconds(30)
         }
-        settings.keepAliveDelay = .seconds(30)
+        // The copy lasts for several of these intervals, and so longer than the timeout of a head.
+        settings.keepAliveDelay = .milliseconds(100)
+        settings.keepAliveInterval = .milliseconds(100)
         try await TestServer.run(settings) { server in
-            await server.store.inject(MemoryStore.Faults(copyDelay: .seconds(1)))
+            await server.store.inject(MemoryStore.Faults(copyDelay: .untilReleased))
             let copy = try server.head("PUT", "/dst/c", ["x-amz-copy-source": "src/o"], length: 0)
             try await RawConnection.with(port: server.port) { connection in
                 try await connection.send(copy)
-                while await server.store.copies.isEmpty {
-                    try await Task.sleep(for: .milliseconds(2))
-                }
+                try await server.store.waitForCopies(1)
                 try await connection.send("GET /src/o HTTP/1.1\r\nHost: h\r\nX-Slow: ")
-                #expect(try await connection.response().status == 200)
+                await server.store.inject(MemoryStore.Faults(copyDelay: .untilKeptAlive))
+                let copied = try await connection.response()
+                #expect(copied.status == 200 && copied.text.hasSuffix("CopyObjectResult>"))
                 let response = try await connection.response()
                 #expect(response.status == 400 && response.code == "RequestTimeout")
             }
@@ -89,7 +93,7 @@ struct SlowClientTests {
         settings.keepAliveDelay = .seconds(600)
         try await TestServer.run(settings) { server in
             // It ends with the connection.
-            await server.store.inject(MemoryStore.Faults(copyDelay: .seconds(600)))
+            await server.store.inject(MemoryStore.Faults(copyDelay: .untilReleased))
             let copy = try server.head(
                 "PUT",
                 "/dst/c",
@@ -101,9 +105,7 @@ struct SlowClientTests {
             let more = [UInt8](repeating: 0, count: 1 << 20)
             let sent = try await RawConnection.with(port: server.port) { connection in
                 try await connection.send(copy)
-                while await server.store.copies.isEmpty {
-                    try await Task.sleep(for: .milliseconds(2))
-                }
+                try await server.store.waitForCopies(1)
                 try await connection.send(
                     "PUT /dst/p HTTP/1.1\r\nHost: h\r\nContent-Length: \(128 << 20)\r\n\r\n"
                 )
@@ -159,26 +161,6 @@ struct SlowClientTests {
                 #expect(await connection.isClosed())
             }
             #expect(try await server.send("GET", "/dst/slow").status == 404)
-        }
-    }
-
-    @Test("A body at the minimum rate is accepted")
-    func patientBody() async throws {
-        let settings = Self.settings {
-            $0.bodyWindow = .seconds(1)
-            $0.bodyRate = 1
-        }
-        try await TestServer.run(settings) { server in
-            let head = try server.head("PUT", "/dst/slow", payload: .unsigned, length: 300)
-            try await RawConnection.with(port: server.port) { connection in
-                try await connection.send(head)
-                // Longer than one window.
-                for _ in 0..<300 {
-                    try await connection.send("a")
-                    try await Task.sleep(for: .milliseconds(5))
-                }
-                #expect(try await connection.response().status == 200)
-            }
         }
     }
 

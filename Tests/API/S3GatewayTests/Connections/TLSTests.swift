@@ -1,9 +1,11 @@
 import HTTPServer
 import NIOSSL
 import S3Gateway
+import TestSupport
 import Testing
 
 /// TLS on the S3 port.
+@Suite(.sockets)
 struct TLSTests {
     @Test("Requests over TLS get the same responses, with https URLs")
     func answers() async throws {

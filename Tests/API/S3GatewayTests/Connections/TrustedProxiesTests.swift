@@ -3,10 +3,11 @@ import Logging
 import NIOCore
 import NIOHTTP1
 import S3Gateway
+import TestSupport
 import Testing
 
 /// The client's address behind load balancers.
-@Suite(.timeLimit(.minutes(2)))
+@Suite(.sockets, .timeLimit(.minutes(2)))
 struct TrustedProxiesTests {
     private static let proxy = "127.0.0.2"
 

@@ -1,9 +1,11 @@
 import Foundation
 import S3Gateway
 import S3Protocol
+import TestSupport
 import Testing
 
 /// Elements of errors besides code and message.
+@Suite(.sockets)
 struct ErrorElementsTests {
     private typealias Headers = KeyValuePairs<String, String>
 

@@ -1,8 +1,10 @@
 import ObjectStore
 import S3Protocol
+import TestSupport
 import Testing
 
 /// Operations and headers that are not implemented.
+@Suite(.sockets)
 struct NotImplementedTests {
     @Test(
         "An operation that is not implemented returns 501 and its name",

@@ -1,8 +1,10 @@
 import S3Gateway
 import S3Protocol
+import TestSupport
 import Testing
 
 /// Unknown query parameters.
+@Suite(.sockets)
 struct QueryParameterTests {
     @Test(
         "Parameters that S3 does not know are ignored",

@@ -1,8 +1,10 @@
 import S3Protocol
 import StoreModel
+import TestSupport
 import Testing
 
 /// Checksums of objects: computed, compared and returned as in S3.
+@Suite(.sockets)
 struct ChecksumTests {
     private static let header = "x-amz-checksum-crc64nvme"
     /// The CRC64NVME of `hello world`.

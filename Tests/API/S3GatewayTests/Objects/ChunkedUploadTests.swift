@@ -1,6 +1,8 @@
 import S3Protocol
+import TestSupport
 import Testing
 
+@Suite(.sockets)
 struct ChunkedUploadTests {
     /// Uploads with aws-chunked encoding, as new SDKs send them over HTTPS.
     private func upload(

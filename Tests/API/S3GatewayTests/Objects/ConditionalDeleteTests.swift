@@ -1,9 +1,11 @@
 import S3Gateway
 import S3Protocol
 import StoreModel
+import TestSupport
 import Testing
 
 /// Conditional deletes, which S3 has since September 2025.
+@Suite(.sockets)
 struct ConditionalDeleteTests {
     private static let etag = "\"\(TestServer.helloETag)\""
 

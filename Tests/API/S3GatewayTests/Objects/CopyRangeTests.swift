@@ -1,8 +1,10 @@
 import S3Gateway
 import S3Protocol
+import TestSupport
 import Testing
 
 /// Range headers in copy requests.
+@Suite(.sockets)
 struct CopyRangeTests {
     @Test(
         "A CopyObject with a range is rejected, as in S3, since it would copy the complete source",

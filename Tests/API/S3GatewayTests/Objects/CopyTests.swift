@@ -2,9 +2,11 @@ import ObjectStore
 import S3Gateway
 import S3Protocol
 import StoreModel
+import TestSupport
 import Testing
 
 /// CopyObject: the numbered acceptance cases.
+@Suite(.sockets)
 struct CopyTests {
     private func isRefused(
         _ response: RawResponse,

@@ -1,8 +1,10 @@
 import S3Gateway
 import S3Protocol
+import TestSupport
 import Testing
 
 /// Headers without a value, which programs send for empty settings.
+@Suite(.sockets)
 struct EmptyHeadersTests {
     @Test(
         "An empty header counts as absent",

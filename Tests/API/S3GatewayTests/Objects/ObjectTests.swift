@@ -1,7 +1,9 @@
 import S3Protocol
 import StoreModel
+import TestSupport
 import Testing
 
+@Suite(.sockets)
 struct ObjectTests {
     @Test("An object is returned with its metadata")
     func roundTrip() async throws {

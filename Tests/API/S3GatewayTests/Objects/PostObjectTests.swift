@@ -1,9 +1,11 @@
 import S3Gateway
 import S3Protocol
 import StoreModel
+import TestSupport
 import Testing
 
 /// POST forms, as browsers send them.
+@Suite(.sockets)
 struct PostObjectTests {
     private typealias Fields = [(name: String, value: String)]
 

@@ -1,10 +1,12 @@
 import ObjectStore
 import S3Protocol
 import StoreModel
+import TestSupport
 import Testing
 
 @testable import S3Gateway
 
+@Suite(.sockets)
 struct RenameTests {
     private static func rename(
         _ server: TestServer,

@@ -4,6 +4,8 @@ import NIOCore
 import ObjectStore
 import StoreModel
 import Synchronization
+import TestSupport
+import Testing
 
 /// Object store in memory, with the errors of a real one and with injected faults.
 actor MemoryStore: ObjectStore {
@@ -16,9 +18,17 @@ actor MemoryStore: ObjectStore {
         var upload: (id: UploadID, parts: PartList?)?
     }
 
+    /// The event that a copy or a completion waits for.
+    enum Delay {
+        /// It waits until the test injects other faults, or until it is cancelled.
+        case untilReleased
+        /// It waits until the gateway has sent keep-alive spaces, or has repeatedly tried to.
+        case untilKeptAlive
+    }
+
     /// Injected failures and delays.
     struct Faults {
-        var copyDelay: Duration = .zero
+        var copyDelay: Delay?
         var copyFailure: ClusterError.Code?
         /// Number of bytes after which a read fails.
         var readFailsAfter: Int?
@@ -58,6 +68,8 @@ actor MemoryStore: ObjectStore {
     }
 
     nonisolated let reads = Reads()
+    /// The clock of the gateway in front of this store.
+    nonisolated let gatewayTime: TestTime
     /// The time of the next write, in seconds since 1970.
     var seconds: UInt64
     var faults = Faults()
@@ -79,9 +91,30 @@ actor MemoryStore: ObjectStore {
     var completed: [UploadID: (parts: [PartClaim], object: ObjectSummary)] = [:]
     private var versions: UInt64 = 0
 
-    init(seconds: UInt64) { self.seconds = seconds }
+    init(seconds: UInt64) {
+        self.seconds = seconds
+        self.gatewayTime = TestTime(seconds: seconds)
+    }
 
     func inject(_ faults: Faults) { self.faults = faults }
+
+    /// Lets the delayed copies continue.
+    func releaseCopies() { self.faults.copyDelay = nil }
+
+    /// Returns once so many copies have begun.
+    func waitForCopies(_ count: Int) async throws {
+        let isReached = try await eventually { self.copies.count >= count }
+        try #require(isReached)
+    }
+
+    /// Returns once the keep-alive timer of a running operation has expired five times.
+    ///
+    /// The response begins at the second expiry, and each later one sends spaces.
+    func waitForKeepAlive() async throws {
+        let goal = self.gatewayTime.sleepCount + 6
+        let isReached = try await eventually { self.gatewayTime.sleepCount >= goal }
+        try #require(isReached)
+    }
 
     func advance(seconds: UInt64) { self.seconds += seconds }
 
@@ -100,7 +133,10 @@ actor MemoryStore: ObjectStore {
     /// Delays and fails as injected.
     func applyFaults() async throws(ClusterError) {
         do {
-            try await Task.sleep(for: self.faults.copyDelay)
+            let isReached = try await eventually { self.faults.copyDelay != .untilReleased }
+            try #require(isReached)
+            if self.faults.copyDelay == .untilKeptAlive { try await self.waitForKeepAlive() }
+            try Task.checkCancellation()
         } catch {
             self.cancelledCopies += 1
             throw ClusterError(.cancelled, "copy")
@@ -344,7 +380,7 @@ actor MemoryStore: ObjectStore {
         _ metadata: ObjectMetadata,
         _ checksums: [Checksum],
         parts: [PartRun] = [],
-        tags: [Tag] = [],
+        tags: [StoreModel.Tag] = [],
         access: AccessList = AccessList()
     ) -> ObjectSummary {
         let version = VersionID(high: 0, low: self.nextNumber())

@@ -4,6 +4,7 @@ import Synchronization
 /// A wall clock that stands still, with real sleeps.
 final class TestTime: TimeSource {
     private let microseconds: Mutex<UInt64>
+    private let sleeps = Mutex(0)
 
     init(seconds: UInt64) { self.microseconds = Mutex(seconds * 1_000_000) }
 
@@ -15,7 +16,13 @@ final class TestTime: TimeSource {
         self.microseconds.withLock { $0 += milliseconds * 1_000 }
     }
 
-    func sleep(for duration: Duration) async { try? await Task.sleep(for: duration) }
+    /// The number of sleeps that have begun.
+    var sleepCount: Int { self.sleeps.withLock { $0 } }
+
+    func sleep(for duration: Duration) async {
+        self.sleeps.withLock { $0 += 1 }
+        try? await Task.sleep(for: duration)
+    }
 }
 
 final class TestRandom: RandomSource {

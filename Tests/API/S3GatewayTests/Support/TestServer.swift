@@ -50,11 +50,11 @@ struct TestServer: Sendable {
         settings.requestsMax = 1
         settings.keepAliveDelay = .seconds(30)
         try await Self.run(settings) { server in
-            // Sufficient for a machine that is busy with other tests.
-            await server.store.inject(MemoryStore.Faults(copyDelay: .seconds(3)))
+            await server.store.inject(MemoryStore.Faults(copyDelay: .untilReleased))
             async let slow = server.copy("src/o", "/dst/c")
-            while await server.store.copies.isEmpty { try await Task.sleep(for: .milliseconds(2)) }
+            try await server.store.waitForCopies(1)
             try await body(server)
+            await server.store.releaseCopies()
             #expect(try await slow.status == 200)
             #expect(try await server.send("GET", "/src/o").status == 200)
         }
@@ -78,7 +78,7 @@ struct TestServer: Sendable {
                 credentials: credentials,
                 settings: settings,
                 environment: Environment(
-                    time: TestTime(seconds: seconds),
+                    time: store.gatewayTime,
                     random: TestRandom(),
                     background: NoBackground(),
                     threads: InlineThreadPool()
@@ -131,6 +131,23 @@ struct TestServer: Sendable {
             body: Self.hello
         )
         #expect(put.status == 200)
+    }
+
+    /// Returns once every event loop has handled the bytes that had arrived at its sockets.
+    func waitForEventLoops() async throws {
+        for loop in MultiThreadedEventLoopGroup.singleton.makeIterator() {
+            // A loop can only learn by polling its sockets that it has accepted a connection.
+            let accepted = loop.makePromise(of: Void.self)
+            let listener = try await ServerBootstrap(group: loop)
+                .childChannelInitializer { channel in
+                    loop.execute { accepted.succeed() }
+                    return channel.close()
+                }
+                .bind(host: "127.0.0.1", port: 0).get()
+            _ = try await RawConnection.silent(port: listener.localAddress?.port ?? 0)
+            try await accepted.futureResult.get()
+            try await listener.close()
+        }
     }
 
     // MARK: Requests

@@ -1,9 +1,11 @@
 import Logging
 import S3Protocol
 import StoreModel
+import TestSupport
 import Testing
 
 /// Uploads whose clients disconnect before the response.
+@Suite(.sockets)
 struct AbandonedUploadTests {
     private static func partHead(
         _ server: TestServer,
@@ -37,8 +39,7 @@ struct AbandonedUploadTests {
             func isRefused() -> Bool {
                 server.lines.all.contains { $0["key"]?.description == "o" && $0["error"] != nil }
             }
-            for _ in 0..<2_000 where !isRefused() { try await Task.sleep(for: .milliseconds(2)) }
-            #expect(isRefused())
+            #expect(try await eventually { isRefused() })
             #expect(try await Self.parts(server, upload) == [])
             #expect(try await server.send("GET", "/dst/o").status == 404)
         }

@@ -1,8 +1,10 @@
 import S3Protocol
 import StoreModel
+import TestSupport
 import Testing
 
 /// GetPart: reads a part of an open or completed upload.
+@Suite(.sockets)
 struct GetPartTests {
     /// Uploads `hello ` as part 1 and `world` as part 2 of `path`.
     private static func begin(

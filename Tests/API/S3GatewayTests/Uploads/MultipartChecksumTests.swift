@@ -1,8 +1,10 @@
 import S3Protocol
 import StoreModel
+import TestSupport
 import Testing
 
 /// Checksums of multipart uploads: verified for each part, combined at the end.
+@Suite(.sockets)
 struct MultipartChecksumTests {
     private static func crc32(_ text: String) -> String {
         ComposedChecksum.text(.crc32, text)

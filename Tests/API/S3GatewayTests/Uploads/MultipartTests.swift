@@ -2,8 +2,10 @@ import Cryptography
 import ObjectStore
 import S3Protocol
 import StoreModel
+import TestSupport
 import Testing
 
+@Suite(.sockets)
 struct MultipartTests {
     private static func md5(_ text: String) -> String {
         Hexadecimal.text(Digest.md5(of: Array(text.utf8)))

@@ -1,9 +1,11 @@
 import Cryptography
 import S3Protocol
 import StoreModel
+import TestSupport
 import Testing
 
 /// Parts of completed objects, compared with recorded responses of S3.
+@Suite(.sockets)
 struct ObjectPartsTests {
     private static func sha256(_ text: String) -> String {
         var digest = Digest(.sha256)

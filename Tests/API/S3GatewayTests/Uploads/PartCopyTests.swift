@@ -2,9 +2,11 @@ import ObjectStore
 import S3Gateway
 import S3Protocol
 import StoreModel
+import TestSupport
 import Testing
 
 /// UploadPartCopy: the acceptance cases 82 to 97, and late responses.
+@Suite(.sockets)
 struct PartCopyTests {
     /// Copies into part `number` of an upload of `/dst/m`.
     private func copy(
@@ -199,7 +201,7 @@ struct PartCopyTests {
     func late() async throws {
         try await TestServer.run(self.soon) { server in
             let upload = try await server.create("/dst/m")
-            await server.store.inject(.init(copyDelay: .seconds(1)))
+            await server.store.inject(.init(copyDelay: .untilKeptAlive))
             let part = try await self.copy(server, upload)
             #expect(self.rest(part).hasPrefix("<CopyPartResult xmlns="))
             let done = try await server.complete("/dst/m", upload, [(1, part.element("ETag"))])
@@ -214,7 +216,7 @@ struct PartCopyTests {
             let upload = try await server.create("/dst/m")
             let tag = try await server.part("/dst/m", upload, 1, "x").header("etag")
             await server.store.inject(
-                .init(copyDelay: .seconds(1), copyFailure: .quorumUnavailable)
+                .init(copyDelay: .untilKeptAlive, copyFailure: .quorumUnavailable)
             )
             for response in [
                 try await self.copy(server, upload),

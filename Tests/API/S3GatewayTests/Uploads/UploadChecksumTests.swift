@@ -1,8 +1,10 @@
 import S3Protocol
 import StoreModel
+import TestSupport
 import Testing
 
 /// Checksums of uploads that were created without an algorithm.
+@Suite(.sockets)
 struct UploadChecksumTests {
     private static let hello = "jSnVw/bqjr4="
 

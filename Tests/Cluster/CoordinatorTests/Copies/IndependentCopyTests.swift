@@ -5,11 +5,13 @@ import Runtime
 import SimulatedRuntime
 import StorageNode
 import StoreModel
+import TestSupport
 import Testing
 
 @testable import Coordinator
 
 /// Independent copies of many chunks, with failures during the copy.
+@Suite(.slow)
 struct IndependentCopyTests {
     private static let chunkCount = 4
     private static let body = content(chunkCount * Limit.chunkBytes - 1_000)

@@ -5,8 +5,10 @@ import NIOCore
 import ObjectStore
 import SimulatedRuntime
 import StoreModel
+import TestSupport
 import Testing
 
+@Suite(.slow)
 struct PartCopyTests {
     private static let chunk = UInt64(Limit.chunkBytes)
 

@@ -5,6 +5,7 @@ import Membership
 import NIOCore
 import ObjectStore
 import StoreModel
+import TestSupport
 import Testing
 
 /// What operations cost: messages by kind, round trips waited for, syncs.
@@ -12,6 +13,7 @@ import Testing
 /// All coordinators have cached the bucket, and the cache does not expire during the test: see
 /// `bucketCacheAge`. Messages are sent to all three replicas, the own node
 /// included, and two replies suffice; a read is sent to the own node and one more.
+@Suite(.slow)
 struct CostTests {
     /// The cost of one operation on a quiet cluster, stragglers included.
     private struct Cost {

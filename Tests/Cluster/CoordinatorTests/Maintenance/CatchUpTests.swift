@@ -7,9 +7,11 @@ import Runtime
 import SimulatedRuntime
 import StorageNode
 import StoreModel
+import TestSupport
 import Testing
 
 /// Anti-entropy updates a node that was down; damaged rows are repaired and never served.
+@Suite(.slow)
 struct CatchUpTests {
     /// Writes rows on two of three nodes, as a coordinator would.
     private static func write(
@@ -87,7 +89,7 @@ struct CatchUpTests {
             }
             await cluster.wait()
             cluster.isolate(3)
-            var random = SplitMix64(seed: seed)
+            var random = SimulatedRuntime.SplitMix64(seed: seed)
             for _ in 0..<30 {
                 let name = object("\(random.number(in: 0...14))")
                 let node = random.number(in: 0...2)

@@ -8,11 +8,13 @@ import Runtime
 import SimulatedRuntime
 import StorageNode
 import StoreModel
+import TestSupport
 import Testing
 
 @testable import Coordinator
 
 /// Repair of copies that are missing, damaged, or on handoff nodes.
+@Suite(.slow)
 struct ChunkRepairTests {
     private static let large = content(3 * Limit.chunkBytes + 5)
 

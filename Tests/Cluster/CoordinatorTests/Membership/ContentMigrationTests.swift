@@ -13,11 +13,13 @@ import Runtime
 import SimulatedRuntime
 import StorageNode
 import StoreModel
+import TestSupport
 import Testing
 
 @testable import Coordinator
 
 /// A layout change is done when all content is on its new replicas.
+@Suite(.slow)
 struct ContentMigrationTests {
     private static let large = content(2 * Limit.chunkBytes + 5)
     private static let small = content(100_000)

@@ -8,9 +8,11 @@ import Runtime
 import SimulatedRuntime
 import StorageNode
 import StoreModel
+import TestSupport
 import Testing
 
 /// Nodes are added, removed and replaced while the cluster serves.
+@Suite(.slow)
 struct LayoutChangeTests {
     private static let count = 15
 

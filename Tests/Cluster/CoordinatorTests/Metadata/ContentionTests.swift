@@ -5,9 +5,11 @@ import Runtime
 import SimulatedRuntime
 import StorageNode
 import StoreModel
+import TestSupport
 import Testing
 
 /// Many clients change one key.
+@Suite(.slow)
 struct ContentionTests {
     private static let workers = 4
     private static let changesEach = 100

@@ -8,10 +8,12 @@ import SimulatedRuntime
 import StorageNode
 import StoreModel
 import Synchronization
+import TestSupport
 import Testing
 
 /// The node that coordinates an operation, and is a replica, crashes before one of its jobs: at
 /// every `await` of it in turn.
+@Suite(.slow)
 struct CrashPointTests {
     enum Operation: String, CaseIterable {
         case put, copy, independentCopy, delete, complete, rename

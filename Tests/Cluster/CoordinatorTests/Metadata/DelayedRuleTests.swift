@@ -8,12 +8,14 @@ import Runtime
 import SimulatedRuntime
 import StoreModel
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import Coordinator
 
 /// Rules of docs/protocol/content.md, with and without bugs, if an operation is delayed at the
 /// worst moment.
+@Suite(.slow)
 struct DelayedRuleTests {
     private static func run(
         breaking rule: CoordinatorBugs,

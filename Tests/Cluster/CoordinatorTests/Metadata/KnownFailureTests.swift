@@ -6,6 +6,7 @@ import Runtime
 import SimulatedRuntime
 import StorageNode
 import StoreModel
+import TestSupport
 import Testing
 
 @testable import Coordinator
@@ -14,6 +15,7 @@ import Testing
 ///
 /// The numbers are those of their issues and pull requests. Failures of volumes and of the
 /// layout are `SparseVolumeTests` and `LayoutChangeTests`.
+@Suite(.slow)
 struct KnownFailureTests {
     private static let mebibyte = 1 << 20
 

@@ -8,9 +8,11 @@ import Placement
 import SimulatedRuntime
 import StorageNode
 import StoreModel
+import TestSupport
 import Testing
 
 /// A node is paused: it keeps its connections, but does not reply.
+@Suite(.slow)
 struct PausedNodeTests {
     private static let durationMax = Duration.milliseconds(500)
 

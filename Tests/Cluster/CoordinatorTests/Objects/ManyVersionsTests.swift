@@ -69,7 +69,7 @@ struct ManyVersionsTests {
 
     @Test(
         "While none can be archived a key takes 999 versions, and can still be deleted",
-        .enabled(if: Thoroughness.isFull)
+        .slow
     )
     func full() throws {
         try TestCluster.run { cluster in
@@ -99,7 +99,7 @@ struct ManyVersionsTests {
 
     @Test(
         "999 versions of one key are deleted by five changes of its record",
-        .enabled(if: Thoroughness.isFull)
+        .slow
     )
     func deleteAll() throws {
         try TestCluster.run { cluster in

@@ -8,10 +8,12 @@ import Runtime
 import SimulatedRuntime
 import StorageNode
 import StoreModel
+import TestSupport
 import Testing
 
 @testable import Coordinator
 
+@Suite(.slow)
 struct RenameTests {
     private static let source = object("a")
     private static let target = object("b")

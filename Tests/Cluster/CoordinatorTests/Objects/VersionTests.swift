@@ -5,9 +5,11 @@ import ObjectStore
 import Runtime
 import SimulatedRuntime
 import StoreModel
+import TestSupport
 import Testing
 
 /// Buckets that keep versions, on whole clusters.
+@Suite(.slow)
 struct VersionTests {
     private static let key = object("o")
 
@@ -274,7 +276,7 @@ struct VersionTests {
     )
     func listing(seed: UInt64) throws {
         try TestCluster.run(seed: seed) { cluster in
-            var random = SplitMix64(seed: seed)
+            var random = SimulatedRuntime.SplitMix64(seed: seed)
             var versions: [String: [String]] = [:]
             let parts = ["a", "b", "c/", "d/", "ab"]
             try await cluster[0].set(.versioning(.enabled), of: photos)
@@ -387,7 +389,7 @@ struct VersionTests {
         try await withThrowingTaskGroup(of: Void.self) { group in
             for writer in 0..<4 {
                 group.addTask {
-                    var random = SplitMix64(seed: seed * 10 + UInt64(writer))
+                    var random = SimulatedRuntime.SplitMix64(seed: seed * 10 + UInt64(writer))
                     for round in 0..<16 {
                         let isShared = round % 4 == 0
                         let key = isShared ? Self.key : object("own \(writer)")
