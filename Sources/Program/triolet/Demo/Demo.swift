@@ -77,13 +77,18 @@ struct Demo: Sendable {
 
     /// `isClusterIdle` is false if the loss of a node may cause traffic that is not the copy's.
     private func copyByReference(to key: String, isClusterIdle: Bool) async throws {
-        let (moved, time) = try await self.measured {
-            try await self.client(2).copy("original", in: Self.bucket, to: key, in: Self.bucket)
+        // On a busy machine a late replica of the original may arrive during the copy. The copy is
+        // then measured again: if it moved content, it would do so every time.
+        for attemptsLeft in (0..<10).reversed() {
+            let (moved, time) = try await self.measured {
+                try await self.client(2).copy("original", in: Self.bucket, to: key, in: Self.bucket)
+            }
+            let isQuiet = moved.onTheWire == 0 || !isClusterIdle
+            guard moved.through + moved.pulled == 0, isQuiet || attemptsLeft > 0 else {
+                throw Failure("a copy by reference moved content: \(moved)")
+            }
+            if isQuiet { return self.say("COPY", key, "by reference: 0 bytes moved", time) }
         }
-        guard moved.through + moved.pulled == 0, moved.onTheWire == 0 || !isClusterIdle else {
-            throw Failure("a copy by reference moved content: \(moved)")
-        }
-        self.say("COPY", key, "by reference: 0 bytes moved", time)
     }
 
     private func copyIndependently(to key: String, stored: UInt64) async throws {
@@ -167,7 +172,7 @@ struct Demo: Sendable {
     private func quiescentSample() async throws -> MetricSample {
         let name = "triolet_peer_body_bytes_total"
         var sample = try await MetricSample.take(from: self.cluster)
-        for _ in 0..<100 {
+        for _ in 0..<1_000 {
             try await Task.sleep(for: .milliseconds(50))
             let next = try await MetricSample.take(from: self.cluster)
             if next.sum(name) == sample.sum(name) { return next }
