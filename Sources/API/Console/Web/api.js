@@ -106,6 +106,7 @@ export const text = (element, name) => children(element, name)[0]?.textContent;
 
 /** XML from pairs of name and content, which is a text or further pairs. Pairs without content are left out. */
 export function xml(pairs) {
+    // deno-lint-ignore no-control-regex
     const escape = (value) => String(value).replace(/[<>&\x00-\x1f]/g, (mark) => `&#${mark.charCodeAt(0)};`);
     return pairs.filter(([, content]) => content != null)
         .map(([name, content]) => `<${name}>${Array.isArray(content) ? xml(content) : escape(content)}</${name}>`).join("");

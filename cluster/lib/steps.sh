@@ -1,0 +1,106 @@
+# Functions that `cluster/test` and the files of cluster/steps share.
+#
+# A step has its description in the first line, adds its Debian packages to `packages`, and defines `run`.
+
+# Clients connect to localhost, not through a proxy with its own certificates.
+unset AWS_CA_BUNDLE CURL_CA_BUNDLE REQUESTS_CA_BUNDLE
+
+logs=.build-clients/logs
+venv=.build-clients/venv
+# Container images, Kubernetes and the programs of earlier releases are kept here for all clones.
+cache=${XDG_CACHE_HOME:-${HOME:-/tmp}/.cache}/triolet
+client_packages=(curl netbase openssl procps rclone restic s3cmd)
+container_packages=(build-essential buildah debhelper fakeroot lintian mmdebstrap podman runc)
+
+refuse() {
+    echo "test: $*" >&2
+    exit 2
+}
+
+# Ends the run unless this process may create namespaces and open the given devices.
+require_privileges() {
+    local device cure="run it as root on a machine of its own, or in a container with --privileged"
+    unshare --mount --net true 2>/dev/null || refuse "the step $step needs the right to mount: $cure"
+    for device in "$@"; do
+        { [ -c "$device" ] && true <"$device"; } 2>/dev/null || refuse "the step $step cannot open $device: $cure"
+    done
+}
+
+# check NAME COMMAND...: runs a command that counts as one test.
+check() {
+    "${@:2}"
+    echo "passed: $1"
+}
+
+# Prints the numbers of passed and of failed tests in a log of `check`, Swift Testing and pytest.
+count_tests() {
+    awk '/^passed: / { passed++ }
+        /^[^ ]+ +Test / && !/ Test (run with|case) / { passed += / passed after /; failed += / failed after / }
+        /^(=+ )?[0-9]+ (passed|failed|error|deselected|skipped).* in [0-9.]+s/ {
+            for (i = 2; i <= NF; i++) {
+                if ($i ~ /^passed/) passed += $(i - 1)
+                if ($i ~ /^(failed|error)/) failed += $(i - 1)
+            }
+        }
+        END { print passed + 0, failed + 0 }' "$1"
+}
+
+# Swift Testing prints thousands of lines about tests that start, pass or are skipped. They are only in the log.
+hide_passed_tests() {
+    grep --line-buffered -avP '^\S+ +((Test|Suite) .*( started\.$| skipped)|Test (?!run with ).* passed after )'
+}
+
+build_debug() {
+    cluster/swift build --build-tests
+}
+
+build_release() {
+    cluster/swift build -c release --product triolet
+}
+
+# Runs pytest with the clients of cluster/lib/requirements.txt.
+pytest() {
+    cluster/venv $venv cluster/lib/requirements.txt
+    $venv/bin/pytest "$@"
+}
+
+# Runs the program named by `simulator` as one test.
+simulate() {
+    check "triolet-sim $*" "$simulator" --jobs "$(nproc)" "$@"
+}
+
+# Downloads MinIO's client, which Debian 12 lacks, from the mirror that apt uses.
+fetch_minio_client() {
+    local mirror package=minio-client_0.0~20250403-3+b3_amd64.deb
+    local hash=6f1bb1e8362275abe837ac9918861b34cdddb1756d343631dd3ac57513a28140
+    if [ -x "$1/minio-client" ] || [ "$(dpkg --print-architecture)" != amd64 ]; then return 0; fi
+    mirror=$(apt-get --print-uris download base-files | sed -nE "s|^'([^']+)/pool/.*|\1|p") || true
+    /usr/lib/apt/apt-helper download-file \
+        "${mirror:-http://deb.debian.org/debian}/pool/main/m/minio-client/$package" "$1/$package" "SHA256:$hash"
+    dpkg-deb --fsys-tarfile "$1/$package" | tar -x -C "$1" --strip-components=3 ./usr/bin/minio-client
+    rm "$1/$package"
+}
+
+# Selects a container storage of its own, so that the commands do not affect other containers and images of this machine.
+# Images without Triolet are cached in it. Runs on one machine wait for each other: ports are fixed.
+use_containers() {
+    local folder=$cache/packages
+    mkdir -p "$folder"
+    exec {containers_lock}>"$folder.lock"
+    flock "$containers_lock"
+
+    export CONTAINERS_CONF=$PWD/cluster/packages/containers.conf CONTAINERS_STORAGE_CONF=$folder/storage.conf
+    printf '[storage]\ndriver = "overlay"\ngraphroot = "%s"\nrunroot = "/run/triolet-%s"\n' \
+        "$folder/storage" "$(sha256sum <<<"$folder" | cut -c1-12)" >"$CONTAINERS_STORAGE_CONF"
+    podman rm --all --force --time 0 >/dev/null
+    podman volume prune --force >/dev/null
+    if ! cmp -s deploy/image "$folder/image"; then
+        podman rmi --all --force >/dev/null
+        cp deploy/image "$folder/image"
+    fi
+}
+
+build_package() {
+    build_release
+    DPKG_DEB_COMPRESSOR_TYPE=gzip DPKG_DEB_COMPRESSOR_LEVEL=1 deploy/package --program "${TEST_BINARY:-.build/release/triolet}"
+}
