@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Writes the client matrix into docs/reference/s3.md and the acceptance cases into docs/reports/s3.md.
 
-    pytest cluster/clients -o junit_family=xunit1 --junitxml=results.xml
+    pytest cluster/clients --junitxml=results.xml
     cluster/report.py results.xml           fails unless the page matches the results
     cluster/report.py                       fails unless the page matches the names and docstrings of the tests
     cluster/report.py results.xml --write   writes the page
@@ -85,7 +85,9 @@ def table(results, committed):
         for name, text in sorted(tests):
             number = int(name.split("_")[1])
             numbers.add(number)
-            result = results.get(name)
+            # A test that mounts runs in another tier, and keeps the result that the page has.
+            mounts = f"@pytest.mark.system\ndef {name}(" in file.read_text()
+            result = results.get(name, SKIPPED if mounts else None)
             if result is None:
                 sys.exit(f"{name}: no result")
             if result == SKIPPED:

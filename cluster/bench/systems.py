@@ -17,9 +17,9 @@ import sys
 import time
 from pathlib import Path
 
-REPOSITORY = Path(__file__).resolve().parents[2]
 from lib.fast import FastClient
 
+REPOSITORY = Path(__file__).resolve().parents[2]
 BINARY = os.environ.get("TEST_BINARY", str(REPOSITORY / ".build/release/triolet"))
 SEAWEEDFS_VERSION, MINIO_VERSION, GARAGE_VERSION = "4.48", "2025.01.20.14.49.07", "2.2.0"
 REGION = "us-east-1"

@@ -47,7 +47,7 @@ def test_the_largest_ordinary_policy_allows_a_thousand_deletions(node):
     assert len(s3.delete_objects(Bucket="shared", Delete=keys)["Deleted"]) == 1_000
 
 
-def test_completions_of_the_most_pieces_take_bounded_memory(node):
+def test_completions_of_the_most_pieces_take_bounded_memory(node, checks_limits):
     s3, _ = node.user("bob")
     s3.create_bucket(Bucket="bobs")
     s3.put_object(Bucket="bobs", Key="0", Body=os.urandom(5 * MIB))
@@ -70,7 +70,8 @@ def test_completions_of_the_most_pieces_take_bounded_memory(node):
         assert completion(0, 40)() is None and completion(1, 25)() is None
         complete, before = completion(2, 70), node.memory(1)
         assert None in list(pool.map(complete, range(16)))
-    assert node.memory(1) - before < 128 * MIB
+    if checks_limits:
+        assert node.memory(1) - before < 128 * MIB
 
 
 def test_unfinished_forms_keep_out_neither_users_nor_public_readers_nor_other_forms(node):

@@ -50,7 +50,7 @@ class Spent:
         self.cluster = cluster
 
     def __enter__(self):
-        # The third replica of a chunk may still be in flight after the response to a put.
+        # The reply to a hedged read may still be in flight after the response to a GET.
         name = "triolet_peer_body_bytes_total"
         known = None
         while (now := self.cluster.total(name)) != known:
@@ -91,6 +91,7 @@ def test_copy_by_reference_moves_no_content(quiet_cluster):
     s3.create_bucket(Bucket="copy-reference")
     body = Body(content(1, 64 * MEBIBYTE), 16)
     s3.put_object(Bucket="copy-reference", Key="gibibyte", Body=body, ContentLength=len(body))
+    cluster.wait_until_replicated()
     source = {"Bucket": "copy-reference", "Key": "gibibyte"}
 
     times, messages = [], []

@@ -59,6 +59,7 @@ class Free:
         self.spent = Spent(cluster)
 
     def __enter__(self):
+        self.cluster.wait_until_replicated()
         self.spent.__enter__()
         self.sizes = file_sizes(self.cluster)
 
@@ -84,7 +85,6 @@ def sha256(cluster, node, bucket, key):
 def test_aws_cli_copies_between_buckets_by_reference(quiet, source, tmp_path):
     aws = AwsCli(quiet, tmp_path / "home")
     aws.make_bucket(1, "ranges-cli")
-    wanted = sha256(quiet, 2, "source", "object")
     with Free(quiet):
         aws.aws(1, "cp", "s3://source/object", "s3://ranges-cli/copied")
     with Free(quiet):
@@ -92,7 +92,7 @@ def test_aws_cli_copies_between_buckets_by_reference(quiet, source, tmp_path):
     with Free(quiet):
         aws.aws(3, "sync", "s3://ranges-cli", "s3://source/synchronized")
     assert aws.keys(1, "ranges-cli") == ["moved"]
-    assert sha256(quiet, 1, "source", "synchronized/moved") == wanted
+    assert sha256(quiet, 1, "source", "synchronized/moved") == sha256(quiet, 2, "source", "object")
 
 
 @pytest.mark.parametrize(
@@ -124,6 +124,7 @@ def test_the_300th_copy_is_still_by_reference(quiet, source):
     assert sha256(quiet, 3, "ranges-many", "last") == wanted
 
 
+@pytest.mark.quick
 def test_a_copy_in_ranges_keeps_the_checksum_of_its_source(quiet):
     s3 = quiet.s3(1, request_checksum_calculation="when_required")
     s3.create_bucket(Bucket="ranges-checksum")

@@ -42,6 +42,7 @@ def s3(quiet):
         upload = name(algorithm) | {"UploadId": s3.create_multipart_upload(**name(algorithm), ChecksumAlgorithm=algorithm)["UploadId"]}
         complete(s3, upload, [s3.upload_part(**upload, PartNumber=number, Body=part, ChecksumAlgorithm=algorithm)
                               for number, part in enumerate(PARTS, 1)])
+    quiet.wait_until_replicated()
     return s3
 
 
@@ -92,6 +93,7 @@ def moved(spent):
 
 
 @pytest.mark.parametrize("options", [{}, {"StorageClass": "REDUCED_REDUNDANCY"}, {"MetadataDirective": "REPLACE"}], ids=str)
+@pytest.mark.quick
 def test_a_copy_has_the_parts_of_its_source(s3, options):
     s3.copy_object(**name("copy"), CopySource=name("SHA256"), **options)
     verify(s3, "copy", 3)
@@ -105,6 +107,7 @@ def test_parts_stay_when_a_manifest_is_full_and_when_a_copy_is_renamed(s3):
 
 
 @pytest.mark.parametrize("algorithm", [None, "CRC32", "CRC64NVME"])
+@pytest.mark.quick
 def test_a_copy_at_the_boundaries_of_parts_has_the_etag_and_reads_nothing(quiet, s3, algorithm):
     s3.copy_object(**name("copy"), CopySource=name("CRC32"))
     with Spent(quiet) as spent:

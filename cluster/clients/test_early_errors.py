@@ -9,7 +9,7 @@ import io
 import pytest
 import urllib3
 from botocore.exceptions import ClientError
-from lib.cluster import content, digest, started, wait_until
+from lib.cluster import content, digest, started
 from lib.faults import paused
 from minio import Minio
 from minio.commonconfig import CopySource
@@ -90,21 +90,6 @@ def code(error):
     return error.response["Error"]["Code"] if isinstance(error, ClientError) else error.code
 
 
-def works_again(cluster):
-    """Waits until all nodes respond again."""
-
-    def all_write():
-        try:
-            for node in (1, 2, 3):
-                s3 = cluster.s3(node, attempts=1)
-                s3.put_object(Bucket=BUCKET, Key="probe", Body=b"x")
-            return True
-        except ClientError:
-            return False
-
-    wait_until(all_write, "the cluster does not recover")
-
-
 def is_there(cluster, key, data):
     found = cluster.s3(2).get_object(Bucket=BUCKET, Key=key)["Body"].read()
     assert digest(found) == digest(data)
@@ -125,7 +110,7 @@ def test_move_without_a_majority_keeps_its_source(cluster, name):
             with pytest.raises(FAILURES) as failure:
                 move()
             assert code(failure.value) == "ServiceUnavailable"
-    works_again(cluster)
+    cluster.wait_until_writable(BUCKET)
     is_there(cluster, f"{name}-old", SOURCE)
     move()
     is_there(cluster, f"{name}-new", SOURCE)
@@ -137,7 +122,7 @@ def test_completion_without_a_majority_fails(cluster, name):
     with paused(cluster, 2, 3), pytest.raises(FAILURES) as failure:
         complete()
     assert code(failure.value) == "ServiceUnavailable"
-    works_again(cluster)
+    cluster.wait_until_writable(BUCKET)
     complete()
     is_there(cluster, f"{name}-parts", PART)
 
@@ -146,4 +131,4 @@ def test_upload_of_minio_py_in_parts_fails_without_a_majority(cluster):
     client = MinioPy(cluster)
     with paused(cluster, 2, 3), pytest.raises(FAILURES):
         client.minio.put_object(BUCKET, "whole", io.BytesIO(PART), len(PART), part_size=5 << 20)
-    works_again(cluster)
+    cluster.wait_until_writable(BUCKET)

@@ -126,6 +126,7 @@ def test_part_copies_beside_uploaded_parts_give_the_right_bytes(cluster, source,
     assert read(cluster.s3(2), "secret", "joined") == expected
 
 
+@pytest.mark.quick
 def test_wrong_and_missing_keys_are_refused(cluster):
     s3, names = cluster.s3(1, attempts=1), {"Bucket": "plain", "Key": "guarded"}
     write(s3, "plain", "guarded", b"data", "c")
@@ -161,6 +162,7 @@ def test_a_policy_that_demands_encryption_allows_encrypted_uploads_in_parts(clus
     assert reported(write(user, "demanding", "o", content(3, 6 * MIB), "s3")) == "AES256"
 
 
+@pytest.mark.quick
 def test_real_programs_encrypt_and_their_copies_are_free(cluster, tmp_path):
     def run(script):
         variables = cluster.keys() | {"PATH": f"{Path(sys.executable).parent}:{os.defpath}", "HOME": str(tmp_path), "AWS_ENDPOINT_URL": cluster.endpoint(1)}

@@ -60,6 +60,7 @@ def bucket_with(users, statement):
 
 
 @pytest.mark.parametrize(("statement", "source", "operation", "headers", "is_allowed"), CASES)
+@pytest.mark.quick
 def test_a_copy_or_rename_is_judged_as_the_put_of_the_same_object(users, statement, source, operation, headers, is_allowed):
     (root, s3, _), bucket = users, bucket_with(users, statement)
     root.put_object(Bucket=bucket, Key="source", Body=b"x", **source)

@@ -59,6 +59,7 @@ def bucket(cluster, request):
     return name
 
 
+@pytest.mark.quick
 def test_a_move_brings_metadata_tags_checksums_and_folder_markers(cluster, bucket):
     s3, triolet = cluster.s3(2), Commands(cluster)
     keys = ["", "sub/", "sub/ü +&<.txt", "large"]
@@ -174,9 +175,9 @@ def test_a_move_loses_no_write_to_its_source(cluster, bucket):
     assert {key: client.get(bucket, f"{'a' if key in left else 'b'}/{key}") for key in keys} == last
 
 
-def test_a_copy_is_exact_although_another_node_and_then_its_own_are_killed(fresh_cluster):
+@pytest.mark.parametrize("count", [20_000, pytest.param(100_000, marks=pytest.mark.soak)])
+def test_a_copy_is_exact_although_another_node_and_then_its_own_are_killed(fresh_cluster, count):
     cluster, s3 = fresh_cluster, fresh_cluster.s3(2)
-    count = int(os.environ.get("JOB_OBJECTS", 20_000))  # `cluster/test soak` has 100,000.
     for size in ("1KiB", "64KiB"):
         fill(cluster, "source", f"put:{size}:64:{count // 2}")
     s3.create_bucket(Bucket="target")

@@ -1,40 +1,47 @@
 """Responses that start before their result is known, and how clients handle them.
 
-A copy to another storage class stores chunks on other nodes. Pausing two nodes (SIGSTOP) makes it arbitrarily slow; the
-coordinating node then starts its response after 2.5 seconds, as long as the copy makes some progress. Errors before
-that: test_early_errors.py.
+A copy to another storage class stores chunks on other nodes. A gate withholds their replies, and the coordinating node
+starts its response after 2.5 seconds. Errors before that: test_early_errors.py.
 """
 
+import contextlib
 import http.client
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from botocore.auth import SigV4Auth
 from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
 from botocore.exceptions import BotoCoreError, ClientError
-from lib.cluster import content, digest, started
+from lib.cluster import content, digest, started, wait_until
 from lib.drivers import DRIVERS
-from lib.faults import StandStill, repeat
+from lib.faults import DECLARATION, paused, read_until_spaces
+from lib.relay import PullGate, relayed
 
 MEBIBYTE = 1 << 20
 BUCKET = "late"
-# The response has started before the nodes stop permanently.
-LATE_ERROR = {"seconds": 8, "then_for_good": True}
-SOURCE = content(21, 192 * MEBIBYTE)
-# Copies that are to fail have the source so many times; below 1 GiB, from which s3cmd copies in parts.
-LONG = 5
+SOURCE = content(21, 24 * MEBIBYTE)
 REDUCED = "REDUCED_REDUNDANCY"
 
 
 @pytest.fixture(scope="module")
-def slow_cluster(tmp_path_factory):
+def gated_cluster(tmp_path_factory):
     for cluster in started(tmp_path_factory.mktemp("late")):
         s3 = cluster.s3(1)
         s3.create_bucket(Bucket=BUCKET)
         s3.put_object(Bucket=BUCKET, Key="source", Body=SOURCE)
-        repeat(s3, BUCKET, "source", "long", LONG)
-        yield cluster
+        with relayed(cluster, (2, 3), PullGate()) as gate:
+            cluster.gate = gate
+            yield cluster
+
+
+@pytest.fixture
+def slow_cluster(gated_cluster):
+    """The cluster without a copy of an earlier test."""
+    gated_cluster.wait_until_writable(BUCKET)
+    wait_until(lambda: gated_cluster.total("triolet_copy_in_progress") == 0, "a copy does not end")
+    return gated_cluster
 
 
 def prepared(client):
@@ -76,17 +83,14 @@ def copy(client, verb, source, target):
             s3.delete_object(Bucket=BUCKET, Key=source)
 
 
-def wait_until_responsive(cluster):
-    """Waits until the paused nodes respond again."""
-    deadline = time.monotonic() + 60
-    while time.monotonic() < deadline:
-        try:
-            for node in (1, 2, 3):
-                cluster.s3(node, attempts=1).put_object(Bucket=BUCKET, Key="probe", Body=b"x")
-            return
-        except ClientError:
-            time.sleep(0.5)
-    raise AssertionError("the cluster does not recover")
+def wait_for_late_response(cluster):
+    """Waits until the response to a client's copy has begun; the gate is closed.
+
+    A test cannot see the connections of other programs. So it sends a copy after the client's: when that has received
+    spaces, the earlier one has, too."""
+    wait_until(lambda: cluster.node_total(1, "triolet_copy_in_progress") > 0, "the copy does not begin")
+    with contextlib.closing(raw_copy(cluster, "source", "witness")) as connection:
+        read_until_spaces(connection.getresponse())
 
 
 def head(cluster, key):
@@ -100,14 +104,14 @@ def head(cluster, key):
 @pytest.mark.parametrize("name", sorted(DRIVERS))
 def test_late_success_is_accepted(slow_cluster, tmp_path, name):
     client = prepared(DRIVERS[name](slow_cluster, tmp_path / "home"))
-    started = time.monotonic()
-    with StandStill(slow_cluster, seconds=6):
-        copy(client, "copy", "source", f"{name}-copy")
-    assert time.monotonic() - started > 4, "the copy was not slow enough for a late response"
+    with ThreadPoolExecutor(1) as pool, slow_cluster.gate.closed():
+        copying = pool.submit(copy, client, "copy", "source", f"{name}-copy")
+        wait_for_late_response(slow_cluster)
+        assert not copying.done()
+    copying.result()
     found = slow_cluster.s3(2).get_object(Bucket=BUCKET, Key=f"{name}-copy")
     assert found["StorageClass"] == REDUCED
     assert digest(found["Body"].read()) == digest(SOURCE)
-    wait_until_responsive(slow_cluster)
 
 
 @pytest.mark.parametrize("name", sorted(DRIVERS))
@@ -118,14 +122,18 @@ def test_broken_response_is_a_failure_and_a_move_keeps_its_source(
     key = f"{name}-to-move"
     # By reference: fast.
     slow_cluster.s3(1).copy_object(
-        Bucket=BUCKET, Key=key, CopySource={"Bucket": BUCKET, "Key": "long"}
+        Bucket=BUCKET, Key=key, CopySource={"Bucket": BUCKET, "Key": "source"}
     )
     errors = (AssertionError, BotoCoreError, ClientError)
-    with StandStill(slow_cluster, **LATE_ERROR), pytest.raises(errors) as failure:
-        copy(client, "move", key, f"{name}-moved")
+    with ThreadPoolExecutor(1) as pool, slow_cluster.gate.closed():
+        moving = pool.submit(copy, client, "move", key, f"{name}-moved")
+        wait_for_late_response(slow_cluster)
+        assert not moving.done()
+        with paused(slow_cluster, 2, 3), pytest.raises(errors) as failure:
+            moving.result()
     print(f"{name}: {str(failure.value).splitlines()[-1][:300]}")
-    wait_until_responsive(slow_cluster)
-    assert head(slow_cluster, key)["ContentLength"] == LONG * len(SOURCE)
+    slow_cluster.wait_until_writable(BUCKET)
+    assert head(slow_cluster, key)["ContentLength"] == len(SOURCE)
     assert head(slow_cluster, f"{name}-moved") is None
 
 
@@ -150,46 +158,46 @@ def raw_copy(cluster, source, target):
     return connection
 
 
-DECLARATION = b'<?xml version="1.0" encoding="UTF-8"?>\n'
-
-
-def test_raw_response_of_a_late_success(slow_cluster):
+@pytest.mark.quick
+def test_raw_response_of_a_late_success(slow_cluster, checks_limits):
     started = time.monotonic()
-    with StandStill(slow_cluster, seconds=12):
+    with slow_cluster.gate.closed():
         answer = raw_copy(slow_cluster, "source", "raw").getresponse()
         assert answer.status == 200
-        begun = time.monotonic() - started
-        body = answer.read()
-    assert 2.5 < begun < time.monotonic() - started - 0.5, "the response starts before the copy ends"
+        if checks_limits:
+            assert time.monotonic() - started > 2.5
+        body = read_until_spaces(answer)
+        assert head(slow_cluster, "raw") is None, "the response starts before the copy ends"
+    body += answer.read()
+    slow_cluster.s3(1).delete_object(Bucket=BUCKET, Key="raw")
     assert body.startswith(DECLARATION)
     rest = body.removeprefix(DECLARATION).lstrip(b" ")
     assert rest.startswith(b"<CopyObjectResult xmlns=") and rest.endswith(b"</CopyObjectResult>")
-    wait_until_responsive(slow_cluster)
 
 
 def test_raw_response_of_a_late_error(slow_cluster):
     body = b""
-    with StandStill(slow_cluster, **LATE_ERROR):
-        answer = raw_copy(slow_cluster, "long", "raw-error").getresponse()
+    with slow_cluster.gate.closed():
+        answer = raw_copy(slow_cluster, "source", "raw-error").getresponse()
         assert answer.status == 200
-        with pytest.raises((http.client.IncompleteRead, ConnectionError)):
+        with paused(slow_cluster, 2, 3), pytest.raises((http.client.IncompleteRead, ConnectionError)):
             while data := answer.read1(65536):
                 body += data
             raise AssertionError(f"the answer ends as if it were whole: {body}")
     rest = body.removeprefix(DECLARATION).lstrip(b" ")
     assert rest.startswith(b"<Error><Code>") and rest.endswith(b"</Error>"), body
-    wait_until_responsive(slow_cluster)
+    slow_cluster.wait_until_writable(BUCKET)
     assert head(slow_cluster, "raw-error") is None
 
 
 def test_a_node_crash_during_a_late_response_resets_the_connection(slow_cluster):
-    with StandStill(slow_cluster, seconds=30):
-        answer = raw_copy(slow_cluster, "long", "raw-reset").getresponse()
+    with slow_cluster.gate.closed():
+        answer = raw_copy(slow_cluster, "source", "raw-reset").getresponse()
         assert answer.status == 200
         slow_cluster.kill(1)
         with pytest.raises((http.client.IncompleteRead, ConnectionError)):
             answer.read()
     slow_cluster.restart(1)
-    wait_until_responsive(slow_cluster)
+    slow_cluster.wait_until_writable(BUCKET)
     found = head(slow_cluster, "raw-reset")
-    assert found is None or found["ContentLength"] == LONG * len(SOURCE)
+    assert found is None or found["ContentLength"] == len(SOURCE)

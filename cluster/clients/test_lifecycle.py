@@ -1,7 +1,6 @@
 """Lifecycle rules on a real cluster with days of some seconds: expired objects are deleted, also while
 a node is down; others are kept."""
 
-import time
 
 import pytest
 from botocore.exceptions import ClientError
@@ -59,7 +58,7 @@ def test_objects(short):
     head = nodes[2].head_object(Bucket="logs", Key="later/a")
     assert 'rule-id="later"' in head["Expiration"]
     wait_until(
-        lambda: keys(nodes[1], "logs") == ["kept", "later/a"], "old objects are not deleted", 10 * DAY_SECONDS
+        lambda: keys(nodes[1], "logs") == ["kept", "later/a"], "old objects are not deleted"
     )
     wait_until(
         lambda: short.total("triolet_lifecycle_expired_total", what="object") == 41,
@@ -68,10 +67,15 @@ def test_objects(short):
     wait_until(lambda: short.total("triolet_chunks_stored") == 0, "their chunks are not deleted")
     s3.delete_bucket_lifecycle(Bucket="logs")
     s3.put_object(Bucket="logs", Key="old/again", Body=b"x")
-    time.sleep(3 * DAY_SECONDS)
+    # The deleted rule would have expired that object before this younger one with a longer life.
+    s3.create_bucket(Bucket="control")
+    set_rules(s3, "control", {"Filter": {}, "Expiration": {"Days": 2}})
+    s3.put_object(Bucket="control", Key="later", Body=b"x")
+    wait_until(lambda: keys(s3, "control") == [], "the younger object is not deleted")
     assert keys(s3, "logs") == ["kept", "later/a", "old/again"]
 
 
+@pytest.mark.quick
 def test_versions_and_uploads(short):
     """Noncurrent versions are deleted by number and age, uploads by age."""
     s3, other = short.s3(1), short.s3(2)
@@ -96,11 +100,10 @@ def test_versions_and_uploads(short):
         found = other.list_object_versions(Bucket="kept")
         return [version["VersionId"] for version in found.get("Versions", [])]
 
-    wait_until(lambda: versions() == made[:1:-1], "noncurrent versions are not deleted", 15 * DAY_SECONDS)
+    wait_until(lambda: versions() == made[:1:-1], "noncurrent versions are not deleted")
     wait_until(
         lambda: not other.list_multipart_uploads(Bucket="kept").get("Uploads"),
-        "the upload is not aborted",
-        15 * DAY_SECONDS,
+        "the upload is not aborted"
     )
     set_rules(
         s3,
@@ -117,7 +120,7 @@ def test_versions_and_uploads(short):
         return not found.get("Versions") and not found.get("DeleteMarkers")
 
     # First a delete marker, then the versions expire, then the marker.
-    wait_until(is_empty, "versions are not deleted", 25 * DAY_SECONDS)
+    wait_until(is_empty, "versions are not deleted")
     short.restart(3)
     wait_until(lambda: short.readiness(3) == "ready", "node 3 is not ready")
     short.s3(3).delete_bucket(Bucket="kept")

@@ -98,7 +98,7 @@ def many(tmp_path):
         cluster.down()
 
 
-def test_a_bucket_of_many_keys(many):
+def test_a_bucket_of_many_keys(many, checks_limits):
     cluster = many
     cluster.s3(1).create_bucket(Bucket=BUCKET)
     hosts, keys = [cluster.host(node) for node in (1, 2, 3)], cluster.keys()
@@ -130,7 +130,7 @@ def test_a_bucket_of_many_keys(many):
             time.sleep(0.005)
     took = time.monotonic() - began
     say(f"after kill -9, from start to the first object served: {took:.3f} s")
-    if KEYS >= 1_000_000:
+    if checks_limits and KEYS >= 1_000_000:
         assert took < RESTART_LIMIT
     say(f"memory of the node just started: {memory(cluster, 3)}")
 
@@ -151,4 +151,5 @@ def test_a_bucket_of_many_keys(many):
         assert client.get(BUCKET, name(number)) == body(number)
     usage = {node: memory(cluster, node) for node in (1, 2, 3)}
     say(f"memory at the end: {usage}")
-    assert max(share["RSS"] for share in usage.values()) < MEMORY_LIMIT >> 20
+    if checks_limits:
+        assert max(share["RSS"] for share in usage.values()) < MEMORY_LIMIT >> 20

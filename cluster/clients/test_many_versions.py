@@ -97,9 +97,9 @@ def delete(s3, entries):
 def check_empty(cluster):
     """No chunk is left, and no row of an object, an upload or a manifest but tombstones."""
     start = time.monotonic()
-    wait_until(lambda: time.sleep(0.5) or cluster.total("triolet_chunks_stored") == 0, "chunks stay", within=1800)
+    wait_until(lambda: cluster.total("triolet_chunks_stored") == 0, "chunks stay", within=1800)
     print(f"no chunks after {time.monotonic() - start:.0f} s more")
-    time.sleep(3)
+    cluster.wait_for_steps("collect-garbage", 4)
     wait_until(lambda: cluster.total("triolet_garbage_waiting_rows") == 0, "garbage stays")
     cluster.down()
     live = []
@@ -148,7 +148,6 @@ def test_versions_of_many_writers_expire(versioned):
     versioned.s3(1).put_bucket_lifecycle_configuration(Bucket=BUCKET, LifecycleConfiguration={"Rules": [rule]})
 
     def is_empty():
-        time.sleep(0.2)
         return not elements("Key", s3.list(BUCKET, **{"versions": "", "max-keys": "1"}))
 
     timed(times, wait_until, is_empty, "versions do not expire", 600)
@@ -175,16 +174,22 @@ def test_lists_skip_objects_and_tombstones(plain):
     in_parallel(plain, lambda s3, key: s3.put(BUCKET, key, b"x"), [*keys, "last"])
     s3 = client(plain)
     upload = create_upload(s3)
-    time.sleep(0.5)
-    before = plain.total("triolet_node_list_rows_read_total")
-    assert elements("UploadId", s3.list(BUCKET, uploads="")) == [upload]
-    time.sleep(0.5)
-    assert plain.total("triolet_node_list_rows_read_total") - before == 3
+
+    def rows_read_by_a_list():
+        before = plain.total("triolet_node_list_rows_read_total")
+        assert elements("UploadId", s3.list(BUCKET, uploads="")) == [upload]
+        return plain.total("triolet_node_list_rows_read_total") - before
+
+    # The third replica may store the upload, or read it for a list, after the client's response.
+    wait_until(lambda: rows_read_by_a_list() == 3, "a list does not read one row of each replica")
 
     plain.kill(3)
     times = []
     timed(times, delete, s3, [(key, None) for key in keys])
-    time.sleep(5)
+    wait_until(
+        lambda: all(plain.node_total(node, "triolet_tombstones_settled_total") >= COUNT for node in (1, 2)),
+        "the tombstones are not settled",
+    )
     before = plain.node_total(1, "triolet_meta_rounds_total", phase="scan")
     assert elements("Key", timed(times, s3.request, "GET", f"/{BUCKET}", {"max-keys": "1"})) == ["last"]
     rounds = plain.node_total(1, "triolet_meta_rounds_total", phase="scan") - before

@@ -106,6 +106,7 @@ def test_large_file_through_each_client(cluster, tmp_path, name):
 # Operations one by one
 
 
+@pytest.mark.quick
 def test_parts_through_different_nodes_in_any_order(cluster):
     bucket = bucket_of(cluster, "multipart-parts")
     nodes = {node: cluster.s3(node) for node in (1, 2, 3)}
@@ -305,7 +306,8 @@ def test_ranges_of_a_tiny_source_have_the_md5_of_their_bytes(cluster):
     s3.abort_multipart_upload(Bucket=bucket, Key="target", UploadId=upload)
 
 
-def test_aligned_part_copies_without_checksums_move_no_content(cluster):
+def test_aligned_part_copies_without_checksums_move_no_content(fresh_cluster):
+    cluster = fresh_cluster
     bucket = bucket_of(cluster, "multipart-aligned")
     s3 = cluster.s3(1, request_checksum_calculation="when_required")
     data = content(16, 16 * MEBIBYTE)
@@ -313,6 +315,7 @@ def test_aligned_part_copies_without_checksums_move_no_content(cluster):
     upload = s3.create_multipart_upload(Bucket=bucket, Key="target")["UploadId"]
     name = {"Bucket": bucket, "Key": "target", "UploadId": upload}
     entries = []
+    cluster.wait_until_replicated()
     with Spent(cluster) as spent:
         for number in (1, 2):
             start = (number - 1) * 8 * MEBIBYTE
@@ -344,6 +347,7 @@ def copy_in_ranges(s3, bucket, source, target, size):
 
 
 @pytest.mark.skipif("TEST_MANY_PARTS" not in os.environ, reason="takes minutes; by hand")
+@pytest.mark.on_request
 def test_ten_thousand_parts(cluster):
     bucket = bucket_of(cluster, "multipart-many")
     s3 = cluster.s3(1, request_checksum_calculation="when_required")

@@ -78,6 +78,7 @@ def test_lock_needs_versioning_and_neither_is_switched_off(cluster):
 
 
 @pytest.mark.parametrize("kind", ["own", "default"])
+@pytest.mark.quick
 def test_put_copy_upload_and_form_lock_their_versions(cluster, kind):
     s3, until, bucket = cluster.s3(2), later(days=3), f"writes-{kind}"
     cluster.command("bucket", "create", bucket, "--object-lock")
@@ -124,11 +125,12 @@ def test_root_destroys_no_version_under_compliance_by_any_path(cluster, bucket):
     assert cluster.total("triolet_object_lock_refusals_total") >= 158
 
 
+@pytest.mark.quick
 def test_a_retention_ends_and_a_legal_hold_outlasts_it(cluster, bucket):
     s3 = cluster.s3(3)
     assert code(s3.put_object, Bucket=bucket, Key="o", **retained("COMPLIANCE", later(seconds=-5))) == "InvalidArgument"
     assert code(s3.put_object, Bucket=bucket, Key="o", ObjectLockMode="COMPLIANCE") == "InvalidArgument"
-    until = later(seconds=4)
+    until = later(seconds=10)
     held, free = put(s3, bucket, **retained("COMPLIANCE", until), ObjectLockLegalHoldStatus="ON"), put(s3, bucket, **retained("COMPLIANCE", until))
     wait_until(lambda: code(s3.delete_object, **free) is None, "the retention does not end")
     assert time.time() >= until.timestamp()
@@ -181,9 +183,13 @@ def test_the_tutorial_restores_a_backup_after_an_attack_with_the_root_key(cluste
 
     create, extend, restore = re.findall(r"```sh\n(.*?)```", (REPOSITORY / "docs/tutorials/locked-backups.md").read_text(), re.DOTALL)
     (tmp_path / "file").write_bytes(content(1, 3 << 20))
-    run(create + "restic init; restic backup file; sleep 2\n" + extend)
+    run(create + "restic init; restic backup file")
+    # Dates of retentions and of versions have whole seconds.
+    after_backup = later(seconds=2)
+    wait_until(lambda: later() >= after_backup, "the clock stands still")
+    run(extend)
     before = later()
-    time.sleep(1.1)
+    wait_until(lambda: later(seconds=-1) >= before, "the clock stands still")
 
     s3 = cluster.s3(1)
     s3.put_object_lock_configuration(Bucket="vault", ObjectLockConfiguration={"ObjectLockEnabled": "Enabled"})

@@ -222,6 +222,7 @@ def s3(tmp_path_factory):
     "rows, names", [(OPERATIONS, set(MODEL.operations)), (PARAMETERS, MODEL.all_parameters())],
     ids=["operations", "parameters"],
 )
+@pytest.mark.quick
 def test_page_names_what_the_model_has(rows, names):
     assert f"botocore {botocore.__version__}" in PAGE.read_text()
     lacking, unknown = differences(rows, names)

@@ -46,6 +46,7 @@ def keys(s3):
     return [item["Key"] for item in s3.list_objects_v2(Bucket=BUCKET).get("Contents", [])]
 
 
+@pytest.mark.quick
 def test_renames_through_all_nodes(quick):
     clients = [quick.s3(node, attempts=4) for node in range(1, quick.nodes + 1)]
     first, second, third = clients

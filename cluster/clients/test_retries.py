@@ -114,6 +114,7 @@ def test_lost_answers_leave_one_version_for_each_write_and_no_open_upload(cluste
     assert "Uploads" not in s3.list_multipart_uploads(Bucket=bucket)
 
 
+@pytest.mark.quick
 def test_a_client_token_names_one_rename(cluster, s3, bucket):
     s3.put_object(Bucket=bucket, Key="old", Body=b"old")
     rename = {"Bucket": bucket, "Key": "new", "RenameSource": f"{bucket}/old", "ClientToken": "token"}

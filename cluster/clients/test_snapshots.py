@@ -6,7 +6,6 @@ import re
 import shutil
 import subprocess
 import sys
-import time
 from pathlib import Path
 
 import pytest
@@ -49,6 +48,17 @@ def shell(cluster, tmp_path):
     return run
 
 
+def create_snapshot(cluster, bucket, name):
+    """Waits until all nodes answer the barrier in time; until then the command exits with 3, and creates nothing."""
+
+    def is_created():
+        done = cluster.command("snapshot", "create", bucket, "--name", name, check=False)
+        assert done.returncode in (0, 3), done.stderr
+        return done.returncode == 0
+
+    wait_until(is_created, "the cluster stays unavailable")
+
+
 def key_states(cluster):
     return [key["state"] for key in cluster.status().get("encryption_keys") or []]
 
@@ -67,6 +77,7 @@ def names(cluster, bucket):
     return [json.loads(line).get("name") for line in cluster.command("snapshot", "list", bucket, "--json").stdout.splitlines()]
 
 
+@pytest.mark.quick
 def test_the_tutorial_undoes_a_deletion_of_everything(cluster, shell, tmp_path):
     bodies = {f"{number % 3}/{number}.jpg": content(number, 1 + number * 3000) for number in range(30)}
     s3 = cluster.s3(2)
@@ -81,7 +92,7 @@ def test_clients_read_a_snapshot_as_a_bucket_also_while_a_node_is_down(cluster, 
 
     s3, bodies = cluster.s3(1), {"a/large": content(1, 9 << 20), "small": b"old"}
     put(s3, bucket, bodies)
-    cluster.command("snapshot", "create", bucket, "--name", "nightly")
+    create_snapshot(cluster, bucket, "nightly")
     put(s3, bucket, {"small": b"new", "later": b"new"})
     s3.delete_object(Bucket=bucket, Key="a/large")
     cluster.kill(3)
@@ -105,7 +116,7 @@ def test_clients_read_a_snapshot_as_a_bucket_also_while_a_node_is_down(cluster, 
 def test_a_snapshot_refuses_every_write_and_a_copy_out_of_it_is_free(cluster, bucket, shell):
     s3, alias, body = cluster.s3(1), f"{bucket}--one", content(2, 20 << 20)
     put(s3, bucket, {"o": body})
-    cluster.command("snapshot", "create", bucket, "--name", "one")
+    create_snapshot(cluster, bucket, "one")
     s3.delete_object(Bucket=bucket, Key="o")
     for call, more in ((s3.put_object, {"Key": "o"}), (s3.delete_object, {"Key": "o"}), (s3.create_multipart_upload, {"Key": "o"}),
                        (s3.delete_objects, {"Delete": {"Objects": [{"Key": "o"}]}}), (s3.delete_bucket, {}), (s3.create_bucket, {}),
@@ -115,12 +126,14 @@ def test_a_snapshot_refuses_every_write_and_a_copy_out_of_it_is_free(cluster, bu
     assert code(s3.delete_bucket, Bucket=bucket) == "BucketNotEmpty"
     assert code(s3.get_object, Bucket=f"{bucket}--other", Key="o") == "NoSuchBucket"
     assert alias not in [entry["Name"] for entry in s3.list_buckets()["Buckets"]]
-    stored = cluster.total("triolet_chunks_stored")
+    # A third replica may still be written.
+    stored = 3 * max(cluster.node_total(node, "triolet_chunks_stored") for node in (1, 2, 3))
     shell(f"aws s3 cp s3://{alias}/o s3://{bucket}/parts")
     s3.copy_object(Bucket=bucket, Key="whole", CopySource=f"{alias}/o")
     assert 0 < cluster.total("triolet_chunks_stored") <= stored and objects(s3, bucket) == {"parts": body, "whole": body}
 
 
+@pytest.mark.quick
 def test_the_library_of_tigris_creates_lists_reads_forks_and_deletes(cluster):
     s3, _ = cluster.user("tigris")
     tigris.create_snapshot_bucket(s3, "tigris")
@@ -187,7 +200,7 @@ def test_a_snapshot_needs_the_rights_for_old_versions_and_no_key_deletes_a_prote
 
 
 def test_a_schedule_creates_snapshots_and_deletes_only_its_own(cluster, bucket):
-    cluster.command("snapshot", "create", bucket, "--name", "by-hand")
+    create_snapshot(cluster, bucket, "by-hand")
     cluster.command("snapshot", "schedule", bucket, "--every", "1s", "--keep-last", "2")
     seen = set()
     wait_until(lambda: seen.update(names(cluster, bucket)) or len(seen) > 4, "four snapshots were scheduled")
@@ -207,12 +220,17 @@ def test_snapshots_during_a_backup_of_restic_pass_its_check(cluster, bucket, she
         (tmp_path / f"file{number}").write_bytes(content(number, 2 << 20))
     restic = f"restic --no-cache -q -r s3:{cluster.endpoint(2)}/{bucket}"
     shell(f"{restic} init")
-    backups = shell(f"for n in 1 2 3 4 5 6 7 8 9; do [ -e stop ] || {restic} backup --pack-size 4 --limit-upload 8000 file*; date > file0; done", wait=False)
+    backups = shell(f"for n in $(seq 200); do [ ! -e stop ] || break; {restic} backup --pack-size 4 --limit-upload 8000 file*; date > file0; done", wait=False)
     s3 = cluster.s3(1)
     wait_until(lambda: "Contents" in s3.list_objects_v2(Bucket=bucket, Prefix="locks/"), "the backup runs")
+
+    def listed():
+        return [entry["Key"] for entry in s3.list_objects_v2(Bucket=bucket)["Contents"]]
+
     for taken in range(10):
-        cluster.command("snapshot", "create", bucket, "--name", f"s{taken}")
-        time.sleep(0.3)
+        create_snapshot(cluster, bucket, f"s{taken}")
+        known = listed()
+        wait_until(lambda: listed() != known, "the backup makes no progress")
     assert backups.poll() is None
     (tmp_path / "stop").touch()
     assert backups.wait() == 0
@@ -223,11 +241,11 @@ def test_snapshots_during_a_backup_of_restic_pass_its_check(cluster, bucket, she
 def test_encrypted_objects_stay_encrypted_and_readable_after_their_key_is_retired(cluster, bucket):
     s3, bodies = cluster.s3(1), {"inline": b"secret", "chunks": content(3, 100_000)}
     put(s3, bucket, bodies, ServerSideEncryption="AES256")
-    cluster.command("snapshot", "create", bucket, "--name", "before")
+    create_snapshot(cluster, bucket, "before")
     put(s3, bucket, {"inline": b"plain", "chunks": b"plain"})
-    cluster.command("snapshot", "create", bucket, "--name", "plain")
+    create_snapshot(cluster, bucket, "plain")
     put(s3, bucket, {"inline": b"rewrapped"}, ServerSideEncryption="AES256")
-    cluster.command("snapshot", "create", bucket, "--name", "last")
+    create_snapshot(cluster, bucket, "last")
     new_key(cluster.key_file)
     wait_until(lambda: "retired" in key_states(cluster), "the old key is retired")
     cluster.key_file.write_text(cluster.key_file.read_text().split("\n", 1)[1])

@@ -1,7 +1,7 @@
 """Copies, overwrites and deletes during node failures: afterwards every object has its expected content
 through every pair of nodes, and deleting everything frees the disks.
 
-STORM_SECONDS sets its length: short with every change, 300 by hand (docs/internals/testing.md).
+STORM_KILLS sets its length: 3 with every change, 30 by hand (docs/internals/testing.md).
 """
 
 import collections
@@ -15,8 +15,9 @@ import pytest
 from botocore.exceptions import BotoCoreError, ClientError
 from lib.cluster import Cluster, content, digest, wait_until
 
-SECONDS = int(os.environ.get("STORM_SECONDS", "24"))
-KILL_EVERY, DOWN_FOR = 10, 3
+KILLS = int(os.environ.get("STORM_KILLS", "3"))
+# The clients complete so many operations before each kill, and again before the restart.
+OPERATIONS = 150
 WORKERS, SLOTS = 4, 6
 BUCKET = "storm"
 MIB = 1 << 20
@@ -82,16 +83,16 @@ class Worker(threading.Thread):
         self.may_hold = {}
         self.counts = collections.Counter()
         self.failure = None
+        self.turns = 0
 
     def key(self, slot):
         return f"w{self.number}/{slot}-{self.names[slot]}"
 
     def run(self):
-        turn = 0
         try:
             while not self.stop.is_set():
-                turn += 1
-                self.turn(turn)
+                self.turns += 1
+                self.turn(self.turns)
         except Exception as failure:  # The test reports it.
             self.failure = failure
 
@@ -268,20 +269,28 @@ def check(cluster, bodies, workers, nodes):
             assert hash in hashes, f"{key} through n{nodes[number % len(nodes)]}"
 
 
-def kill_in_turn(cluster, stop):
+def kill_in_turn(cluster, workers):
     """Kills one node after the other, each after all nodes are ready again."""
-    kills = 0
-    while not stop.wait(KILL_EVERY - DOWN_FOR):
-        node = 1 + kills % cluster.nodes
+
+    def turns():
+        assert [worker.failure for worker in workers if worker.failure] == []
+        return sum(worker.turns for worker in workers)
+
+    def wait_for_operations():
+        goal = turns() + OPERATIONS
+        wait_until(lambda: turns() >= goal, "the clients make no progress")
+
+    for kill in range(KILLS):
+        node = 1 + kill % cluster.nodes
+        wait_for_operations()
         cluster.kill(node)
-        kills += 1
-        stop.wait(DOWN_FOR)
+        wait_for_operations()
         cluster.restart(node)
         wait_until(
             lambda: all(cluster.readiness(node) == "ready" for node in range(1, cluster.nodes + 1)),
             "a killed node is not ready after its restart",
         )
-    return kills
+    wait_for_operations()
 
 
 def empty(cluster):
@@ -323,20 +332,17 @@ def test_a_storm_of_copies_and_kills(storm_cluster):
         workers.append(Worker(cluster, bodies, number, stop, workers))
     for worker in workers:
         worker.start()
-    timer = threading.Timer(SECONDS, stop.set)
-    timer.start()
     try:
-        kills = kill_in_turn(cluster, stop)
+        kill_in_turn(cluster, workers)
     finally:
         stop.set()
-        timer.cancel()
         for worker in workers:
             worker.join(timeout=300)
     counts = sum((worker.counts for worker in workers), collections.Counter())
-    print(f"{SECONDS} s, {kills} kills: {dict(sorted(counts.items()))};"
+    print(f"{KILLS} kills: {dict(sorted(counts.items()))};"
           f" {volume_bytes(cluster) >> 20} MiB of volumes")
     assert [worker.failure for worker in workers if worker.failure] == []
-    assert kills > 0 and counts["copy"] > 0 and counts["parts"] > 0
+    assert counts["copy"] > 0 and counts["parts"] > 0
 
     # Every pair of nodes has all objects.
     for away in range(1, cluster.nodes + 1):

@@ -19,12 +19,14 @@ def make_tree(root):
         (folder / f"{name}-{number}").write_bytes(content(number, size))
 
 
-def test_sync_up_across_and_back(cluster, tmp_path):
+def test_sync_up_across_and_back(fresh_cluster, tmp_path):
+    cluster = fresh_cluster
     make_tree(tmp_path / "tree")
     aws = AwsCli(cluster, tmp_path / "home")
     for node, bucket in ((1, "tree-one"), (2, "tree-two")):
         aws.make_bucket(node, bucket)
     aws.aws(1, "sync", "--only-show-errors", str(tmp_path / "tree"), "s3://tree-one")
+    cluster.wait_until_replicated()
     pulled = cluster.total("triolet_node_chunk_bytes_pulled_total")
     aws.aws(2, "sync", "--only-show-errors", "s3://tree-one", "s3://tree-two")
     assert cluster.total("triolet_node_chunk_bytes_pulled_total") == pulled

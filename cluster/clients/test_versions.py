@@ -48,6 +48,7 @@ def set_status(s3, status):
     s3.put_bucket_versioning(Bucket=BUCKET, VersioningConfiguration={"Status": status})
 
 
+@pytest.mark.quick
 def test_versions_from_the_first_to_the_last(quick):
     nodes = range(1, quick.nodes + 1)
     clients = [quick.s3(node, attempts=4) for node in nodes]

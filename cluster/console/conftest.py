@@ -1,6 +1,5 @@
 import pytest
 from lib.browser import Console, address, admin_token, chromium, root_key
-from lib.fixtures import cluster, fresh_cluster  # noqa: F401
 
 
 @pytest.fixture(scope="session")
@@ -26,6 +25,6 @@ def tabs(browser):
 
 
 @pytest.fixture
-def admin(tabs, cluster):  # noqa: F811
+def admin(tabs, cluster):
     """A tab of root with the admin token."""
     return tabs(address(cluster)).sign_in(root_key(cluster), admin_token(cluster))

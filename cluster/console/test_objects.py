@@ -1,5 +1,6 @@
 """Buckets and objects in a real browser; boto3 checks what the clicks have done."""
 
+import pytest
 import json
 import os
 import re
@@ -192,6 +193,7 @@ def test_the_first_load_has_at_most_200_kb_and_all_files_are_embedded(tabs, clus
         assert request(address(cluster) + ("/" if file.name == "index.html" else f"/web/{file.name}"))[2] == file.read_bytes()
 
 
+@pytest.mark.soak
 def test_an_upload_of_1_gib_keeps_the_memory_of_the_node_bounded(tabs, tmp_path):
     with open(tmp_path / "large", "wb") as file:
         block = os.urandom(MIB)

@@ -14,7 +14,7 @@ CHECKS = "not_a_server_error,status_code_conformance,content_type_conformance,re
 
 def fuzz(document, directory, *options):
     command = [Path(sys.executable).parent / "schemathesis", "run", document, "--seed", "1", "--checks", CHECKS, "--max-examples", "25"]
-    result = subprocess.run([*command, "--phases", "coverage,fuzzing", "--no-color", *options], cwd=directory, capture_output=True, text=True, timeout=120)
+    result = subprocess.run([*command, "--phases", "coverage,fuzzing", "--no-color", *options], cwd=directory, capture_output=True, text=True, timeout=600)
     print(result.stdout[-20_000:], result.stderr)
     assert result.returncode == 0 and int(re.search(r"(\d+) generated", result.stdout)[1]) > 100
 

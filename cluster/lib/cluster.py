@@ -2,13 +2,11 @@
 
 import contextlib
 import hashlib
-import itertools
 import json
 import os
 import random
 import re
 import shutil
-import socket
 import subprocess
 import time
 import urllib.error
@@ -18,6 +16,8 @@ from pathlib import Path
 import boto3
 from botocore.config import Config
 from botocore.exceptions import ClientError
+
+from .ports import PortBlock
 
 REPOSITORY = Path(__file__).resolve().parents[2]
 BINARY = os.environ.get("TEST_BINARY", str(REPOSITORY / ".build/release/triolet"))
@@ -37,38 +37,6 @@ QUIET = {
     "TRIOLET_TUNING_ORPHAN_INTERVAL": "24h",
     "TRIOLET_TUNING_REPAIR_INTERVAL": "168h",
 }
-# Clusters get blocks of 100 ports in turn, so that one that grows or is stopped for a while keeps its ports.
-PORT_BLOCKS = itertools.count(random.randrange(25))
-
-
-def are_free(base, nodes):
-    """Whether a base port and the ports that `triolet cluster` derives from it are free."""
-    taken = []
-    try:
-        for node in range(nodes):
-            for offset in range(4):
-                listener = socket.socket()
-                taken.append(listener)
-                # Ports of recently closed connections are free.
-                listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-                listener.bind(("127.0.0.1", base + 10 * node + offset))
-        return True
-    except OSError:
-        return False
-    finally:
-        for listener in taken:
-            listener.close()
-
-
-def free_base_port(nodes):
-    # Test processes that run in parallel have ports of their own. All lie below 32768, from where on Linux gives
-    # ports to outgoing connections: these keep a port for a minute after their end, and may take that of a stopped node.
-    worker = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0")[2:]) % 5
-    for _ in range(100):
-        base = 20_000 + 2_500 * worker + 100 * (next(PORT_BLOCKS) % 25)
-        if are_free(base, nodes):
-            return base
-    raise RuntimeError("no free ports")
 
 
 class Cluster:
@@ -77,13 +45,17 @@ class Cluster:
     def __init__(self, directory, nodes=3, environment=None, base_port=None, binary=BINARY):
         self.directory = Path(directory)
         self.nodes = nodes
-        self.base_port = base_port or free_base_port(nodes)
+        # A caller that names the base port has reserved it.
+        self.ports = None if base_port else PortBlock.reserve()
+        self.base_port = base_port or self.ports.base
         self.binary = binary
         self.environment = environment or {}
         # Nodes started with `triolet serve` instead of `triolet cluster`.
         self.served = {}
         # The directories of `node.disks` by node; only `serve` passes them.
         self.disks = {}
+        # Further variables by node; only `serve` passes them.
+        self.node_environment = {}
 
     # Processes
 
@@ -130,10 +102,13 @@ class Cluster:
     def serve(self, node):
         """Starts a stopped node without waiting for it."""
         settings = self.directory / f"n{node}" / "triolet.yaml"
+        variables = self.variables() | self.node_environment.get(node, {})
+        if node in self.disks:
+            variables["TRIOLET_NODE_DISKS"] = ",".join(map(str, self.disks[node]))
         with open(self.directory / f"n{node}" / "log", "ab") as log:
             self.served[node] = subprocess.Popen(
                 [self.binary, "serve", "--config", str(settings)],
-                env=self.variables() | ({"TRIOLET_NODE_DISKS": ",".join(map(str, self.disks[node]))} if node in self.disks else {}),
+                env=variables,
                 stdin=subprocess.DEVNULL,
                 stdout=log,
                 stderr=log,
@@ -185,7 +160,8 @@ class Cluster:
 
     def log(self, node):
         """The node's log lines as dictionaries."""
-        lines = (self.directory / f"n{node}" / "log").read_text().splitlines()
+        # The node may still be writing the last line.
+        lines = (self.directory / f"n{node}" / "log").read_text().split("\n")[:-1]
         return [json.loads(line) for line in lines if line.startswith("{")]
 
     # Ports
@@ -198,7 +174,7 @@ class Cluster:
 
     def admin(self, node, path):
         address = f"http://127.0.0.1:{self.base_port + 10 * (node - 1) + 1}{path}"
-        with urllib.request.urlopen(address, timeout=10) as answer:
+        with urllib.request.urlopen(address, timeout=60) as answer:
             return answer.read().decode()
 
     def readiness(self, node):
@@ -237,6 +213,37 @@ class Cluster:
 
     def node_total(self, node, name, /, **labels):
         return self.total(name, [node], **labels)
+
+    def wait_for_steps(self, worker, count, nodes=None):
+        """Waits until a background job of all nodes, or of some, has finished `count` further steps."""
+
+        def steps(node):
+            return self.node_total(node, "triolet_worker_steps_total", worker=worker)
+
+        goals = {node: steps(node) + count for node in nodes or range(1, self.nodes + 1)}
+        wait_until(lambda: all(steps(node) >= goal for node, goal in goals.items()), f"{worker} makes no progress")
+
+    def wait_until_healthy(self):
+        """Waits until the status of every node is `ok`."""
+        nodes = range(1, self.nodes + 1)
+        wait_until(lambda: all(self.status(node)["health"] == "ok" for node in nodes), "the cluster is not healthy")
+
+    def wait_until_replicated(self):
+        """Waits for the third replicas of chunks, which may be written after the response to a PUT.
+
+        The cluster must have three nodes, and only replicated content of the class STANDARD."""
+        wait_until(
+            lambda: len({self.node_total(node, "triolet_chunks_stored") for node in (1, 2, 3)}) == 1,
+            "a node lacks chunks",
+        )
+
+    def wait_until_writable(self, bucket, nodes=(1, 2, 3)):
+        """Waits until each node stores the key `probe`, after nodes were paused or down."""
+        clients = [self.s3(node, attempts=1) for node in nodes]
+        wait_until(
+            lambda: not any(code(s3.put_object, Bucket=bucket, Key="probe", Body=b"x") for s3 in clients),
+            "the cluster does not recover",
+        )
 
     # Clients
 
@@ -325,12 +332,14 @@ def new_key(file, name="default"):
     return str(file)
 
 
-def wait_until(condition, what, within=60):
-    """Polls until `condition` is true, and returns its result."""
-    deadline = time.monotonic() + within
+def wait_until(condition, what, within=120):
+    """Polls until `condition` is true, and returns its result. `within` seconds only end a test that would hang."""
+    started = time.monotonic()
     while not (result := condition()):
-        assert time.monotonic() < deadline, what
-        time.sleep(0.05)
+        waited = time.monotonic() - started
+        assert waited < within, what
+        # Frequent polls during a long wait would take processor time from the nodes.
+        time.sleep(min(0.02 + waited / 10, 0.5))
     return result
 
 

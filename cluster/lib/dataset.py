@@ -45,9 +45,12 @@ def repeated(block, start, size):
     return (block * (size // len(block) + 2))[start : start + size]
 
 
-def noise(seed, size, block=random.Random(0).randbytes(40_009)):
+NOISE = random.Random(0).randbytes(40_009)
+
+
+def noise(seed, size):
     """Bytes that xz can compress, and the store with its window of 32 KiB cannot."""
-    return repeated(block, seed * 7_919, size)
+    return repeated(NOISE, seed * 7_919, size)
 
 
 def text(seed, size):

@@ -18,8 +18,9 @@ import tempfile
 import threading
 import time
 
-from .cluster import QUIET, are_free, content, started, wait_until
-from .releases import BASE_PORT, RELEASES, SECRETS, unpack
+from .cluster import QUIET, content, started, wait_until
+from .ports import are_free
+from .releases import BASE_PORT, RELEASES, SECRETS, release_ports, unpack
 
 PEER = ("127.0.0.1", BASE_PORT + 2)
 BEHIND_PROXY = ("127.0.0.1", BASE_PORT + 3)
@@ -41,17 +42,18 @@ def recording(version):
 @contextlib.contextmanager
 def running(version, program):
     """Three nodes of a program on the data of a release."""
-    wait_until(lambda: are_free(BASE_PORT, 3), f"ports from {BASE_PORT} on are taken")
-    with tempfile.TemporaryDirectory() as directory:
+    with release_ports(), tempfile.TemporaryDirectory() as directory:
         unpack(version, directory)
         yield from started(directory, base_port=BASE_PORT, binary=program, environment=QUIET)
 
 
 def read_frames(reader):
     """Yields kind, stream and bytes of each frame until the connection closes."""
-    while header := reader.read(HEADER_BYTES):
+    while len(header := reader.read(HEADER_BYTES)) == HEADER_BYTES:
         kind, stream, length = struct.unpack(">5xB2xQI4x", header)
-        yield kind, stream, header + reader.read(length)
+        payload = reader.read(length)
+        if len(payload) == length:
+            yield kind, stream, header + payload
 
 
 def send(hello, request):
@@ -134,7 +136,7 @@ def capture(version, program):
     """Returns the requests, and the number of those that background tasks sent before the workload."""
     with running(version, program) as cluster:
         cluster.kill(1)
-        wait_until(lambda: are_free(BASE_PORT, 1), "the ports of n1 are taken")
+        wait_until(lambda: are_free(BASE_PORT, 4), "the ports of n1 are taken")
         socketserver.ThreadingTCPServer.allow_reuse_address = True
         with socketserver.ThreadingTCPServer(PEER, Proxy) as proxy:
             proxy.daemon_threads, proxy.exchanges = True, []

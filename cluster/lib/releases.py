@@ -1,13 +1,15 @@
 """Records data written by a release (`cluster/record-release`), so that tests can open it with later versions."""
 
+import contextlib
 import lzma
 import subprocess
 import tarfile
 import tempfile
 from pathlib import Path
 
-from .cluster import QUICK, started
+from .cluster import QUICK, started, wait_until
 from .dataset import write
+from .ports import PortBlock
 
 RELEASES = Path(__file__).resolve().parents[2] / "Tests/Support/Releases"
 # The layout stores the nodes' addresses, so the ports must be the same whenever the data is opened. They are
@@ -19,6 +21,11 @@ SECRETS = {
     "secret_key": "example-secret-of-root",
     "peer_secret": "example-secret-of-the-nodes",
 }
+
+
+def release_ports():
+    """Waits until no other test uses the ports of recorded data; returns a context manager that reserves them."""
+    return contextlib.closing(wait_until(lambda: PortBlock.at(BASE_PORT), f"ports from {BASE_PORT} on are taken", 900))
 
 
 def pack(directory, archive):
@@ -46,7 +53,7 @@ def record(program):
     VERSION.jsonl beside the archive lists what has to be read back."""
     version = subprocess.check_output([program, "version"], text=True).split()[-1]
     archive = RELEASES / f"{version}.tar.xz"
-    with tempfile.TemporaryDirectory() as directory:
+    with release_ports(), tempfile.TemporaryDirectory() as directory:
         for name, secret in SECRETS.items():
             file = Path(directory, name)
             file.touch(mode=0o600)

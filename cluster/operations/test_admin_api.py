@@ -39,7 +39,8 @@ def test_keys_grants_and_buckets(cluster):
 
 
 def test_reports_about_nodes_copies_and_repairs(cluster):
-    assert {"ready": True, "nodes": 3, "nodes_up": 3}.items() <= call(cluster, "GET", "/cluster")[1].items()
+    expected = {"ready": True, "nodes": 3, "nodes_up": 3}
+    wait_until(lambda: expected.items() <= call(cluster, "GET", "/cluster")[1].items(), "a node is not up")
     assert [node["capacity_bytes"] > 0 for node in call(cluster, "GET", "/nodes")[1]["nodes"]] == [True] * 3
     s3 = cluster.s3(1)
     s3.create_bucket(Bucket="reported")

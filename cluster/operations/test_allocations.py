@@ -37,6 +37,7 @@ def release_hook(binary):
     return " ".join(addresses[name] for name in HOOKS)
 
 
+@pytest.mark.soak
 def test_allocations_and_releases_of_a_head(quiet_cluster, tmp_path):
     cluster = quiet_cluster
     library, counter = tmp_path / "allocations.so", tmp_path / "allocations"

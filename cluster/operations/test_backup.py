@@ -115,6 +115,7 @@ def test_a_plain_start_of_the_copies_is_refused_for_good(backup):
 
 
 @pytest.mark.parametrize("count", [3, 1], ids=["copies of one night", "a lost majority"])
+@pytest.mark.quick
 def test_recover_forms_a_new_cluster_with_all_that_clients_saw(backup, fresh_cluster, tmp_path, count):
     cluster, copies = fresh_cluster, backup["copies"][-count:]
     before = checksums(copies[0] / "rows")
@@ -235,6 +236,7 @@ def copy_parts(s3, key, sources):
     s3.complete_multipart_upload(**upload, MultipartUpload={"Parts": parts})
 
 
+@pytest.mark.system
 def test_recover_shares_parts_again_and_goes_on_behind_what_does_not_fit(tmp_path):
     data = os.urandom(8 * MIB)
     for old in started(tmp_path / "old", nodes=1, keep_data=True):

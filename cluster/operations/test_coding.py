@@ -5,7 +5,9 @@ CODED_MIB is the size of the large objects; `cluster/test coding` runs these tes
 
 import fcntl
 import hashlib
+import http.client
 import itertools
+import re
 import json
 import os
 import resource
@@ -84,6 +86,7 @@ def wait_for_spread(cluster, node):
     wait_until(is_even, "the chunks of each stripe are moved apart", 120)
 
 
+@pytest.mark.quick
 def test_coded_objects_take_half_the_space_and_are_read_with_each_node_down(coded, large):
     print(f"\nbytes per byte: {stored(coded) / (2 * SIZE):.3f}")
     assert stored(coded) <= 2 * 1.55 * SIZE
@@ -186,8 +189,9 @@ def test_a_disk_emptied_at_two_nodes_loses_nothing(coded, large):
     wait_for_repair(coded)
     for node in (1, 3):
         wait_for_spread(coded, node)
-    # The orphan search and garbage collection pass over everything once a second.
-    time.sleep(3)
+    # The orphan search and garbage collection must delete none of the repaired chunks.
+    for worker in ("search-orphans", "collect-garbage"):
+        coded.wait_for_steps(worker, 3)
     assert stored(coded) == before and coded.status()["health"] == "ok"
     coded.kill(2)
     check(coded, 1, large)
@@ -221,6 +225,7 @@ def pull(disk):
     os.close(descriptor)
 
 
+@pytest.mark.system
 def test_a_disk_that_dies_while_idle_is_noticed_and_no_other_node_may_stop_before_its_repair(tmp_path):
     def may_stop():
         return cluster.command("may-stop", check=False).returncode == 0
@@ -251,12 +256,23 @@ def test_disks_stay_in_service_while_the_node_can_open_no_file(tmp_path):
     with with_disks(tmp_path, 1, SETTINGS) as cluster:
         process = cluster.served[2].pid
         limits = resource.prlimit(process, resource.RLIMIT_NOFILE)
+        # The node cannot accept a connection while the limit is in force.
+        admin = http.client.HTTPConnection("127.0.0.1", cluster.base_port + 11, timeout=60)
+
+        def checks():
+            admin.request("GET", "/metrics")
+            return float(re.search(r'worker_steps_total{worker="watch-disk"} (\S+)', admin.getresponse().read().decode())[1])
+
+        checks()
         resource.prlimit(process, resource.RLIMIT_NOFILE, (0, limits[1]))
-        time.sleep(7)  # Disks are checked every 5 s.
+        # That job runs every 10 s, and the disks are checked every 5 s.
+        goal = checks() + 2
+        wait_until(lambda: checks() >= goal, "the node does not check its disks")
         resource.prlimit(process, resource.RLIMIT_NOFILE, limits)
         assert [report["state"] for report in disk_list(cluster, 2)] == ["active"]
 
 
+@pytest.mark.system
 def test_clients_notice_no_pulled_disk_killed_node_or_full_disk(tmp_path, large):
     with with_disks(tmp_path, 4, SETTINGS, f"{SIZE // MIB // 2 + 200}M") as cluster:
         enable(cluster)
@@ -279,7 +295,8 @@ def test_clients_notice_no_pulled_disk_killed_node_or_full_disk(tmp_path, large)
             done, client = threading.Event(), threading.Thread(target=load)
             client.start()
             try:
-                time.sleep(0.5)
+                count = len(written)
+                wait_until(lambda: len(written) > count or failures, "the client begins")
                 began = time.monotonic()
                 fault()
                 count = len(written)

@@ -46,6 +46,7 @@ def wait_for_room(s3):
 
 
 @pytest.mark.parametrize("nodes", [1, 3])
+@pytest.mark.system
 def test_full_nodes_refuse_new_rows_and_go_on_reading_and_deleting(tmp_path, nodes):
     with small_disks(Cluster(tmp_path, nodes, SETTINGS), "64m") as cluster:
         s3 = cluster.s3(1, attempts=1)
@@ -71,6 +72,7 @@ def test_full_nodes_refuse_new_rows_and_go_on_reading_and_deleting(tmp_path, nod
         wait_for_room(s3)
 
 
+@pytest.mark.system
 def test_deleted_small_objects_give_their_space_back(tmp_path):
     with small_disks(Cluster(tmp_path, 1, SETTINGS), "56m") as cluster:
         s3 = cluster.s3(1, attempts=1)
@@ -80,6 +82,7 @@ def test_deleted_small_objects_give_their_space_back(tmp_path):
 
 
 @pytest.mark.parametrize("is_running", [True, False], ids=["while it runs", "while it is down"])
+@pytest.mark.system
 def test_a_node_frees_space_on_a_disk_that_another_program_has_filled(tmp_path, is_running):
     with small_disks(Cluster(tmp_path, 1, SETTINGS), "96m") as cluster:
         s3 = cluster.s3(1, attempts=1)
@@ -99,6 +102,7 @@ def test_a_node_frees_space_on_a_disk_that_another_program_has_filled(tmp_path, 
         wait_until((cluster.data(1) / "ballast").exists, "the ballast returns")
 
 
+@pytest.mark.system
 def test_one_full_node_of_three_stops_no_write(tmp_path):
     with small_disks(Cluster(tmp_path, 3, SETTINGS), "64m", nodes=[1]) as cluster:
         clients = [cluster.s3(node, attempts=1) for node in (1, 2, 3)]
@@ -112,6 +116,7 @@ def test_one_full_node_of_three_stops_no_write(tmp_path):
         assert cluster.readiness(1) == "ready"
 
 
+@pytest.mark.system
 def test_a_full_disk_refuses_a_rollback_and_has_room_again_without_its_snapshot(tmp_path):
     with small_disks(Cluster(tmp_path, 1, SETTINGS), "96m") as cluster:
         s3 = cluster.s3(1, attempts=1)

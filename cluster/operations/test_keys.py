@@ -47,7 +47,8 @@ def allowed(operation, **parameters):
         return False
 
 
-def test_keys_are_created_granted_revoked_and_deleted(fresh_cluster):
+@pytest.mark.quick
+def test_keys_are_created_granted_revoked_and_deleted(fresh_cluster, checks_limits):
     cluster = fresh_cluster
     commands = Commands(cluster)
     root = cluster.s3(1)
@@ -105,14 +106,16 @@ def test_keys_are_created_granted_revoked_and_deleted(fresh_cluster):
     commands.run("key", "delete", key, code=2)
     commands.one("key", "delete", key, "--yes")
     for s3 in (second, third):
-        wait_until(lambda: not allowed(s3.head_bucket, Bucket=OWN), "a deleted key still works", within=30)
+        wait_until(lambda: not allowed(s3.head_bucket, Bucket=OWN), "a deleted key still works", within=30 if checks_limits else 120)
         assert code(s3.get_object, Bucket=OWN, Key="b") == ("InvalidAccessKeyId", 403)
     assert fresh.get_object(Bucket=OWN, Key="b")["Body"].read() == b"of alice"
 
     # Logs contain no secret.
     for node in (1, 2, 3):
-        text = (cluster.directory / f"n{node}" / "log").read_text()
-        assert (node == 1 or key in text) and secret not in text and other["secret_key"] not in text
+        log = cluster.directory / f"n{node}" / "log"
+        wait_until(lambda: node == 1 or key in log.read_text(), "the log lacks the requests")
+        text = log.read_text()
+        assert secret not in text and other["secret_key"] not in text
 
 
 def test_commands_report_errors(cluster):

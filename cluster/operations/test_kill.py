@@ -1,13 +1,15 @@
 """A node is killed while clients write and copy."""
 
+import pytest
 import threading
-import time
 
 from botocore.exceptions import BotoCoreError, ClientError
-from lib.cluster import content, digest
+from lib.cluster import content, digest, wait_until
 
 WORKERS = 4
 KEYS = 6
+# Each worker completes so many operations before the kill, while the node is down, and after its restart.
+OPERATIONS = 50
 BUCKET = "kill"
 
 
@@ -66,6 +68,7 @@ class Worker(threading.Thread):
         self.errors.append(f"{key}: {failure}")
 
 
+@pytest.mark.quick
 def test_no_acknowledged_object_is_lost_or_wrong(fresh_cluster):
     cluster = fresh_cluster
     cluster.s3(1).create_bucket(Bucket=BUCKET)
@@ -73,23 +76,24 @@ def test_no_acknowledged_object_is_lost_or_wrong(fresh_cluster):
     workers = [Worker(cluster, number, stop) for number in range(WORKERS)]
     for worker in workers:
         worker.start()
+
+    def wait_for_operations():
+        goals = {worker: worker.operations + OPERATIONS for worker in workers}
+        wait_until(lambda: all(worker.operations >= goal for worker, goal in goals.items()), "a client makes no progress")
+
     try:
-        time.sleep(3)
-        before = sum(worker.operations for worker in workers)
+        wait_for_operations()
         cluster.kill(3)
-        time.sleep(5)
-        during = sum(worker.operations for worker in workers) - before
+        wait_for_operations()
         cluster.restart(3)
-        time.sleep(3)
+        wait_for_operations()
     finally:
         stop.set()
         for worker in workers:
             worker.join(timeout=120)
     operations = sum(worker.operations for worker in workers)
-    print(f"{operations} operations, {during} while a node was down,"
-          f" {sum(worker.retries for worker in workers)} of them retried")
+    print(f"{operations} operations, {sum(worker.retries for worker in workers)} of them retried")
     assert [error for worker in workers for error in worker.errors] == []
-    assert before > 0 and during > 0
     for node in (3, 1, 2):
         s3 = cluster.s3(node)
         for worker in workers:

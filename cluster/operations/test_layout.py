@@ -1,5 +1,6 @@
 """Replacement of a node while the cluster serves."""
 
+import pytest
 import json
 import shutil
 
@@ -22,6 +23,7 @@ def fill(cluster):
     for number, (key, size) in enumerate(SIZES.items()):
         body = content(seed(key), size)
         cluster.s3(1 + number % 3).put_object(Bucket=BUCKET, Key=key, Body=body)
+    cluster.wait_until_replicated()
 
 
 def assert_serves(cluster, *nodes):
@@ -53,13 +55,14 @@ def empty(cluster, node):
     wait_until(lambda: "not a member" in (cluster.readiness(node) or ""), "the emptied node still counts as a member")
 
 
+@pytest.mark.quick
 def test_an_emptied_node_is_replaced(fresh_cluster):
     """After the replacement, the new node has all rows and chunks: another node may fail."""
     cluster = fresh_cluster
     fill(cluster)
     assert states(shown(cluster)) == [("n1", "member"), ("n2", "member"), ("n3", "member")]
     empty(cluster, 2)
-    before = shown(cluster)
+    before = wait_until(lambda: len((report := shown(cluster))["nodes"]) == 4 and report, "the new node is not listed")
     assert states(before) == [
         ("n1", "member"), ("n2", "member"), ("n2", "waiting"), ("n3", "member"),
     ]

@@ -35,20 +35,19 @@ def buckets(s3):
 def test_keys_and_buckets_from_the_environment(configured):
     cluster = configured
     assert cluster.keys()["AWS_ACCESS_KEY_ID"] == "operator"
-    deadline = time.monotonic() + 20
-    while buckets(cluster.s3(2)) != ["processed", "raw"]:
-        assert time.monotonic() < deadline
-        time.sleep(0.1)
+    s3 = cluster.s3(2)
+    wait_until(lambda: buckets(s3) == ["processed", "raw"], "the buckets are not created")
 
 
-def test_what_was_stored_survives_a_stop(fresh_cluster):
+def test_what_was_stored_survives_a_stop(fresh_cluster, checks_limits):
     cluster = fresh_cluster
     data = content(5, 9_000_000)
     cluster.s3(1).create_bucket(Bucket="life")
     cluster.s3(1).put_object(Bucket="life", Key="object", Body=data)
     started = time.monotonic()
     cluster.down()
-    assert time.monotonic() - started < 20, "stopping takes too long without requests in flight"
+    if checks_limits:
+        assert time.monotonic() - started < 20, "stopping takes too long without requests in flight"
     status = cluster.cluster("status", "--json", check=False)
     assert status.returncode == 3
     states = [json.loads(line)["state"] for line in status.stdout.splitlines()]
@@ -115,8 +114,8 @@ def test_one_data_directory_serves_one_node(cluster):
 
 
 def test_reports_of_the_admin_port(cluster):
-    report = json.loads(cluster.admin(2, "/v1/cluster"))
-    assert report["ready"] and report["nodes"] == 3 and report["nodes_up"] == 3
+    expected = {"ready": True, "nodes": 3, "nodes_up": 3}
+    wait_until(lambda: expected.items() <= json.loads(cluster.admin(2, "/v1/cluster")).items(), "a node is not up")
     layout = json.loads(cluster.admin(3, "/v1/layout"))
     assert len(layout["partitions"]) == 256
     assert all(sorted(nodes) == [0, 1, 2] for nodes in layout["partitions"])

@@ -7,7 +7,6 @@ import socket
 import ssl
 import struct
 import subprocess
-from pathlib import Path
 
 import pytest
 
@@ -101,16 +100,11 @@ def test_policies_and_the_log_see_the_client(way, tmp_path):
             )
 
 
-def state(thread):
-    return (thread / "stat").read_text().rpartition(") ")[2][0]
-
-
 def test_a_connection_that_was_reset_before_its_accept_is_not_served(tmp_path):
     """Health checks of HAProxy end that way; the socket has no address then."""
     with contextlib.contextmanager(started)(tmp_path / "cluster", nodes=1) as cluster:
-        s3, threads = cluster.s3(1), Path(f"/proc/{cluster.pid(1)}/task")
+        s3 = cluster.s3(1)
         with paused(cluster, 1):
-            wait_until(lambda: all(state(thread) == "T" for thread in threads.iterdir()), "the node is paused")
             with socket.create_connection(("127.0.0.1", cluster.base_port)) as connection:
                 connection.sendall(b"GET /office/plan HTTP/1.1\r\nHost: localhost\r\n\r\n")
                 connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))

@@ -1,5 +1,6 @@
 """Backpressure bounds the memory of concurrent uploads."""
 
+import pytest
 import threading
 
 from lib.cluster import content, digest
@@ -9,6 +10,7 @@ SIZE = 64 << 20
 LIMIT = 300 << 20
 
 
+@pytest.mark.soak
 def test_many_large_uploads_at_once(fresh_cluster):
     cluster = fresh_cluster
     cluster.s3(1).create_bucket(Bucket="memory")

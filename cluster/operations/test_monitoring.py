@@ -3,8 +3,6 @@
 import json
 import re
 import subprocess
-import sys
-from pathlib import Path
 
 import pytest
 from botocore.exceptions import ClientError
@@ -12,8 +10,8 @@ from botocore.exceptions import ClientError
 from lib.cluster import REPOSITORY, content, wait_until
 
 FOLDER = REPOSITORY / "deploy/monitoring"
-# `cluster/test` puts it there.
-PROMTOOL = Path(sys.executable).with_name("promtool")
+# `cluster/test clients` puts it there.
+PROMTOOL = REPOSITORY / ".build-clients/promtool"
 # Series that a healthy node without TLS does not have in its first minutes.
 CONDITIONAL = {
     "triolet_disk_full_in_seconds", "triolet_task_blocked", "triolet_task_progress_ratio",

@@ -89,6 +89,7 @@ def versions(cluster):
     return counts
 
 
+@pytest.mark.soak
 def test_an_overloaded_cluster_refuses_instead_of_storing_twice(cluster):
     stop = threading.Event()
     writers = [Writer(cluster, number, stop) for number in range(WRITERS)]

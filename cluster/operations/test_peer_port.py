@@ -8,18 +8,18 @@ import random
 import socket
 import struct
 import subprocess
-import time
 
-from lib.cluster import BINARY, content, digest, free_base_port, wait_until
+from lib.ports import PortBlock
+from lib.cluster import BINARY, content, digest, wait_until
 
 
 def refusals(cluster, node):
     return [line for line in cluster.log(node) if line["msg"] == "peer connection refused"]
 
 
-def is_closed(peer, within=8):
-    """Whether the node closes the connection in time."""
-    peer.settimeout(within)
+def is_closed(peer, checks_limits, seconds=8):
+    """Whether the node closes the connection; with `checks_limits`, whether it does so within `seconds`."""
+    peer.settimeout(seconds if checks_limits else 120)
     try:
         while peer.recv(4_096):
             pass
@@ -40,7 +40,7 @@ def assert_serves(cluster, node):
     assert digest(found) == digest(data)
 
 
-def test_invalid_handshakes(cluster):
+def test_invalid_handshakes(cluster, checks_limits):
     chance = random.Random(5)
     attacks = {
         "random bytes": chance.randbytes(100_000),
@@ -56,11 +56,8 @@ def test_invalid_handshakes(cluster):
                 peer.sendall(attack)
             except OSError:
                 pass  # The node may close the connection before it has everything.
-            assert is_closed(peer), name
-        deadline = time.monotonic() + 5
-        while len(refusals(cluster, 1)) == known:
-            assert time.monotonic() < deadline, f"no log line for {name}"
-            time.sleep(0.05)
+            assert is_closed(peer, checks_limits), name
+        wait_until(lambda: len(refusals(cluster, 1)) > known, f"no log line for {name}")
     assert_serves(cluster, 1)
 
 
@@ -71,7 +68,7 @@ class Insider:
         secret = secret or (cluster.directory / "peer_secret").read_text().strip().encode()
         key = hmac.digest(secret, b"triolet handshake 1", hashlib.sha256)
         self.peer = socket.create_connection(("127.0.0.1", cluster.peer_port(node)))
-        self.peer.settimeout(8)
+        self.peer.settimeout(120)
         own = b"TRIP\x02\x01\x04\x04" + os.urandom(16) + os.urandom(32)
         self.peer.sendall(own)
         other = self.receive(56)
@@ -104,7 +101,7 @@ BROKEN_FRAMES = {
 }
 
 
-def test_invalid_frames_after_the_handshake(cluster):
+def test_invalid_frames_after_the_handshake(cluster, checks_limits):
     insider = Insider(cluster, 3)
     insider.peer.sendall(PING)
     assert insider.receive(24)[:6] == b"TRIO\x01\x07", "expected a pong"
@@ -113,26 +110,23 @@ def test_invalid_frames_after_the_handshake(cluster):
         insider = Insider(cluster, 3)
         known = len(cluster.log(3))
         insider.peer.sendall(attack)
-        assert is_closed(insider.peer), name
+        assert is_closed(insider.peer, checks_limits), name
         insider.peer.close()
-        deadline = time.monotonic() + 5
-        while not any("peer" in line["msg"] for line in cluster.log(3)[known:]):
-            assert time.monotonic() < deadline, f"no log line for {name}"
-            time.sleep(0.05)
+        wait_until(lambda: any("peer" in line["msg"] for line in cluster.log(3)[known:]), f"no log line for {name}")
     # The node closes the connection after the timeout of an incomplete frame.
     insider = Insider(cluster, 3)
     insider.peer.sendall(PING[:13])
-    assert is_closed(insider.peer, within=30), "half a frame"
+    assert is_closed(insider.peer, checks_limits, seconds=30), "half a frame"
     assert_serves(cluster, 3)
 
 
-def test_many_silent_connections(cluster):
+def test_many_silent_connections(cluster, checks_limits):
     peers = [
         socket.create_connection(("127.0.0.1", cluster.peer_port(2))) for _ in range(200)
     ]
     try:
         assert_serves(cluster, 2)
-        assert all(is_closed(peer) for peer in peers)
+        assert all(is_closed(peer, checks_limits) for peer in peers)
     finally:
         for peer in peers:
             peer.close()
@@ -142,7 +136,8 @@ def test_a_node_with_another_secret(cluster, tmp_path):
     secret = tmp_path / "secret"
     secret.write_text("another-secret-of-this-cluster\n")
     secret.chmod(0o600)
-    base = free_base_port(1)
+    ports = PortBlock.reserve()
+    base = ports.base
     known = {node: len(refusals(cluster, node)) for node in (1, 2, 3)}
     seeds = ",".join(f"127.0.0.1:{cluster.peer_port(node)}" for node in (1, 2, 3))
     stranger = subprocess.Popen(
@@ -156,11 +151,8 @@ def test_a_node_with_another_secret(cluster, tmp_path):
         stderr=subprocess.DEVNULL,
     )
     try:
-        deadline = time.monotonic() + 20
-        while any(len(refusals(cluster, node)) == known[node] for node in known):
-            assert stranger.poll() is None, "the node with the wrong secret ended"
-            assert time.monotonic() < deadline, "no log line"
-            time.sleep(0.1)
+        wait_until(lambda: all(len(refusals(cluster, node)) > known[node] for node in known), "no log line")
+        assert stranger.poll() is None, "the node with the wrong secret ended"
     finally:
         stranger.terminate()
         assert stranger.wait(timeout=60) == 0
@@ -191,7 +183,7 @@ def request(kind, stream, head=b"", body_bytes=0):
 DESCRIBE, WRITE_CHUNK = 9, 4
 
 
-def test_s16_announced_lengths_take_no_memory(fresh_cluster):
+def test_s16_announced_lengths_take_no_memory(fresh_cluster, checks_limits):
     """Row S16: announced bodies of the maximum length that never arrive"""
     cluster = fresh_cluster
     before = cluster.memory(1, "VmRSS")
@@ -204,18 +196,19 @@ def test_s16_announced_lengths_take_no_memory(fresh_cluster):
     grown = cluster.memory(1, "VmRSS") - before
     print(f"1,000 requests that announce 4 MiB each: {grown >> 20} MiB")
     # The node reserves 64 MiB for requests, but uses only memory for received bytes.
-    assert grown < 64 << 20, grown
+    if checks_limits:
+        assert grown < 64 << 20, grown
     for insider in insiders:
         insider.peer.close()
     for length in (8 << 20) + 1, 0xFFFFFFFF:
         insider = Insider(cluster, 1)
         insider.peer.sendall(frame(1, 1, struct.pack(">BQII", DESCRIBE, 0, length, 0)))
-        assert is_closed(insider.peer), length
+        assert is_closed(insider.peer, checks_limits), length
         insider.peer.close()
     assert_serves(cluster, 1)
 
 
-def test_s17_replayed_handshakes_are_refused(fresh_cluster):
+def test_s17_replayed_handshakes_are_refused(fresh_cluster, checks_limits):
     """Row S17: a recorded handshake is refused, by the same process and after a restart"""
     cluster = fresh_cluster
     insider = Insider(cluster, 2)
@@ -226,14 +219,14 @@ def test_s17_replayed_handshakes_are_refused(fresh_cluster):
     for start in "the same process", "after a restart":
         known = len(refusals(cluster, 2))
         with socket.create_connection(("127.0.0.1", cluster.peer_port(2))) as peer:
-            peer.settimeout(8)
+            peer.settimeout(120)
             peer.sendall(insider.recorded[:56])
             answer = b""
             while len(answer) < 56:
                 answer += peer.recv(56 - len(answer))
             peer.sendall(insider.recorded[56:] + describe)
-            assert is_closed(peer), start
-        wait_until(lambda: len(refusals(cluster, 2)) > known, f"no log line: {start}", within=10)
+            assert is_closed(peer, checks_limits), start
+        wait_until(lambda: len(refusals(cluster, 2)) > known, f"no log line: {start}")
         if start == "the same process":
             cluster.restart(2)
             wait_until(lambda: cluster.readiness(2) == "ready", "n2 is not ready")

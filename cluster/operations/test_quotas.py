@@ -28,6 +28,11 @@ def is_refused(call, **parameters):
     return False
 
 
+def wait_until_accepted(call, **parameters):
+    """Makes a write that fits the quota. An earlier write may count twice until the next measurement."""
+    wait_until(lambda: not is_refused(call, **parameters), f"{call.__name__} is refused")
+
+
 def wait_for_quota(s3, bucket):
     """Until a node refuses 1 GiB, of which it gets only the head."""
     url = s3.generate_presigned_url("put_object", {"Bucket": bucket, "Key": "probe"})
@@ -42,7 +47,7 @@ def wait_for_quota(s3, bucket):
     wait_until(refuses, "the body is refused before it is sent")
 
 
-def test_sizes_count_versions_uploads_and_copies_also_after_a_crash(fresh_cluster):
+def test_sizes_count_versions_uploads_and_copies_also_after_a_crash(fresh_cluster, checks_limits):
     cluster = fresh_cluster
     s3 = cluster.s3(1)
     s3.create_bucket(Bucket="sizes")
@@ -68,9 +73,10 @@ def test_sizes_count_versions_uploads_and_copies_also_after_a_crash(fresh_cluste
     wait_until(lambda: cluster.node_total(2, "triolet_usage_bytes", scope="user", name="root") == 2 * MIB + 1_490, "metrics")
     s3.complete_multipart_upload(**upload, MultipartUpload={"Parts": [{"PartNumber": 1, "ETag": etag}]})
     expected |= {"objects": 3, "bytes": MIB + 510, "uploads": 0, "upload_bytes": 0}
-    wait_until(lambda: usage(cluster, "sizes") == expected, "parts count no longer", within=10)
+    wait_until(lambda: usage(cluster, "sizes") == expected, "parts count no longer", within=10 if checks_limits else 120)
 
 
+@pytest.mark.quick
 def test_every_kind_of_write_is_refused_and_deletes_make_room(cluster):
     s3 = cluster.s3(1, signature_version="s3v4")
     s3.create_bucket(Bucket="limited")
@@ -84,24 +90,25 @@ def test_every_kind_of_write_is_refused_and_deletes_make_room(cluster):
     assert is_refused(s3.upload_part, **upload, PartNumber=1, Body=content(2, 2 * MIB))
     assert is_refused(s3.upload_part_copy, **upload, PartNumber=1, CopySource="limited/first")
     etag = s3.upload_part(**upload, PartNumber=1, Body=b"part")["ETag"]
-    s3.put_object(Bucket="limited", Key="small", Body=b"")
+    wait_until_accepted(s3.put_object, Bucket="limited", Key="small", Body=b"")
     assert is_refused(s3.put_object, Bucket="limited", Key="third", Body=b"")
     complete = upload | {"MultipartUpload": {"Parts": [{"PartNumber": 1, "ETag": etag}]}}
     assert is_refused(s3.complete_multipart_upload, **complete)
     assert s3.list_objects_v2(Bucket="limited")["KeyCount"] == 2
     assert cluster.node_total(1, "triolet_s3_refused_total", error="QuotaExceeded") >= 6
-    assert "bucket limited uses 100 % of its quota" in cluster.command("status", check=False).stdout
+    warning = "bucket limited uses 100 % of its quota"
+    wait_until(lambda: warning in cluster.command("status", check=False).stdout, "status does not warn")
 
     s3.delete_object(Bucket="limited", Key="small")
-    wait_until(lambda: not is_refused(s3.complete_multipart_upload, **complete), "room again")
+    wait_until_accepted(s3.complete_multipart_upload, **complete)
     cluster.command("quota", "remove", "--bucket", "limited")
-    wait_until(lambda: not is_refused(s3.copy_object, **target, CopySource="limited/first"), "no quota")
+    wait_until_accepted(s3.copy_object, **target, CopySource="limited/first")
 
 
 def test_the_quota_of_a_user_covers_new_buckets_and_concurrent_writers(cluster):
     key = json.loads(cluster.command("key", "create", "--user", "thrifty", "--json").stdout)
     s3 = cluster.s3(3, access_key=key["key"]["id"], secret_key=key["secret_key"], signature_version="s3v4")
-    assert cluster.command("quota", "set", "--user", "stranger", "--bytes", "1MB", check=False).returncode == 4
+    assert cluster.command("quota", "set", "--user", "no-such-user", "--bytes", "1MB", check=False).returncode == 4
     cluster.command("quota", "set", "--user", "thrifty", "--bytes", "1MB")
     s3.create_bucket(Bucket="thrifty-0")
     wait_for_quota(s3, "thrifty-0")
@@ -114,9 +121,12 @@ def test_the_quota_of_a_user_covers_new_buckets_and_concurrent_writers(cluster):
         stored = 40 - sum(pool.map(put, range(40)))
     # A write that a measurement includes while it is in flight counts twice for a second.
     assert 5 <= stored <= 10
-    lines = [json.loads(line) for line in cluster.command("quota", "list", "--json").stdout.splitlines()]
-    account = next(line for line in lines if line["quota"].get("user") == "thrifty")
-    assert account["usage"] == NOTHING | {"objects": stored, "bytes": stored * 100_000}
+
+    def used():
+        lines = [json.loads(line) for line in cluster.command("quota", "list", "--json").stdout.splitlines()]
+        return next(line["usage"] for line in lines if line["quota"].get("user") == "thrifty")
+
+    wait_until(lambda: used() == NOTHING | {"objects": stored, "bytes": stored * 100_000}, "the usage is wrong")
     cluster.command("quota", "remove", "--user", "thrifty")
 
 
@@ -161,11 +171,15 @@ def test_markers_and_uploads_count_but_a_live_version_can_always_be_hidden(quick
     s3 = limited(quick, "markers", "--objects", "3")
     s3.put_bucket_versioning(Bucket="markers", VersioningConfiguration={"Status": "Enabled"})
     s3.put_object(Bucket="markers", Key="live", Body=b"x")
-    assert [is_refused(s3.delete_object, Bucket="markers", Key=f"absent-{n}") for n in range(4)] == [False, False, True, True]
+    for number in (0, 1):
+        wait_until_accepted(s3.delete_object, Bucket="markers", Key=f"absent-{number}")
+    assert all(is_refused(s3.delete_object, Bucket="markers", Key=f"absent-{number}") for number in (2, 3))
     assert s3.delete_object(Bucket="markers", Key="live")["DeleteMarker"]
     assert is_refused(s3.delete_object, Bucket="markers", Key="live")
     s3 = limited(quick, "uploads", "--objects", "3")
-    assert [is_refused(s3.create_multipart_upload, Bucket="uploads", Key="key") for _ in range(4)] == [False] * 3 + [True]
+    for _ in range(3):
+        wait_until_accepted(s3.create_multipart_upload, Bucket="uploads", Key="key")
+    assert is_refused(s3.create_multipart_upload, Bucket="uploads", Key="key")
 
 
 def test_a_user_has_as_many_buckets_as_its_quota_allows(quick):

@@ -1,11 +1,10 @@
 """A node that is put back to a snapshot does not vote (docs/protocol/registers.md, "Rollback detection")."""
 
-import os
 import shutil
-import signal
 import subprocess
 
 from lib.cluster import wait_until
+from lib.faults import paused
 
 
 def wait_for_heartbeats(cluster, node):
@@ -24,9 +23,8 @@ def test_a_snapshot_of_a_running_node_is_refused_also_after_its_peers_restart(fr
     cluster = fresh_cluster
     s3 = cluster.s3(1)
     s3.create_bucket(Bucket="bucket")
-    os.kill(cluster.pid(2), signal.SIGSTOP)
-    subprocess.run(["cp", "-a", "--sparse=always", cluster.data(2), tmp_path / "snapshot"], check=True)
-    os.kill(cluster.pid(2), signal.SIGCONT)
+    with paused(cluster, 2):
+        subprocess.run(["cp", "-a", "--sparse=always", cluster.data(2), tmp_path / "snapshot"], check=True)
     cluster.kill(3)
     s3.put_object(Bucket="bucket", Key="key", Body=b"new")
     wait_for_heartbeats(cluster, 1)

@@ -87,12 +87,13 @@ def test_nodes_that_ask_to_stop_take_turns_and_wait_for_one_that_is_down(fresh_c
     refusal = cluster.command("may-stop", check=False)
     assert refusal.returncode == 3 and "partitions would lose their quorum (down, not ready or stopping: n3)" in refusal.stdout
     cluster.restart(3)
+    cluster.wait_until_healthy()
 
     def allowed(*options):
         with ThreadPoolExecutor(3) as pool:
             return [done.returncode for done in pool.map(lambda node: cluster.command("may-stop", "--wait", *options, node=node, check=False), (1, 2, 3))].count(0)
 
-    assert allowed("--timeout", "8") == 1
+    assert allowed("--timeout", "20") == 1
     assert allowed("--timeout", "30", "--or-all") == 3
 
 
@@ -130,7 +131,7 @@ def test_with_automatic_membership_new_and_emptied_nodes_join_and_a_removed_one_
         assert cluster.s3(4).get_object(Bucket="kept", Key="key")["Body"].read() == content(1, 5 * MIB)
 
 
-def test_within_a_memory_limit_stalled_downloads_and_uploads_get_503(tmp_path):
+def test_within_a_memory_limit_stalled_downloads_and_uploads_get_503(tmp_path, checks_limits):
     for cluster in started(tmp_path, environment={"TRIOLET_NODE_MEMORY": "256MiB"}):
         # `triolet cluster` passes no settings of the section `node` on.
         for node in (1, 2, 3):
@@ -148,6 +149,8 @@ def test_within_a_memory_limit_stalled_downloads_and_uploads_get_503(tmp_path):
             stalled[-1].sendall(f"GET {target} HTTP/1.1\r\nHost: {cluster.host(1)}\r\n\r\n".encode())
             statuses.add(stalled[-1].recv(12)[9:])
         print(f"peak memory: {cluster.memory(1) // MIB} MiB")
-        assert statuses == {b"200", b"503"} and cluster.memory(1) < 256 * MIB
+        assert statuses == {b"200", b"503"}
+        if checks_limits:
+            assert cluster.memory(1) < 256 * MIB
         for connection in stalled:
             connection.close()

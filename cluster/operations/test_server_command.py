@@ -9,7 +9,8 @@ import boto3
 import pytest
 import urllib3
 from botocore.config import Config
-from lib.cluster import BINARY, code, free_base_port, wait_until
+from lib.ports import PortBlock
+from lib.cluster import BINARY, code, wait_until
 
 OBJECT = {"Bucket": "files", "Key": "a b+/ü"}
 send = urllib3.PoolManager(retries=False).request
@@ -18,7 +19,8 @@ send = urllib3.PoolManager(retries=False).request
 @contextlib.contextmanager
 def server(folder, line="server DATA", **variables):
     """Yields the endpoint of a node with the bucket `files`."""
-    port = free_base_port(1)
+    ports = PortBlock.reserve()
+    port = ports.base
     (folder / "data/files").mkdir(parents=True)
     variables |= {"PATH": os.defpath, "MINIO_ROOT_USER": "admin", "MINIO_ROOT_PASSWORD": "password", "MINIO_DOMAIN": "s3.test",
                   "TRIOLET_ADMIN_LISTEN": f"127.0.0.1:{port + 1}", "TRIOLET_PEER_LISTEN": f"127.0.0.1:{port + 2}"}

@@ -7,16 +7,9 @@ import shutil
 import socket
 import subprocess
 
-import pytest
 
-from lib.cluster import Cluster, content, free_base_port, started, wait_until
+from lib.cluster import Cluster, content, wait_until
 from lib.faults import paused
-
-
-@pytest.fixture
-def growing(tmp_path):
-    """Three nodes, with ports for a fourth."""
-    yield from started(tmp_path / "growing", base_port=free_base_port(4))
 
 
 def fill(cluster, count=20):
@@ -34,8 +27,8 @@ def warnings(cluster):
 def test_status_names_what_the_cluster_withstands_and_the_cure(fresh_cluster):
     cluster = fresh_cluster
     fill(cluster).copy_object(Bucket="photos", Key="copy", CopySource="photos/0")
-    text = wait_until(lambda: (text := cluster.command("status", node=2).stdout) and "21 objects" in text and text, "sizes")
-    assert "ok: tolerates the failure of 1 node; zone n1 or n2 or n3 may fail" in text
+    for text in ("21 objects", "ok: tolerates the failure of 1 node; zone n1 or n2 or n3 may fail"):
+        wait_until(lambda: text in cluster.command("status", node=2, check=False).stdout, f"status lacks: {text}")
     assert cluster.status(3)["saved_bytes"] == 100_000
     assert all(node["status"]["chunk_bytes"] > 0 for node in cluster.status()["nodes"])
 
@@ -74,8 +67,8 @@ def test_commands_act_on_all_nodes_unless_one_is_named(fresh_cluster):
     assert cluster.command("health", node=2).stdout == "ready\n"
 
 
-def test_a_member_is_added_changed_removed_and_forgotten(growing):
-    cluster = growing
+def test_a_member_is_added_changed_removed_and_forgotten(fresh_cluster):
+    cluster = fresh_cluster
     s3 = fill(cluster)
     assert "no node is waiting" in cluster.command("layout", "add").stdout
     cluster.add_waiting(4)
@@ -100,13 +93,13 @@ def test_a_member_is_added_changed_removed_and_forgotten(growing):
 
     assert cluster.command("layout", "forget", "n4", check=False).returncode == 4
     cluster.command("layout", "remove", "n4", "--yes")
-    wait_until(lambda: "removed from the cluster" in cluster.readiness(4), "a former member is not ready")
+    wait_until(lambda: "removed from the cluster" in (cluster.readiness(4) or ""), "a former member is not ready")
     assert "n4" not in cluster.command("layout", "forget", "n4").stdout.replace("waiting", "")
     assert s3.get_object(Bucket="photos", Key="7")["Body"].read() == content(7, 100_000)
 
 
-def test_a_blocked_change_says_what_it_waits_for_and_has_a_progress_bar(growing):
-    cluster = growing
+def test_a_blocked_change_says_what_it_waits_for_and_has_a_progress_bar(fresh_cluster):
+    cluster = fresh_cluster
     fill(cluster)
     cluster.add_waiting(4)
     terminal, other_end = pty.openpty()

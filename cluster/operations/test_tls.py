@@ -53,6 +53,7 @@ def handshake(cluster, node, authority):
         return None
 
 
+@pytest.mark.quick
 def test_boto3_puts_copies_and_gets_over_tls_through_all_nodes(secure, tmp_path):
     body = content(1, 12 * MEBIBYTE + 1)
     (tmp_path / "file").write_bytes(body)

@@ -11,10 +11,10 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from lib import frames
-from lib.cluster import BINARY, QUICK, are_free, content, started, wait_until
+from lib.cluster import BINARY, QUICK, content, started, wait_until
 from lib.dataset import ALICE
 from lib.inventory import fingerprint, inventory
-from lib.releases import BASE_PORT, RELEASES, unpack
+from lib.releases import BASE_PORT, RELEASES, release_ports, unpack
 
 OLD_BINARY = os.environ.get("TEST_OLD_BINARY")
 VERSIONS = sorted(path.stem for path in RELEASES.glob("*.jsonl"))
@@ -30,8 +30,8 @@ def version(request):
 def upgraded(version, tmp_path):
     """Nodes of the current program with the data of a release; they collect garbage and search orphans."""
     unpack(version, tmp_path)
-    wait_until(lambda: are_free(BASE_PORT, 3), f"ports from {BASE_PORT} on are taken")
-    yield from started(tmp_path, base_port=BASE_PORT, environment=QUICK)
+    with release_ports():
+        yield from started(tmp_path, base_port=BASE_PORT, environment=QUICK)
 
 
 def digests(lines):
@@ -205,6 +205,7 @@ def old_cluster(tmp_path):
     yield from started(tmp_path, binary=OLD_BINARY)
 
 
+@pytest.mark.on_request
 @pytest.mark.skipif(not OLD_BINARY, reason="TEST_OLD_BINARY is not set")
 def test_rolling_upgrade_under_load(old_cluster):
     cluster, load = old_cluster, Load(old_cluster)

@@ -23,11 +23,6 @@ def world(cases):
     return World(cases)
 
 
-@pytest.fixture
-def breakable(broken):
-    return World(broken)
-
-
 @pytest.fixture(autouse=True, scope="session")
 def no_configuration_of_the_user(tmp_path_factory):
     os.environ["AWS_CONFIG_FILE"] = os.devnull

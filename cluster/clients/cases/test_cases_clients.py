@@ -50,6 +50,7 @@ def test_107_source_that_changes_during_copies(world):
     assert any(answer.status == 200 for answer in answers)
 
 
+@pytest.mark.quick
 def test_108_copy_is_seen_through_every_node_at_once(world):
     """GET, HEAD and LIST through every node return a copy as soon as it is acknowledged"""
     for number in range(10):
@@ -162,6 +163,7 @@ def test_110_aws_cli(world, filled, tmp_path):
     has(world, world.D, {f"moved/{key}": data for key, data in filled.items()})
 
 
+@pytest.mark.quick
 def test_110_boto3(world, filled):
     """`copy()` and `copy_object()` of keys with special characters"""
     s3 = world.s3()
@@ -177,6 +179,7 @@ def test_110_boto3(world, filled):
     has(world, world.D, filled)
 
 
+@pytest.mark.quick
 def test_110_s3cmd(world, filled, tmp_path):
     """`s3cmd cp`, `mv` and `modify` of keys with special characters"""
     client = of_alice(S3cmd, world, tmp_path)
@@ -195,6 +198,7 @@ def test_110_s3cmd(world, filled, tmp_path):
     has(world, world.D, {})
 
 
+@pytest.mark.quick
 def test_110_rclone(world, filled, tmp_path):
     """`rclone copyto`, `moveto`, `touch` and `sync` of paths with special characters"""
     client = of_alice(Rclone, world, tmp_path)
@@ -211,11 +215,10 @@ def test_110_rclone(world, filled, tmp_path):
     has(world, world.D, {key: filled[key] for key in PATHS})
 
 
+@pytest.mark.system
 def test_110_s3fs(world, filled, tmp_path):
     """`mv`, `chmod` and `touch` of paths with special characters, where FUSE is available"""
     with S3fs(world, tmp_path, world.S, 1) as mount:
-        if not mount.is_mounted:
-            pytest.skip("s3fs is not installed, or nothing can be mounted")
         (mount.path / "moved").mkdir()
         for key in PATHS:
             file = mount.path / key
@@ -230,6 +233,7 @@ def test_110_s3fs(world, filled, tmp_path):
         world.is_absent(world.S, key)
 
 
+@pytest.mark.quick
 def test_110_minio_py(world, filled):
     """`copy_object` and `compose_object` of minio-py with keys with special characters"""
     client = Minio(

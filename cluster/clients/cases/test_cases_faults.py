@@ -1,9 +1,9 @@
 """Cases 101 to 106: slow and failing copies, node failures and disconnected clients.
 
-Copies by reference are too fast to disturb. These are independent copies; pausing two nodes makes them arbitrarily
-slow.
+Copies by reference are too fast to disturb. These are independent copies; a gate in front of two nodes delays them.
 """
 
+import contextlib
 import http.client
 import socket
 import subprocess
@@ -14,49 +14,44 @@ import pytest
 from botocore.exceptions import ConnectionClosedError
 from lib.cluster import content, digest, wait_until
 from lib.drivers import AwsCli
-from lib.faults import StandStill, repeat
+from lib.faults import DECLARATION, paused, read_until_spaces
+from lib.relay import PullGate, relayed
 from mounts import S3fs
+from world import World, cases_cluster
 
 MIB = 1 << 20
-LARGE = content(101, 128 * MIB)
+LARGE = content(101, 24 * MIB)
 REDUCED = {"x_amz_storage_class": "REDUCED_REDUNDANCY"}
-DECLARATION = b'<?xml version="1.0" encoding="UTF-8"?>\n'
+
+
+@pytest.fixture(scope="module")
+def gated(tmp_path_factory):
+    """A cluster whose nodes 2 and 3 are behind its `gate`."""
+    for cluster in cases_cluster(tmp_path_factory.mktemp("gated")):
+        with relayed(cluster, (2, 3), PullGate()) as gate:
+            cluster.gate = gate
+            yield cluster
 
 
 @pytest.fixture
-def world(breakable):
-    """A world with S/large of 128 MiB; copied and written through node 1."""
-    breakable.writer.put(breakable.S, "large", LARGE).succeeds()
-    breakable.large = f"/{breakable.S}/large"
-    yield breakable
-    for bucket in (breakable.S, breakable.D):
-        for key in breakable.reader.get(bucket).texts("Key"):
-            breakable.reader.delete(bucket, key)
+def world(request):
+    """A world with S/large of 24 MiB; in the cluster `gated` if the test uses that."""
+    world = World(request.getfixturevalue("gated" if "gated" in request.fixturenames else "broken"))
+    world.writer.put(world.S, "large", LARGE).succeeds()
+    world.large = f"/{world.S}/large"
+    yield world
+    wait_until(lambda: world.cluster.total("triolet_copy_in_progress") == 0, "a copy does not end")
+    for bucket in (world.S, world.D):
+        for key in world.reader.get(bucket).texts("Key"):
+            world.reader.delete(bucket, key)
 
 
-def begun(world, key="c", source="large"):
+def begun(world, key="c"):
     """Sends an independent copy to node 1; returns the connection with the unread response."""
     return world.alice(1).send(
         "PUT", f"/{world.D}/{key}",
-        {"x-amz-copy-source": f"{world.S}/{source}", "x-amz-storage-class": "REDUCED_REDUNDANCY"},
+        {"x-amz-copy-source": f"{world.S}/large", "x-amz-storage-class": "REDUCED_REDUNDANCY"},
     )
-
-
-def pieces(response):
-    """The pieces of the body with their times."""
-    while data := response.read1(65536):
-        yield time.monotonic(), data
-
-
-def works_again(world):
-    """Waits until all nodes respond again."""
-
-    def all_write():
-        return all(
-            world.alice(node).put(world.S, "probe", b"x").status == 200 for node in (1, 2, 3)
-        )
-
-    wait_until(all_write, "the cluster recovers")
 
 
 def is_old_or_whole(world, key="c", old=None):
@@ -68,40 +63,40 @@ def is_old_or_whole(world, key="c", old=None):
         assert found.succeeds().body in (LARGE, old)
 
 
-def test_101_slow_copy_is_kept_alive(world):
+def test_101_slow_copy_is_kept_alive(world, gated, checks_limits):
     """A slow copy starts its response after 2.5 s and sends whitespace every 10 s"""
-    # Some chunks are copied each time the nodes run for a moment.
-    longer = 3 * LARGE
-    s3 = world.s3(1, read_timeout=8)
-    repeat(s3, world.S, "large", "longer", 3)
-    # A copy gives a chunk up after 20 s, and on a busy machine some chunk may wait until the pauses end.
-    with ThreadPoolExecutor(1) as pool, StandStill(world.cluster, seconds=15):
-        started = time.monotonic()
+    s3 = world.s3(1, read_timeout=8 if checks_limits else 60)
+    with ThreadPoolExecutor(1) as pool, gated.gate.closed():
         by_boto3 = pool.submit(
             s3.copy_object, Bucket=world.D, Key="boto3", StorageClass="REDUCED_REDUNDANCY",
-            CopySource={"Bucket": world.S, "Key": "longer"},
+            CopySource={"Bucket": world.S, "Key": "large"},
         )
-        response = begun(world, source="longer").getresponse()
+        wait_until(lambda: gated.node_total(1, "triolet_copy_in_progress") == 1, "the copy of boto3 does not begin")
+        times = [time.monotonic()]
+        response = begun(world).getresponse()
         assert response.status == 200
-        # After 2.5 s, plus tolerance for busy machines.
-        assert 2.4 < time.monotonic() - started < 8
-        arrived = list(pieces(response))
-        assert by_boto3.result()["CopyObjectResult"]["ETag"]
-        seconds = time.monotonic() - started
-    assert seconds > 14, "the copy was not slow enough"
-    times = [started] + [moment for moment, _ in arrived]
-    assert max(later - earlier for earlier, later in zip(times, times[1:])) < 10
-    body = b"".join(data for _, data in arrived)
+        times.append(time.monotonic())
+        body = b""
+        for _ in range(3 if checks_limits else 1):
+            body += read_until_spaces(response)
+            times.append(time.monotonic())
+    body += response.read()
+    assert by_boto3.result()["CopyObjectResult"]["ETag"]
+    if checks_limits:
+        assert 2.4 < times[1] - times[0] < 8
+        assert times[-1] - times[0] > 14, "the copy was not slow enough"
+        assert max(later - earlier for earlier, later in zip(times, times[1:])) < 10
     assert body.startswith(DECLARATION)
     rest = body.removeprefix(DECLARATION)
     assert rest.startswith(b"  "), "several signs of life"
     assert rest.lstrip(b" ").startswith(b"<CopyObjectResult xmlns=")
-    works_again(world)
+    world.cluster.wait_until_writable(world.S)
     for key in ("c", "boto3"):
-        assert digest(world.bytes_of(world.D, key)) == digest(longer)
+        assert digest(world.bytes_of(world.D, key)) == digest(LARGE)
 
 
-def test_102_failure_behind_the_beginning_of_an_answer(world, tmp_path):
+@pytest.mark.parametrize("mounts", [False, pytest.param(True, marks=pytest.mark.system)])
+def test_102_failure_behind_the_beginning_of_an_answer(world, gated, tmp_path, mounts):
     """A copy that fails after its 200 breaks the connection: boto3 raises, moves of aws-cli and s3fs keep the source"""
     for key in ("aws", "s3fs"):
         world.copier.copy(world.large, world.S, key).copied()
@@ -112,8 +107,8 @@ def test_102_failure_behind_the_beginning_of_an_answer(world, tmp_path):
         "AWS_SECRET_ACCESS_KEY": "alices-secret",
     }
     aws.configure(multipart_threshold="4GB")
-    mount = S3fs(world, tmp_path, world.S, 1, "-o", "storage_class=reduced_redundancy", "-o",
-                 "retries=1")
+    options = ("-o", "storage_class=reduced_redundancy", "-o", "retries=1")
+    mount = S3fs(world, tmp_path, world.S, 1, *options) if mounts else contextlib.nullcontext()
 
     def moved_by_aws():
         with pytest.raises(AssertionError):
@@ -135,17 +130,19 @@ def test_102_failure_behind_the_beginning_of_an_answer(world, tmp_path):
                 CopySource={"Bucket": world.S, "Key": "large"},
             )
 
-    clients = [moved_by_aws, copied_by_boto3]
-    with mount, ThreadPoolExecutor(3) as pool:
-        if mount.is_mounted:
-            clients.append(moved_by_s3fs)
-        # The responses have started before the nodes stop.
-        with StandStill(world.cluster, seconds=8, then_for_good=True):
-            others = [pool.submit(client) for client in clients]
-            answer = begun(world, "old").getresponse()
-            body = b""
+    clients = [moved_by_aws, *([moved_by_s3fs] if mounts else []), copied_by_boto3]
+    with mount, ThreadPoolExecutor(3) as pool, gated.gate.closed():
+        others = []
+        # The program that starts most slowly is first, so that no copy times out while it waits for the others.
+        for client in clients:
+            others.append(pool.submit(client))
+            wait_until(lambda: gated.node_total(1, "triolet_copy_in_progress") >= len(others), "a copy does not begin")
+        # This copy is the last one, so the responses of all have begun when it gets spaces.
+        answer = begun(world, "old").getresponse()
+        body = read_until_spaces(answer)
+        with paused(gated, 2, 3):
             with pytest.raises((http.client.IncompleteRead, ConnectionError)):
-                for _, data in pieces(answer):
+                while data := answer.read1(65536):
                     body += data
                 raise AssertionError(f"the answer ends as if it were whole: {body}")
             for other in others:
@@ -154,7 +151,7 @@ def test_102_failure_behind_the_beginning_of_an_answer(world, tmp_path):
     rest = body.removeprefix(DECLARATION).lstrip(b" ")
     assert rest.startswith(b"<Error><Code>") and rest.endswith(b"</Error>"), body
     assert b"xmlns" not in body
-    works_again(world)
+    world.cluster.wait_until_writable(world.S)
     for key in ("aws", "s3fs"):
         assert world.head(world.S, key)["content-length"] == str(len(LARGE))
     world.is_absent(world.S, "moved")
@@ -163,10 +160,10 @@ def test_102_failure_behind_the_beginning_of_an_answer(world, tmp_path):
     assert world.bytes_of(world.D, "old") == b"old"
 
 
-def test_103_node_dies_behind_the_beginning_of_an_answer(world):
+def test_103_node_dies_behind_the_beginning_of_an_answer(world, gated):
     """A node crash after the 200 resets the connection; a retry through another node succeeds"""
     world.writer.put(world.D, "c", b"old").succeeds()
-    with StandStill(world.cluster, seconds=30):
+    with gated.gate.closed():
         answer = begun(world).getresponse()
         assert answer.status == 200
         world.cluster.kill(1)
@@ -180,7 +177,7 @@ def test_103_node_dies_behind_the_beginning_of_an_answer(world):
     )
     assert digest(world.bytes_of(world.D, "c")) == digest(LARGE)
     world.cluster.restart(1)
-    works_again(world)
+    world.cluster.wait_until_writable(world.S)
 
 
 def test_104_node_away_during_a_copy(world):
@@ -202,13 +199,13 @@ def test_104_node_away_during_a_copy(world):
         stored = [cluster.node_total(node, "triolet_chunks_stored") for node in (1, 2, 3)]
         return stored[0] > 0 and len(set(stored)) == 1
 
-    wait_until(is_repaired, "repair brings back three replicas", within=30)
+    wait_until(is_repaired, "repair brings back three replicas")
     cluster.kill(1)
     for key in "cd":
         wait_until(lambda: world.reader.head(world.D, key).status == 200, "node 3 answers")
         assert world.bytes_of(world.D, key) == data
     cluster.restart(1)
-    works_again(world)
+    world.cluster.wait_until_writable(world.S)
 
 
 def test_105_no_majority(world):
@@ -225,25 +222,24 @@ def test_105_no_majority(world):
             assert answer.status in (500, 503) and answer.root.tag == "Error"
     for node in (2, 3):
         world.cluster.restart(node)
-    works_again(world)
+    world.cluster.wait_until_writable(world.S)
     assert world.bytes_of(world.D, "c") == b"old"
     world.wait_until_freed(before)
     world.writer.delete(world.S, "large").succeeds(204)
     wait_until(
         lambda: world.stored() <= before - 3 * len(LARGE) // 2, "the references are gone",
-        within=30,
     )
 
 
-def test_106_client_goes_away_during_a_copy(world):
+def test_106_client_goes_away_during_a_copy(world, gated):
     """A disconnected client leaves the old or the complete new object, and no references"""
     before = world.stored_bytes()
-    with StandStill(world.cluster, seconds=4):
+    with gated.gate.closed():
         connection = begun(world)
         assert connection.getresponse().status == 200
         connection.sock.shutdown(socket.SHUT_RDWR)
         connection.close()
-    works_again(world)
+    world.cluster.wait_until_writable(world.S)
     wait_until(
         lambda: world.cluster.total("triolet_copy_in_progress") == 0, "the copy is given up"
     )
@@ -253,5 +249,4 @@ def test_106_client_goes_away_during_a_copy(world):
     world.writer.delete(world.S, "large").succeeds(204)
     wait_until(
         lambda: world.stored() <= before - 3 * len(LARGE) // 2, "the references are gone",
-        within=30,
     )

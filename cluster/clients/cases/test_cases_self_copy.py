@@ -137,7 +137,7 @@ def test_058_space_of_what_was_copied_onto_itself(world):
     data = content(58, 60_000)
     world.writer.put(world.S, "a", data).succeeds()
     stored = world.stored_bytes()
-    for number in range(5):
+    for _ in range(5):
         world.copy_onto_itself("a", x_amz_metadata_directive="REPLACE").copied()
     assert world.stored_bytes() == stored
     assert world.bytes_of(world.S, "a") == data

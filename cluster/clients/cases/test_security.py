@@ -84,7 +84,7 @@ def test_s13_one_request_is_never_two(world):
     world.is_absent(world.D, "smuggled")
 
 
-def test_s14_slow_clients_are_let_go(world):
+def test_s14_slow_clients_are_let_go(world, checks_limits):
     """Connections close if a head takes over 10 s or a body is slower than 1 KiB/s for 30 s"""
 
     def seconds_until_closed(data):
@@ -98,8 +98,11 @@ def test_s14_slow_clients_are_let_go(world):
     with ThreadPoolExecutor(2) as pool:
         slow_head = pool.submit(seconds_until_closed, b"GET / HTTP/1.1\r\nHost: x\r\nX-Slow:")
         slow_body = pool.submit(seconds_until_closed, body)
-        assert slow_head.result() > 5
-        assert slow_body.result() > 20
+        head_seconds = slow_head.result()
+        body_seconds = slow_body.result()
+    if checks_limits:
+        assert head_seconds > 5
+        assert body_seconds > 20
     world.is_absent(world.D, "slow")
 
 
@@ -137,7 +140,7 @@ def test_s20_no_connection_to_named_addresses(world):
             pass
 
 
-def test_s22_what_a_client_announces_takes_no_memory(world):
+def test_s22_what_a_client_announces_takes_no_memory(world, checks_limits):
     """Announced bodies of 5 GiB, of which only 64 KiB arrive, use little memory"""
     before = world.cluster.memory(1, "VmRSS")
     host, port = world.cluster.host(1).split(":")
@@ -153,11 +156,12 @@ def test_s22_what_a_client_announces_takes_no_memory(world):
             head = f"PUT {target} HTTP/1.1\r\n{lines}Content-Length: {5 << 30}\r\n\r\n"
             connection.sendall(head.encode() + b"x" * 65536)
         assert world.bytes_of(world.S, "o") == CONTENT
-        assert select.select(connections, [], [], 0)[0] == [], "none of them is refused"
         grown = world.cluster.memory(1, "VmRSS") - before
         print(f"200 uploads that announce 5 GiB each, with 64 KiB of it: {grown >> 20} MiB")
-        # Received bytes may be buffered twice, and each connection uses some memory.
-        assert grown < 96 << 20, grown
+        if checks_limits:
+            assert select.select(connections, [], [], 0)[0] == [], "none of them is refused"
+            # Received bytes may be buffered twice, and each connection uses some memory.
+            assert grown < 96 << 20, grown
     finally:
         for connection in connections:
             connection.close()

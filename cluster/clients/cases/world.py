@@ -1,7 +1,6 @@
 """Test fixture of the acceptance cases: a cluster, three users, two buckets and an object."""
 
 import itertools
-import time
 
 from lib.cluster import QUICK, started, wait_until
 from raw import Raw
@@ -107,21 +106,20 @@ class World:
 
     def stored_bytes(self):
         """Stored bytes once garbage collection and replication have finished."""
-        known, since = None, time.monotonic()
+
+        def state():
+            waiting = ("triolet_garbage_waiting_rows", "triolet_chunk_repairs_waiting")
+            return self.stored(), sum(value for name, _, value in self.cluster.metrics() if name in waiting)
 
         def is_stable():
-            nonlocal known, since
-            totals = {"triolet_chunks_stored_bytes": 0, "triolet_garbage_waiting_rows": 0}
-            for name, _, value in self.cluster.metrics():
-                if name in totals:
-                    totals[name] += value
-            if totals != known or totals["triolet_garbage_waiting_rows"] > 0:
-                known, since = totals, time.monotonic()
-            return time.monotonic() - since > 1.3
+            before, _ = state()
+            # The second step has begun after the measurement.
+            self.cluster.wait_for_steps("collect-garbage", 2)
+            return state() == (before, 0)
 
         wait_until(is_stable, "garbage collection and replication do not finish")
-        return known["triolet_chunks_stored_bytes"]
+        return self.stored()
 
     def wait_until_freed(self, stored):
         """Waits until at most `stored` bytes are stored: a result of `stored_bytes()`."""
-        wait_until(lambda: self.stored() <= stored, "the space is not freed", within=30)
+        wait_until(lambda: self.stored() <= stored, "the space is not freed")

@@ -7,7 +7,8 @@ import subprocess
 
 import pytest
 from bench.systems import MINIO_VERSION, from_conda
-from lib.cluster import BINARY, code, free_base_port
+from lib.ports import PortBlock
+from lib.cluster import BINARY, code
 from lib.pages import REPOSITORY
 from store import make_tree
 
@@ -17,7 +18,8 @@ def minio(tmp_path):
     """The endpoint of a MinIO."""
     if not shutil.which("micromamba"):
         pytest.skip("micromamba is not installed")
-    address = f"127.0.0.1:{free_base_port(1)}"
+    ports = PortBlock.reserve()
+    address = f"127.0.0.1:{ports.base}"
     variables = {"MINIO_ROOT_USER": "admin", "MINIO_ROOT_PASSWORD": "password", "MINIO_BROWSER": "off", "MINIO_UPDATE": "off"}
     command = [from_conda(f"minio-server={MINIO_VERSION}", "minio"), "server", "--quiet", "--address", address, tmp_path / "drive"]
     process = subprocess.Popen(command, env=os.environ | variables | {"HOME": str(tmp_path)})
@@ -27,6 +29,7 @@ def minio(tmp_path):
     process.wait()
 
 
+@pytest.mark.on_request
 def test_move_from_minio(store, program, minio, tmp_path):
     """The tutorial [From MinIO](../tutorials/from-minio.md): objects and users of MinIO 2025-01-20 are taken over"""
     store.note("mc (Debian 13)", "2025-04-03")

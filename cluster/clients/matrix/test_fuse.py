@@ -35,11 +35,10 @@ def mounted(store, program, directory, bucket):
         subprocess.run(["fusermount", "-u", str(path)], check=True, timeout=30)
 
 
+@pytest.mark.system
 def test_s3fs_mount(store, program, tmp_path):
     """A tree copied onto a mount, and read through a mount of another node; a large file in parts,
     changed in its middle; renames of files and directories; `chmod`, `rm -r`"""
-    if not os.access("/dev/fuse", os.R_OK | os.W_OK):
-        pytest.skip("nothing can be mounted here")
     s3fs = program("/usr/bin/s3fs")
     shown = subprocess.run([s3fs, "--version"], capture_output=True, text=True, check=True).stdout
     store.note("s3fs (Debian)", shown.split("V")[1].split()[0])

@@ -3,6 +3,7 @@
 GDAL checks only the status of a response, and pyarrow waits 3 seconds for its first byte.
 """
 
+import functools
 import os
 import subprocess
 
@@ -61,7 +62,7 @@ def rename_by_gdal(cluster, old, new):
     return rename
 
 
-def rename_by_pyarrow(cluster, old, new):
+def rename_by_pyarrow(cluster, old, new, checks_limits):
     fs = pytest.importorskip("pyarrow.fs")
     keys = cluster.keys()
     files = fs.S3FileSystem(
@@ -75,8 +76,9 @@ def rename_by_pyarrow(cluster, old, new):
             files.move(f"{BUCKET}/{old}", f"{BUCKET}/{new}")
             return True
         except OSError as error:
-            # It got a response before its timeout.
-            assert "NETWORK_CONNECTION" not in str(error), error
+            if checks_limits:
+                # It got a response before its timeout.
+                assert "NETWORK_CONNECTION" not in str(error), error
             return False
 
     return rename
@@ -124,7 +126,7 @@ def test_rename_by_gdal(broken, note):
     check(broken, rename_by_gdal, "gdal")
 
 
-def test_rename_by_pyarrow(broken, note):
+def test_rename_by_pyarrow(broken, note, checks_limits):
     """`move` without a majority of nodes fails, and the object stays"""
     note("pyarrow", pytest.importorskip("pyarrow").__version__)
-    check(broken, rename_by_pyarrow, "pyarrow")
+    check(broken, functools.partial(rename_by_pyarrow, checks_limits=checks_limits), "pyarrow")

@@ -6,9 +6,7 @@ from importlib.metadata import version
 import pytest
 from lib.cluster import content
 from store import LARGE, make_tree
-
-obstore = pytest.importorskip("obstore")
-
+import obstore
 from obstore.exceptions import AlreadyExistsError, BaseError
 from obstore.store import S3Store
 

@@ -16,6 +16,7 @@ class Restic(Program):
 
 
 @pytest.mark.parametrize("store", ["http", "https"], indirect=True)
+@pytest.mark.quick
 def test_restic(store, program, tmp_path):
     """`init`, `backup` twice, `snapshots`, `check --read-data`, `restore`, `forget --prune`, and `check`
     and `restore` after it"""

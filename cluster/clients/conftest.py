@@ -1,1 +1,0 @@
-from lib.fixtures import cluster, fresh_cluster  # noqa: F401
