@@ -113,7 +113,8 @@ class ClientRow:
 
     def cells(self):
         return (
-            ", ".join(sorted(self.versions)), ", ".join(sorted(self.schemes)),
+            ", ".join(sorted(self.versions)),
+            ", ".join(sorted(self.schemes)),
             min(self.results, key=severity),
         )
 
@@ -143,12 +144,12 @@ def client_table(section, files, is_writing):
     if not is_writing:
         # Other versions of a client are no error.
         found = {
-            name: (committed[name][0], *cells[1:]) if name in committed else cells
-            for name, cells in found.items()
+            name: (committed[name][0], *cells[1:]) if name in committed else cells for name, cells in found.items()
         }
     tests = {
         name: (file, " ".join((text or "").split()))
-        for file in sorted(MATRIX.glob("test_*.py")) if file.name != "test_copies.py"  # It has a table of its own.
+        for file in sorted(MATRIX.glob("test_*.py"))
+        if file.name != "test_copies.py"  # It has a table of its own.
         for name, text in tests_in(ast.parse(file.read_text()))
     }
     missing = set(tests) - {test for _, test in committed | found}

@@ -24,7 +24,6 @@ from pathlib import Path
 import boto3
 from botocore.config import Config
 from botocore.exceptions import BotoCoreError, ClientError
-
 from lib.cluster import BINARY, content, wait_until
 
 BUCKET, NETWORK, TOKEN = "year", "10.77.0", "a token for the admin port"
@@ -83,9 +82,14 @@ class Machine:
             "node": {"name": self.name, "zone": self.zone, "data": str(self.data)},
             "admin": {"listen": "0.0.0.0:7331", "token": TOKEN},
             "s3": {"trusted_proxies": [f"{NETWORK}.254"]},
-            "tls": {"cert": f"{self.site.directory}/tls/cert.pem", "key": f"{self.site.directory}/tls/key.pem", "reload": "1s"},
+            "tls": {
+                "cert": f"{self.site.directory}/tls/cert.pem",
+                "key": f"{self.site.directory}/tls/key.pem",
+                "reload": "1s",
+            },
             "peer": {
-                "advertise": f"{self.address}:7332", "secret_file": f"{self.home}/cluster",
+                "advertise": f"{self.address}:7332",
+                "secret_file": f"{self.home}/cluster",
                 "seeds": [f"{machine.address}:7332" for machine in self.site.members],
             },
             "root": {"access_key": "root", "secret_key_file": f"{self.home}/root"},
@@ -104,7 +108,9 @@ class Machine:
 
     def wait_until_ready(self):
         def health():
-            return subprocess.run([BINARY, "health", "--admin", f"{self.address}:7331"], capture_output=True, text=True).stdout
+            return subprocess.run(
+                [BINARY, "health", "--admin", f"{self.address}:7331"], capture_output=True, text=True
+            ).stdout
 
         wait_until(lambda: health() == "ready\n", f"{self.name} is ready")
 
@@ -129,7 +135,12 @@ class Clients:
     def sign_with(self, secret):
         config = Config(retries={"total_max_attempts": 1}, s3={"addressing_style": "path"})
         self.s3 = boto3.client(
-            "s3", "us-east-1", endpoint_url="http://127.0.0.1:7330", aws_access_key_id="root", aws_secret_access_key=secret, config=config
+            "s3",
+            "us-east-1",
+            endpoint_url="http://127.0.0.1:7330",
+            aws_access_key_id="root",
+            aws_secret_access_key=secret,
+            config=config,
         )
 
     @staticmethod
@@ -167,7 +178,11 @@ class Clients:
                     if choice < 0.4:
                         self.put(key)
                     elif choice < 0.55 and key != other and None not in self.possible.get(other, {None}):
-                        self.write(key, self.possible[other], lambda **name: self.s3.copy_object(**name, CopySource=f"{BUCKET}/{other}"))
+                        self.write(
+                            key,
+                            self.possible[other],
+                            lambda **name: self.s3.copy_object(**name, CopySource=f"{BUCKET}/{other}"),
+                        )
                     elif 0.55 <= choice < 0.65:
                         self.write(key, {None}, self.s3.delete_object)
                     elif 0.65 <= choice < 0.7:
@@ -192,7 +207,9 @@ class Clients:
     def forget_generation(self):
         """Gives up the keys that `triolet recover` says may be missing."""
         with self.paused():
-            self.possible = {key: seeds for key, seeds in self.possible.items() if not key.startswith(f"{self.generation}/")}
+            self.possible = {
+                key: seeds for key, seeds in self.possible.items() if not key.startswith(f"{self.generation}/")
+            }
             self.generation += 1
 
     def lost(self):
@@ -214,7 +231,9 @@ class Site:
             run("ip", *words.split())
         for name in ("tls", "next-tls"):
             run(BINARY, "dev-cert", "s3.example", "--directory", directory / name)
-        (directory / "authorities").write_text("".join((directory / name / "ca.pem").read_text() for name in ("tls", "next-tls")))
+        (directory / "authorities").write_text(
+            "".join((directory / name / "ca.pem").read_text() for name in ("tls", "next-tls"))
+        )
         servers = "".join(f"    server s{number} {NETWORK}.{number}:7330\n" for number in range(1, 7))
         (directory / "haproxy.cfg").write_text(HAPROXY.format(authorities=directory / "authorities") + servers)
         self.members = [Machine(self, number, zone) for number, zone in enumerate("ABC", 1)]
@@ -232,7 +251,9 @@ class Site:
 
     def open_to_clients(self):
         with open(self.directory / "haproxy.log", "ab") as log:
-            self.proxy = subprocess.Popen(["/usr/sbin/haproxy", "-db", "-f", self.directory / "haproxy.cfg"], stderr=log)
+            self.proxy = subprocess.Popen(
+                ["/usr/sbin/haproxy", "-db", "-f", self.directory / "haproxy.cfg"], stderr=log
+            )
         # Until its checks have found the addresses without a node.
         time.sleep(3)
 
@@ -380,16 +401,31 @@ class Site:
 
     WITHOUT_MAJORITY = [power_cut_of_all, restore_from_the_copies, lost_majority_and_salvage]
     STEPS = [
-        load, add_a_node, set_a_zone, remove_a_node, replace_a_dead_machine, full_disk, rolling_restart, cut_a_cable,
-        power_cut_of_all, rotate_the_cluster_secret, rotate_the_root_key, new_certificate, new_address, copy_node_by_node,
-        restore_from_the_copies, lost_majority_and_salvage,
+        load,
+        add_a_node,
+        set_a_zone,
+        remove_a_node,
+        replace_a_dead_machine,
+        full_disk,
+        rolling_restart,
+        cut_a_cable,
+        power_cut_of_all,
+        rotate_the_cluster_secret,
+        rotate_the_root_key,
+        new_certificate,
+        new_address,
+        copy_node_by_node,
+        restore_from_the_copies,
+        lost_majority_and_salvage,
     ]
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--steps", type=int, help="only the first steps")
-    parser.add_argument("--seed", type=int, default=random.getrandbits(30), help="of the clients' choices; random by default")
+    parser.add_argument(
+        "--seed", type=int, default=random.getrandbits(30), help="of the clients' choices; random by default"
+    )
     arguments = parser.parse_args()
     print(f"year: seed {arguments.seed}")
     random.seed(arguments.seed)
@@ -397,7 +433,10 @@ def main():
     for name in ("AWS_CA_BUNDLE", "CURL_CA_BUNDLE"):
         os.environ.pop(name, None)
     directory = Path(tempfile.mkdtemp(prefix="triolet-year-"))
-    print(f"logs are in {directory}\n\n| step | seconds | requests | client errors | lost |\n|---|---|---|---|---|", flush=True)
+    print(
+        f"logs are in {directory}\n\n| step | seconds | requests | client errors | lost |\n|---|---|---|---|---|",
+        flush=True,
+    )
     site, failures = Site(directory), 0
     clients = site.clients
     for step in steps:
@@ -409,7 +448,10 @@ def main():
         errors, clients.errors, requests, clients.requests = clients.errors, [], clients.requests, 0
         is_excused = step in Site.WITHOUT_MAJORITY
         note = " (no majority)" if is_excused else ""
-        print(f"| {step.__name__.replace('_', ' ')} | {seconds:.0f} | {requests} | {len(errors)}{note} | {len(lost)} |", flush=True)
+        print(
+            f"| {step.__name__.replace('_', ' ')} | {seconds:.0f} | {requests} | {len(errors)}{note} | {len(lost)} |",
+            flush=True,
+        )
         for failure in sorted(lost)[:3] + ([] if is_excused else errors[:3]):
             print(f"  {failure}", file=sys.stderr)
             failures += 1

@@ -45,9 +45,7 @@ def libraries():
     commit = (SOURCES / "swift-nio-ssl/Sources/CNIOBoringSSL/hash.txt").read_text()
     yield component("boringssl", re.search(r"[0-9a-f]{40}", commit)[0])
     header = (SOURCES / "swift-nio/Sources/CNIOLLHTTP/include/c_nio_llhttp.h").read_text()
-    numbers = [
-        re.search(rf"LLHTTP_VERSION_{part} (\d+)", header)[1] for part in ("MAJOR", "MINOR", "PATCH")
-    ]
+    numbers = [re.search(rf"LLHTTP_VERSION_{part} (\d+)", header)[1] for part in ("MAJOR", "MINOR", "PATCH")]
     yield component("llhttp", ".".join(numbers), licence="MIT")
     version = re.search(r"Swift version (\S+)", output("swift", "--version"))[1]
     yield component("swift-runtime", version)
@@ -58,9 +56,7 @@ def debian_packages(package):
     release = re.search(r'VERSION_ID="(\d+)"', Path("/etc/os-release").read_text())[1]
     for alternatives in output("dpkg-deb", "-f", package, "Depends").split(","):
         name = alternatives.split("|")[0].split("(")[0].strip()
-        found = subprocess.run(
-            ["dpkg-query", "-W", "-f", "${Version}", name], capture_output=True, text=True
-        )
+        found = subprocess.run(["dpkg-query", "-W", "-f", "${Version}", name], capture_output=True, text=True)
         item = component(name, found.stdout or "any", f"pkg:deb/debian/{name}", licence=None)
         item["properties"] = [{"name": "debian:release", "value": release}]
         yield item
@@ -69,20 +65,26 @@ def debian_packages(package):
 def main(package):
     version = output("dpkg-deb", "-f", package, "Version").strip()
     digest = hashlib.sha256(Path(package).read_bytes()).hexdigest()
-    print(json.dumps(
-        {
-            "bomFormat": "CycloneDX", "specVersion": "1.5", "version": 1,
-            "metadata": {
-                "component": {
-                    "type": "application", "name": "triolet", "version": version,
-                    "licenses": [{"license": {"id": "Apache-2.0"}}],
-                    "hashes": [{"alg": "SHA-256", "content": digest}],
+    print(
+        json.dumps(
+            {
+                "bomFormat": "CycloneDX",
+                "specVersion": "1.5",
+                "version": 1,
+                "metadata": {
+                    "component": {
+                        "type": "application",
+                        "name": "triolet",
+                        "version": version,
+                        "licenses": [{"license": {"id": "Apache-2.0"}}],
+                        "hashes": [{"alg": "SHA-256", "content": digest}],
+                    },
                 },
+                "components": [*swift_packages(), *libraries(), *debian_packages(package)],
             },
-            "components": [*swift_packages(), *libraries(), *debian_packages(package)],
-        },
-        indent=2,
-    ))
+            indent=2,
+        )
+    )
 
 
 if __name__ == "__main__":

@@ -56,9 +56,7 @@ def put_parts(s3, key, count, block):
     name["UploadId"] = s3.create_multipart_upload(**name)["UploadId"]
 
     def part(number):
-        answer = s3.upload_part_copy(
-            **name, PartNumber=number, CopySource={"Bucket": BUCKET, "Key": "part"}
-        )
+        answer = s3.upload_part_copy(**name, PartNumber=number, CopySource={"Bucket": BUCKET, "Key": "part"})
         return {"PartNumber": number, "ETag": answer["CopyPartResult"]["ETag"]}
 
     with ThreadPoolExecutor(8) as threads:
@@ -171,8 +169,7 @@ def independent(cluster, directory, block):
     say("|---|---|---|---|---|")
     for run in range(3):
         seconds = disk(directory, block)
-        say(f"| the disk, 4 MiB and a sync, one by one | {seconds:.2f} s"
-            f" | {GIB / MIB / seconds:.0f} | | |")
+        say(f"| the disk, 4 MiB and a sync, one by one | {seconds:.2f} s | {GIB / MIB / seconds:.0f} | | |")
         with Watch(cluster) as watch:
             put(s3, f"put-{run}", GIB, block)
         say(f"| put, 64 MiB parts, 2 at once | {watch} |")

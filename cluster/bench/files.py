@@ -42,8 +42,11 @@ def write_logs(path):
 def write_pictures(path):
     """Debian's wallpapers of KDE: JPEG and PNG."""
     with tempfile.TemporaryDirectory() as directory, open(path, "wb") as file:
-        subprocess.run(["apt-get", "-o", "APT::Sandbox::User=root", "download", "-qq", "plasma-workspace-wallpapers"],
-                       cwd=directory, check=True)
+        subprocess.run(
+            ["apt-get", "-o", "APT::Sandbox::User=root", "download", "-qq", "plasma-workspace-wallpapers"],
+            cwd=directory,
+            check=True,
+        )
         subprocess.run(["dpkg-deb", "--fsys-tarfile", *Path(directory).glob("*.deb")], stdout=file, check=True)
 
 
@@ -69,14 +72,30 @@ def file_of(kind):
 def curl(store, key, *options):
     """A command that sends one request, whose body it does not hash: the client is to cost little."""
     trust = ["--cacert", f"{store.certificates}/ca.pem"] if store.certificates else []
-    return ["curl", "-sSf", "--http1.1", "--aws-sigv4", f"aws:amz:{systems.REGION}:s3", "--user", ":".join(store.keys()), *trust,
-            "-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD", *options, f"{store.endpoints()[0]}/files{key}"]
+    return [
+        "curl",
+        "-sSf",
+        "--http1.1",
+        "--aws-sigv4",
+        f"aws:amz:{systems.REGION}:s3",
+        "--user",
+        ":".join(store.keys()),
+        *trust,
+        "-H",
+        "x-amz-content-sha256: UNSIGNED-PAYLOAD",
+        *options,
+        f"{store.endpoints()[0]}/files{key}",
+    ]
 
 
 def timed(store, workload, command):
     """Runs a client. The CPU includes what the store does after its response."""
     access, secret = store.keys()
-    environment = os.environ | {"AWS_ACCESS_KEY_ID": access, "AWS_SECRET_ACCESS_KEY": secret, "AWS_REGION": systems.REGION}
+    environment = os.environ | {
+        "AWS_ACCESS_KEY_ID": access,
+        "AWS_SECRET_ACCESS_KEY": secret,
+        "AWS_REGION": systems.REGION,
+    }
     cpu, began = store.cpu(), time.perf_counter()
     # With a timeout of its own, Python would poll for the end in steps of 50 ms.
     subprocess.run(["timeout", "600", *command], check=True, env=environment, stdout=subprocess.DEVNULL)
@@ -93,7 +112,11 @@ def prepare(store, kinds):
     for kind in kinds:
         path, before = file_of(kind), store.stored_bytes()
         timed(store, "", curl(store, f"/{path.name}", "-T", path))
-        yield {"label": store.name, "workload": f"stored {kind}", "ratio": (store.stored_bytes() - before) / path.stat().st_size}
+        yield {
+            "label": store.name,
+            "workload": f"stored {kind}",
+            "ratio": (store.stored_bytes() - before) / path.stat().st_size,
+        }
         with tempfile.NamedTemporaryFile() as back:
             subprocess.run(curl(store, f"/{path.name}", "-o", back.name), check=True)
             if not filecmp.cmp(path, back.name, shallow=False):
@@ -112,7 +135,16 @@ def large(store, kind, turn):
 
 def tree(store, turn):
     """Uploads a tree of small files, copies it on the server, and downloads the copy."""
-    copy = [systems.from_pypi("s5cmd", "s5cmd"), "--endpoint-url", store.endpoints()[0], "--numworkers", "16", "--log", "error", "cp"]
+    copy = [
+        systems.from_pypi("s5cmd", "s5cmd"),
+        "--endpoint-url",
+        store.endpoints()[0],
+        "--numworkers",
+        "16",
+        "--log",
+        "error",
+        "cp",
+    ]
     with tempfile.TemporaryDirectory() as back:
         yield timed(store, "tree: upload", [*copy, f"{TREE}/", f"s3://files/a{turn}/"])
         yield timed(store, "tree: copy", [*copy, f"s3://files/a{turn}/*", f"s3://files/b{turn}/"])

@@ -58,9 +58,7 @@ def bench(system, workloads, runs=1, seconds="3s", bucket="bench", operations=10
     command += ["--runs", str(runs), "--time", seconds, "--operations", str(operations)]
     access, secret = system.keys()
     environment = os.environ | {"AWS_ACCESS_KEY_ID": access, "AWS_SECRET_ACCESS_KEY": secret}
-    result = subprocess.run(
-        command + workloads, env=environment, stdout=subprocess.PIPE, text=True, timeout=1_200
-    )
+    result = subprocess.run(command + workloads, env=environment, stdout=subprocess.PIPE, text=True, timeout=1_200)
     if result.returncode != 0:
         raise SystemExit(f"bench of {system.name} failed: {' '.join(workloads)}")
     return [json.loads(line) for line in result.stdout.splitlines()]
@@ -71,7 +69,9 @@ def from_pypi(requirement, program):
     environment = REPOSITORY / ".build-clients" / "peers"
     if not (environment / "bin" / program).exists():
         subprocess.run([sys.executable, "-m", "venv", environment], check=True)
-        subprocess.run([environment / "bin" / "pip", "install", "-q", "--disable-pip-version-check", requirement], check=True)
+        subprocess.run(
+            [environment / "bin" / "pip", "install", "-q", "--disable-pip-version-check", requirement], check=True
+        )
     return str(environment / "bin" / program)
 
 
@@ -81,8 +81,11 @@ def from_conda(requirement, program):
     if not (environment / "bin" / program).exists():
         if not shutil.which("micromamba"):
             raise SystemExit(f"{program} comes from conda-forge: install micromamba, or choose others with --only")
-        subprocess.run(["micromamba", "create", "-q", "-y", "-p", environment, "-c", "conda-forge", requirement],
-                       check=True, stdout=subprocess.DEVNULL)
+        subprocess.run(
+            ["micromamba", "create", "-q", "-y", "-p", environment, "-c", "conda-forge", requirement],
+            check=True,
+            stdout=subprocess.DEVNULL,
+        )
     return str((environment / "bin" / program).resolve())
 
 
@@ -146,7 +149,9 @@ class Triolet(Store):
         command = [self.binary, "cluster", verb, *arguments, "--directory", str(self.directory)]
         environment = os.environ | self.variables
         if self.certificates:
-            environment.update(TRIOLET_TLS_CERT=f"{self.certificates}/cert.pem", TRIOLET_TLS_KEY=f"{self.certificates}/key.pem")
+            environment.update(
+                TRIOLET_TLS_CERT=f"{self.certificates}/cert.pem", TRIOLET_TLS_KEY=f"{self.certificates}/key.pem"
+            )
         return subprocess.run(command, check=True, env=environment, stdout=subprocess.PIPE, text=True, timeout=150)
 
     def start(self):
@@ -161,8 +166,7 @@ class Triolet(Store):
         return [self.url(self.base_port + 10 * node) for node in nodes]
 
     def keys(self):
-        return tuple((self.directory / file).read_text().split("\n")[0]
-                     for file in ("access_key", "secret_key"))
+        return tuple((self.directory / file).read_text().split("\n")[0] for file in ("access_key", "secret_key"))
 
     def processes(self):
         nodes = range(1, self.nodes + 1)
@@ -190,8 +194,13 @@ class Peer(Store):
     def launch(self, name, *command, directory=None, **variables):
         with open(self.directory / f"{name}.log", "ab") as log:
             child = subprocess.Popen(
-                command, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                cwd=directory or self.directory, start_new_session=True, env=os.environ | variables,
+                command,
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+                cwd=directory or self.directory,
+                start_new_session=True,
+                env=os.environ | variables,
             )
         self.children.append(child)
 
@@ -241,8 +250,11 @@ class SeaweedFS(Peer):
         base = self.base_port
         for name in ("master", "v1", "v2", "v3", "filer"):
             (self.directory / name).mkdir(parents=True, exist_ok=True)
-        identity = {"name": ACCESS_KEY, "actions": ["Admin", "Read", "List", "Tagging", "Write"],
-                    "credentials": [{"accessKey": ACCESS_KEY, "secretKey": SECRET_KEY}]}
+        identity = {
+            "name": ACCESS_KEY,
+            "actions": ["Admin", "Read", "List", "Tagging", "Write"],
+            "credentials": [{"accessKey": ACCESS_KEY, "secretKey": SECRET_KEY}],
+        }
         (self.directory / "s3.json").write_text(json.dumps({"identities": [identity]}))
         (self.directory / "filer" / "filer.toml").write_text(
             f'[leveldb2]\nenabled = true\ndir = "{self.directory}/filer/db"\n'
@@ -250,32 +262,65 @@ class SeaweedFS(Peer):
         here = ["-ip=127.0.0.1", "-ip.bind=127.0.0.1"]
         copies = "002"  # two more in the same rack
         self.launch(
-            "master", weed, "master", *here, f"-port={base}", f"-mdir={self.directory}/master",
-            "-peers=none", f"-defaultReplication={copies}", "-volumeSizeLimitMB=4096",
+            "master",
+            weed,
+            "master",
+            *here,
+            f"-port={base}",
+            f"-mdir={self.directory}/master",
+            "-peers=none",
+            f"-defaultReplication={copies}",
+            "-volumeSizeLimitMB=4096",
             "-telemetry=false",
         )
         self.wait(base)
         for number in (1, 2, 3):
             self.launch(
-                f"v{number}", weed, "volume", *here, f"-port={base + number}",
-                f"-port.grpc={base + number + 10_000}", f"-dir={self.directory}/v{number}",
-                "-max=100", f"-master=127.0.0.1:{base}", "-dataCenter=dc1", "-rack=r1",
-                "-minFreeSpace=1", "-preStopSeconds=0",
+                f"v{number}",
+                weed,
+                "volume",
+                *here,
+                f"-port={base + number}",
+                f"-port.grpc={base + number + 10_000}",
+                f"-dir={self.directory}/v{number}",
+                "-max=100",
+                f"-master=127.0.0.1:{base}",
+                "-dataCenter=dc1",
+                "-rack=r1",
+                "-minFreeSpace=1",
+                "-preStopSeconds=0",
             )
         for number in (1, 2, 3):
             self.wait(base + number)
         time.sleep(3)  # until the master knows them
         self.launch(
-            "filer", weed, "filer", *here, f"-port={base + 4}", f"-master=127.0.0.1:{base}",
-            f"-defaultReplicaPlacement={copies}", directory=self.directory / "filer",
+            "filer",
+            weed,
+            "filer",
+            *here,
+            f"-port={base + 4}",
+            f"-master=127.0.0.1:{base}",
+            f"-defaultReplicaPlacement={copies}",
+            directory=self.directory / "filer",
         )
         self.wait(base + 4)
         time.sleep(1)
         self.launch(
-            "s3", weed, "s3", "-ip.bind=127.0.0.1", f"-port={base + 5}",
-            f"-port.grpc={base + 5 + 10_000}", f"-filer=127.0.0.1:{base + 4}",
-            f"-config={self.directory}/s3.json", "-port.iceberg=0", "-port.lance=0",
-            *([f"-cert.file={self.certificates}/cert.pem", f"-key.file={self.certificates}/key.pem"] if self.certificates else []),
+            "s3",
+            weed,
+            "s3",
+            "-ip.bind=127.0.0.1",
+            f"-port={base + 5}",
+            f"-port.grpc={base + 5 + 10_000}",
+            f"-filer=127.0.0.1:{base + 4}",
+            f"-config={self.directory}/s3.json",
+            "-port.iceberg=0",
+            "-port.lance=0",
+            *(
+                [f"-cert.file={self.certificates}/cert.pem", f"-key.file={self.certificates}/key.pem"]
+                if self.certificates
+                else []
+            ),
         )
         self.wait(base + 5)
         time.sleep(2)
@@ -307,20 +352,45 @@ class MinIO(Peer):
                 (self.directory / f"{port}-{drive}").mkdir()
             # MINIO_CI_CD permits folders of the root file system as drives.
             self.launch(
-                f"n{port}", *self.outside_container(minio), "server", "--quiet", "--certs-dir", certificates,
-                "--address", f"127.0.0.1:{port}", *drives, MINIO_ROOT_USER=ACCESS_KEY, MINIO_ROOT_PASSWORD=SECRET_KEY,
-                MINIO_CI_CD="1", MINIO_BROWSER="off", MINIO_UPDATE="off", MINIO_STORAGE_CLASS_STANDARD=f"EC:{self.drives}",
+                f"n{port}",
+                *self.outside_container(minio),
+                "server",
+                "--quiet",
+                "--certs-dir",
+                certificates,
+                "--address",
+                f"127.0.0.1:{port}",
+                *drives,
+                MINIO_ROOT_USER=ACCESS_KEY,
+                MINIO_ROOT_PASSWORD=SECRET_KEY,
+                MINIO_CI_CD="1",
+                MINIO_BROWSER="off",
+                MINIO_UPDATE="off",
+                MINIO_STORAGE_CLASS_STANDARD=f"EC:{self.drives}",
             )
-        subprocess.run(["curl", "-sfk", "--retry", "60", "--retry-delay", "1", "--retry-all-errors",
-                        f"{self.endpoints()[0]}/minio/health/cluster"], check=True)
+        subprocess.run(
+            [
+                "curl",
+                "-sfk",
+                "--retry",
+                "60",
+                "--retry-delay",
+                "1",
+                "--retry-all-errors",
+                f"{self.endpoints()[0]}/minio/health/cluster",
+            ],
+            check=True,
+        )
         time.sleep(2)
 
     def outside_container(self, minio):
         """The command of MinIO. In a container it refuses peers on the loopback, so it gets a root without the marker file."""
         if not any(map(os.path.exists, ("/.dockerenv", "/run/.containerenv"))):
             return [minio]
-        script = ('for d in /etc /proc /dev /sys /usr /lib /lib64 "$1" "${2%/*}"; do mkdir -p "$0$d"; mount --rbind "$d" "$0$d"; done;'
-                  ' shift; exec chroot "$0" "$@"')
+        script = (
+            'for d in /etc /proc /dev /sys /usr /lib /lib64 "$1" "${2%/*}"; do mkdir -p "$0$d"; mount --rbind "$d" "$0$d"; done;'
+            ' shift; exec chroot "$0" "$@"'
+        )
         return ["unshare", "--mount", "sh", "-c", script, f"{self.directory}-root", self.directory, minio]
 
     def version(self):
@@ -391,7 +461,9 @@ def disk_megabytes_per_second(directory):
     rates = []
     for _ in range(3):
         began = time.perf_counter()
-        subprocess.run(["dd", "if=/dev/zero", f"of={path}", "bs=4M", "count=256", "conv=fsync", "status=none"], check=True)
+        subprocess.run(
+            ["dd", "if=/dev/zero", f"of={path}", "bs=4M", "count=256", "conv=fsync", "status=none"], check=True
+        )
         rates.append(2**30 / 1e6 / (time.perf_counter() - began))
         path.unlink()
     return sorted(rates)[1]

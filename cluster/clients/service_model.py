@@ -89,8 +89,7 @@ def differences(rows, names):
     """Names missing in a table, and unknown names in it."""
     lacking = [name for name in sorted(names) if not any(row.covers(name) for row in rows)]
     unknown = [
-        own for row in rows for own in row.names
-        if not any(row._replace(names=[own]).covers(name) for name in names)
+        own for row in rows for own in row.names if not any(row._replace(names=[own]).covers(name) for name in names)
     ]
     return lacking, unknown
 

@@ -8,7 +8,6 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from botocore.exceptions import ConnectionClosedError
-
 from lib.cluster import code, started
 
 MIB = 1 << 20
@@ -38,8 +37,12 @@ def test_the_largest_ordinary_policy_allows_a_thousand_deletions(node):
     root, (s3, user) = node.s3(1), node.user("bob")
     root.create_bucket(Bucket="shared")
     statements = [
-        {"Effect": "Allow", "Principal": {"CanonicalUser": user}, "Action": ["s3:GetObject", "s3:PutObject", "s3:Delete*"],
-         "Resource": [f"arn:aws:s3:::shared/{folder}/team-{team}/*" for folder in ("home", "data", "logs")]}
+        {
+            "Effect": "Allow",
+            "Principal": {"CanonicalUser": user},
+            "Action": ["s3:GetObject", "s3:PutObject", "s3:Delete*"],
+            "Resource": [f"arn:aws:s3:::shared/{folder}/team-{team}/*" for folder in ("home", "data", "logs")],
+        }
         for team in range(60)
     ]
     root.put_bucket_policy(Bucket="shared", Policy=json.dumps({"Statement": statements}, separators=",:"))
@@ -52,10 +55,13 @@ def test_completions_of_the_most_pieces_take_bounded_memory(node, checks_limits)
     s3.create_bucket(Bucket="bobs")
     s3.put_object(Bucket="bobs", Key="0", Body=os.urandom(5 * MIB))
     with ThreadPoolExecutor(16) as pool:
+
         def completion(source, count):
             upload = {"Bucket": "bobs", "Key": str(source + 1)}
             upload["UploadId"] = s3.create_multipart_upload(**upload)["UploadId"]
-            copies = pool.map(lambda n: s3.upload_part_copy(**upload, PartNumber=n + 1, CopySource=f"bobs/{source}"), range(count))
+            copies = pool.map(
+                lambda n: s3.upload_part_copy(**upload, PartNumber=n + 1, CopySource=f"bobs/{source}"), range(count)
+            )
             parts = [{"PartNumber": n, "ETag": copy["CopyPartResult"]["ETag"]} for n, copy in enumerate(copies, 1)]
 
             def complete(_=None):
@@ -88,8 +94,12 @@ def test_unfinished_forms_keep_out_neither_users_nor_public_readers_nor_other_fo
         s3.head_object(Bucket="good", Key="key")
         assert urllib.request.urlopen(f"{node.endpoint(1)}/good/key").read() == b"x"
         fields = s3.generate_presigned_post("good", "posted")["fields"] | {"file": "content"}
-        body = "".join(f'--B\r\nContent-Disposition: form-data; name="{name}"\r\n\r\n{value}\r\n' for name, value in fields.items())
-        form = urllib.request.Request(f"{node.endpoint(1)}/good", f"{body}--B--\r\n".encode(), {"Content-Type": "multipart/form-data; boundary=B"})
+        body = "".join(
+            f'--B\r\nContent-Disposition: form-data; name="{name}"\r\n\r\n{value}\r\n' for name, value in fields.items()
+        )
+        form = urllib.request.Request(
+            f"{node.endpoint(1)}/good", f"{body}--B--\r\n".encode(), {"Content-Type": "multipart/form-data; boundary=B"}
+        )
         assert urllib.request.urlopen(form).status == 204
     finally:
         for connection in held:

@@ -49,9 +49,7 @@ def test_bucket_that_is_created_with_tags(cluster):
     """The request of Terraform's AWS provider for each tagged bucket, since 6.23"""
     tags = [{"Key": "owner", "Value": "ann @ home"}, {"Key": "ümläut", "Value": ""}]
     region = cluster.keys()["AWS_DEFAULT_REGION"]
-    cluster.s3(1).create_bucket(
-        Bucket="tagged", CreateBucketConfiguration={"LocationConstraint": region, "Tags": tags}
-    )
+    cluster.s3(1).create_bucket(Bucket="tagged", CreateBucketConfiguration={"LocationConstraint": region, "Tags": tags})
     found = cluster.s3(2).get_bucket_tagging(Bucket="tagged")["TagSet"]
     assert sorted(found, key=lambda tag: tag["Key"]) == tags
     cluster.s3(3).delete_bucket(Bucket="tagged")

@@ -4,7 +4,6 @@ import statistics
 import time
 
 import pytest
-
 from lib.cluster import QUIET, content, digest, started
 
 MEBIBYTE = 1 << 20
@@ -66,11 +65,7 @@ class Spent:
 
     def __call__(self, name, **labels):
         def total(samples):
-            return sum(
-                value
-                for found, those, value in samples
-                if found == name and labels.items() <= those.items()
-            )
+            return sum(value for found, those, value in samples if found == name and labels.items() <= those.items())
 
         return total(self.after) - total(self.before)
 
@@ -118,9 +113,7 @@ def test_copy_by_reference_moves_no_content(quiet_cluster):
         assert set(moved(spent).values()) == {0}, moved(spent)
     head = cluster.s3(3).head_object(Bucket="copy-reference", Key="copy-8")
     assert head["ContentLength"] == 1 << 30
-    tail = cluster.s3(3).get_object(
-        Bucket="copy-reference", Key="copy-8", Range=f"bytes=-{MEBIBYTE}"
-    )
+    tail = cluster.s3(3).get_object(Bucket="copy-reference", Key="copy-8", Range=f"bytes=-{MEBIBYTE}")
     assert tail["Body"].read() == body.part[-MEBIBYTE:]
     for key in ["gibibyte"] + [f"copy-{number}" for number in range(9)]:
         s3.delete_object(Bucket="copy-reference", Key=key)
@@ -155,8 +148,7 @@ def test_independent_copy_moves_each_chunk_once(fresh_cluster):
     sent = spent("triolet_peer_body_bytes_total", direction="sent")
     assert sent <= 2 * stored, (found, stored)
     assert sent > 0 or found["pulled"] == 0, (found, stored)
-    print(f"independent copy of 64 MiB: {sent / MEBIBYTE:.1f} MiB between nodes,"
-          f" {spent.seconds:.3f} s")
+    print(f"independent copy of 64 MiB: {sent / MEBIBYTE:.1f} MiB between nodes, {spent.seconds:.3f} s")
     for node in (1, 2, 3):
         answer = cluster.s3(node).get_object(Bucket="copy-independent", Key="target")
         assert digest(answer["Body"].read()) == digest(data)

@@ -5,7 +5,6 @@ import tempfile
 
 import pytest
 from boto3.s3.transfer import TransferConfig
-
 from lib.cluster import QUIET, content, digest, started
 from lib.drivers import AwsCli
 from test_copy import MEBIBYTE, Spent, moved
@@ -98,8 +97,11 @@ def test_aws_cli_copies_between_buckets_by_reference(quiet, source, tmp_path):
 @pytest.mark.parametrize(
     "name, part, compressible",
     [
-        ("at-once", None, False), ("parts-8", 8, False), ("parts-16", 16, False),
-        ("parts-100", 100, False), ("parts-5-compressible", 5, True),
+        ("at-once", None, False),
+        ("parts-8", 8, False),
+        ("parts-16", 16, False),
+        ("parts-100", 100, False),
+        ("parts-5-compressible", 5, True),
     ],
 )
 def test_boto3_copies_any_source_by_reference(quiet, name, part, compressible):

@@ -7,7 +7,6 @@ import zlib
 
 import pytest
 from botocore.exceptions import ClientError
-
 from lib.cluster import QUIET, code, content, started
 from test_copy import MEBIBYTE, Spent
 
@@ -15,7 +14,10 @@ PARTS = [content(1, 5 * MEBIBYTE), content(2, 6 * MEBIBYTE), b"the rest"]
 WHOLE = b"".join(PARTS)
 BOUNDARIES = [0, *itertools.accumulate(map(len, PARTS))]
 ELSEWHERE = [0, 7 * MEBIBYTE, len(WHOLE)]
-HASHES = {"CRC32": lambda data: zlib.crc32(data).to_bytes(4, "big"), "SHA256": lambda data: hashlib.sha256(data).digest()}
+HASHES = {
+    "CRC32": lambda data: zlib.crc32(data).to_bytes(4, "big"),
+    "SHA256": lambda data: hashlib.sha256(data).digest(),
+}
 
 
 def text(value):
@@ -39,35 +41,63 @@ def s3(quiet):
     s3.put_object(**name("plain"), Body=WHOLE)
     for algorithm in HASHES:
         s3.put_object(**name(f"put-{algorithm}"), Body=WHOLE, ChecksumAlgorithm=algorithm)
-        upload = name(algorithm) | {"UploadId": s3.create_multipart_upload(**name(algorithm), ChecksumAlgorithm=algorithm)["UploadId"]}
-        complete(s3, upload, [s3.upload_part(**upload, PartNumber=number, Body=part, ChecksumAlgorithm=algorithm)
-                              for number, part in enumerate(PARTS, 1)])
+        upload = name(algorithm) | {
+            "UploadId": s3.create_multipart_upload(**name(algorithm), ChecksumAlgorithm=algorithm)["UploadId"]
+        }
+        complete(
+            s3,
+            upload,
+            [
+                s3.upload_part(**upload, PartNumber=number, Body=part, ChecksumAlgorithm=algorithm)
+                for number, part in enumerate(PARTS, 1)
+            ],
+        )
     quiet.wait_until_replicated()
     return s3
 
 
 def complete(s3, upload, answers):
-    parts = [{"PartNumber": number} | {field: value for field, value in answer.items() if field.startswith(("ETag", "Checksum"))}
-             for number, answer in enumerate(answers, 1)]
+    parts = [
+        {"PartNumber": number}
+        | {field: value for field, value in answer.items() if field.startswith(("ETag", "Checksum"))}
+        for number, answer in enumerate(answers, 1)
+    ]
     return s3.complete_multipart_upload(**upload, MultipartUpload={"Parts": parts})
 
 
 def copy_in_ranges(s3, source, target, cuts, **options):
     upload = name(target) | {"UploadId": s3.create_multipart_upload(**name(target), **options)["UploadId"]}
-    return complete(s3, upload, [
-        s3.upload_part_copy(**upload, PartNumber=number, CopySource=name(source), CopySourceRange=f"bytes={start}-{end - 1}")["CopyPartResult"]
-        for number, (start, end) in enumerate(itertools.pairwise(cuts), 1)])
+    return complete(
+        s3,
+        upload,
+        [
+            s3.upload_part_copy(
+                **upload, PartNumber=number, CopySource=name(source), CopySourceRange=f"bytes={start}-{end - 1}"
+            )["CopyPartResult"]
+            for number, (start, end) in enumerate(itertools.pairwise(cuts), 1)
+        ],
+    )
 
 
 def join(s3, source, target, times):
     upload = name(target) | {"UploadId": s3.create_multipart_upload(**name(target))["UploadId"]}
-    return complete(s3, upload, [s3.upload_part_copy(**upload, PartNumber=number + 1, CopySource=name(source))["CopyPartResult"]
-                                 for number in range(times)])
+    return complete(
+        s3,
+        upload,
+        [
+            s3.upload_part_copy(**upload, PartNumber=number + 1, CopySource=name(source))["CopyPartResult"]
+            for number in range(times)
+        ],
+    )
 
 
 def checksums(s3, key):
     head = s3.head_object(**name(key), ChecksumMode="ENABLED")
-    return {field.removeprefix("Checksum"): value for field, value in head.items() if field.startswith("Checksum") and field != "ChecksumType"}
+    return {
+        field.removeprefix("Checksum"): value
+        for field, value in head.items()
+        if field.startswith("Checksum") and field != "ChecksumType"
+    }
 
 
 def verify(s3, key, count):
@@ -77,7 +107,9 @@ def verify(s3, key, count):
     parts = [s3.get_object(**name(key), PartNumber=number + 1, ChecksumMode="ENABLED") for number in range(count)]
     bodies = [part["Body"].read() for part in parts]
     assert b"".join(bodies) == WHOLE
-    assert head["ETag"] == f'"{hashlib.md5(b"".join(hashlib.md5(body).digest() for body in bodies)).hexdigest()}-{count}"'
+    assert (
+        head["ETag"] == f'"{hashlib.md5(b"".join(hashlib.md5(body).digest() for body in bodies)).hexdigest()}-{count}"'
+    )
     [(algorithm, value)] = checksums(s3, key).items()
     if algorithm == "CRC64NVME":
         assert value == checksums(s3, "plain")[algorithm]
@@ -92,7 +124,9 @@ def moved(spent):
     return spent("triolet_coordinator_chunk_bytes_total", direction="read") > 0, spent("triolet_chunks_stored") > 0
 
 
-@pytest.mark.parametrize("options", [{}, {"StorageClass": "REDUCED_REDUNDANCY"}, {"MetadataDirective": "REPLACE"}], ids=str)
+@pytest.mark.parametrize(
+    "options", [{}, {"StorageClass": "REDUCED_REDUNDANCY"}, {"MetadataDirective": "REPLACE"}], ids=str
+)
 @pytest.mark.quick
 def test_a_copy_has_the_parts_of_its_source(s3, options):
     s3.copy_object(**name("copy"), CopySource=name("SHA256"), **options)
@@ -111,7 +145,9 @@ def test_parts_stay_when_a_manifest_is_full_and_when_a_copy_is_renamed(s3):
 def test_a_copy_at_the_boundaries_of_parts_has_the_etag_and_reads_nothing(quiet, s3, algorithm):
     s3.copy_object(**name("copy"), CopySource=name("CRC32"))
     with Spent(quiet) as spent:
-        answer = copy_in_ranges(s3, "copy", "again", BOUNDARIES, **({"ChecksumAlgorithm": algorithm} if algorithm else {}))
+        answer = copy_in_ranges(
+            s3, "copy", "again", BOUNDARIES, **({"ChecksumAlgorithm": algorithm} if algorithm else {})
+        )
     assert moved(spent) == (False, False)
     assert answer["ETag"] == s3.head_object(**name("CRC32"))["ETag"]
     verify(s3, "again", 3)
@@ -134,8 +170,15 @@ def test_a_checksum_that_cannot_be_derived_is_read_and_nothing_is_written(quiet,
     verify(s3, "ranges", 2)
 
 
-@pytest.mark.parametrize("source, algorithm, is_read", [
-    ("CRC32", "CRC32", False), ("SHA256", "CRC64NVME", False), ("put-SHA256", "CRC64NVME", False), ("SHA256", "SHA256", True)])
+@pytest.mark.parametrize(
+    "source, algorithm, is_read",
+    [
+        ("CRC32", "CRC32", False),
+        ("SHA256", "CRC64NVME", False),
+        ("put-SHA256", "CRC64NVME", False),
+        ("SHA256", "SHA256", True),
+    ],
+)
 def test_copy_object_reads_only_for_a_checksum_that_cannot_be_derived(quiet, s3, source, algorithm, is_read):
     with Spent(quiet) as spent:
         s3.copy_object(**name("copy"), CopySource=name(source), ChecksumAlgorithm=algorithm)
@@ -159,7 +202,10 @@ def test_a_range_of_5_gib_over_small_parts_is_by_reference(quiet, s3, thousands)
 
 def test_a_join_works_up_to_70000_pieces_and_is_refused_at_the_part_beyond(s3, thousands):
     upload = name("joined") | {"UploadId": s3.create_multipart_upload(**name("joined"))["UploadId"]}
-    parts = [s3.upload_part_copy(**upload, PartNumber=number, CopySource=name("1000"))["CopyPartResult"] for number in range(1, 71)]
+    parts = [
+        s3.upload_part_copy(**upload, PartNumber=number, CopySource=name("1000"))["CopyPartResult"]
+        for number in range(1, 71)
+    ]
     assert code(s3.upload_part_copy, **upload, PartNumber=71, CopySource=name("1000")) == "InvalidRequest"
     complete(s3, upload, parts)
     end = s3.get_object(**name("joined"), Range="bytes=-3")

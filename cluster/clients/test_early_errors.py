@@ -36,9 +36,7 @@ class Boto3:
         self.s3 = cluster.s3(1, attempts=1)
 
     def copy(self, source, target):
-        self.s3.copy_object(
-            Bucket=BUCKET, Key=target, CopySource={"Bucket": BUCKET, "Key": source}
-        )
+        self.s3.copy_object(Bucket=BUCKET, Key=target, CopySource={"Bucket": BUCKET, "Key": source})
 
     def delete(self, key):
         self.s3.delete_object(Bucket=BUCKET, Key=key)
@@ -58,8 +56,11 @@ class MinioPy:
     def __init__(self, cluster):
         keys = cluster.keys()
         self.minio = Minio(
-            cluster.host(1), keys["AWS_ACCESS_KEY_ID"], keys["AWS_SECRET_ACCESS_KEY"],
-            secure=False, region=keys["AWS_DEFAULT_REGION"],
+            cluster.host(1),
+            keys["AWS_ACCESS_KEY_ID"],
+            keys["AWS_SECRET_ACCESS_KEY"],
+            secure=False,
+            region=keys["AWS_DEFAULT_REGION"],
             http_client=urllib3.PoolManager(retries=False, timeout=60),
         )
 

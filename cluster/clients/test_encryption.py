@@ -10,7 +10,6 @@ import sys
 from pathlib import Path
 
 import pytest
-
 from lib.cluster import code, content, new_key, started, wait_until
 
 MIB = 1 << 20
@@ -32,7 +31,11 @@ MODES = {
 
 
 def reported(response):
-    return "customer" if "SSECustomerAlgorithm" in response else response.get("SSEKMSKeyId", response.get("ServerSideEncryption"))
+    return (
+        "customer"
+        if "SSECustomerAlgorithm" in response
+        else response.get("SSEKMSKeyId", response.get("ServerSideEncryption"))
+    )
 
 
 def write(s3, bucket, key, body, mode="plain"):
@@ -41,8 +44,10 @@ def write(s3, bucket, key, body, mode="plain"):
     if len(body) <= 5 * MIB:
         return s3.put_object(**names, Body=body, **new)
     names["UploadId"] = s3.create_multipart_upload(**names, **new)["UploadId"]
-    parts = [{"PartNumber": number, "ETag": s3.upload_part(**names, PartNumber=number, Body=part, **read)["ETag"]}
-             for number, part in enumerate([body[:5 * MIB], body[5 * MIB:]], 1)]
+    parts = [
+        {"PartNumber": number, "ETag": s3.upload_part(**names, PartNumber=number, Body=part, **read)["ETag"]}
+        for number, part in enumerate([body[: 5 * MIB], body[5 * MIB :]], 1)
+    ]
     return s3.complete_multipart_upload(**names, MultipartUpload={"Parts": parts})
 
 
@@ -62,8 +67,11 @@ def encrypting(directory):
     for name in ("default", "billing"):
         keys = new_key(directory / "keys", name)
     environment = {
-        "TRIOLET_ENCRYPTION_KEY_FILE": keys, "TRIOLET_ENCRYPTION_CUSTOMER_KEYS_WITHOUT_TLS": "true",
-        "TRIOLET_TUNING_RELEASE_GRACE": "1s", "TRIOLET_TUNING_CHANGE_DEADLINE": "5s", "TRIOLET_TUNING_RECORD_VERSIONS": "8",
+        "TRIOLET_ENCRYPTION_KEY_FILE": keys,
+        "TRIOLET_ENCRYPTION_CUSTOMER_KEYS_WITHOUT_TLS": "true",
+        "TRIOLET_TUNING_RELEASE_GRACE": "1s",
+        "TRIOLET_TUNING_CHANGE_DEADLINE": "5s",
+        "TRIOLET_TUNING_RECORD_VERSIONS": "8",
     }
     for cluster in started(directory / "cluster", environment=environment):
         wait_until(lambda: set(states(cluster).values()) == {"current"}, "the keys become active")
@@ -93,7 +101,9 @@ def test_copies_move_bytes_only_to_or_from_plain(cluster, source, size):
     assert reported(written) == MODES[source][3] or (source, size) == ("c", "parts")
     assert size == "parts" or (written["ETag"] == md5) == (source != "c")
     for target in ("plain", "s3", "kms", "d"):
-        copied = s3.copy_object(Bucket="plain", Key="target", CopySource="plain/source", **MODES[source][2], **MODES[target][0])
+        copied = s3.copy_object(
+            Bucket="plain", Key="target", CopySource="plain/source", **MODES[source][2], **MODES[target][0]
+        )
         stays = target == "plain" and source in ("s3", "kms")
         is_recoded = not stays and (source == "plain") != (target == "plain")
         assert moved(copied) == (len(body) if is_recoded else 0)
@@ -113,13 +123,24 @@ def test_part_copies_beside_uploaded_parts_give_the_right_bytes(cluster, source,
     own = upload | MODES[target][1]
 
     def copy(number, first, last):
-        return s3.upload_part_copy(**own, PartNumber=number, CopySource="plain/source", CopySourceRange=f"bytes={first}-{last - 1}",
-                                   **MODES[source][2])["CopyPartResult"]["ETag"]
+        return s3.upload_part_copy(
+            **own,
+            PartNumber=number,
+            CopySource="plain/source",
+            CopySourceRange=f"bytes={first}-{last - 1}",
+            **MODES[source][2],
+        )["CopyPartResult"]["ETag"]
 
-    etags = [copy(1, 77, 7 * MIB), s3.upload_part(**own, PartNumber=2, Body=body[:5 * MIB])["ETag"], copy(3, 9 * MIB, 9 * MIB + 5)]
+    etags = [
+        copy(1, 77, 7 * MIB),
+        s3.upload_part(**own, PartNumber=2, Body=body[: 5 * MIB])["ETag"],
+        copy(3, 9 * MIB, 9 * MIB + 5),
+    ]
     s3.delete_object(Bucket="plain", Key="source")
-    s3.complete_multipart_upload(**upload, MultipartUpload={"Parts": [{"PartNumber": n, "ETag": e} for n, e in enumerate(etags, 1)]})
-    expected = body[77:7 * MIB] + body[:5 * MIB] + body[9 * MIB:9 * MIB + 5]
+    s3.complete_multipart_upload(
+        **upload, MultipartUpload={"Parts": [{"PartNumber": n, "ETag": e} for n, e in enumerate(etags, 1)]}
+    )
+    expected = body[77 : 7 * MIB] + body[: 5 * MIB] + body[9 * MIB : 9 * MIB + 5]
     assert reported(s3.head_object(**names, **MODES[target][1])) == MODES[target][3]
     assert read(cluster.s3(3), "plain", "joined", target) == expected
     s3.copy_object(Bucket="secret", Key="joined", CopySource="plain/joined", **MODES[target][2])
@@ -132,7 +153,11 @@ def test_wrong_and_missing_keys_are_refused(cluster):
     write(s3, "plain", "guarded", b"data", "c")
     copy = {"Bucket": "plain", "Key": "none", "CopySource": "plain/guarded"}
     assert code(s3.get_object, **names) == code(s3.copy_object, **copy) == "InvalidRequest"
-    assert code(s3.get_object, **names, **customer("d")) == code(s3.copy_object, **copy, **customer("d", "CopySource")) == "AccessDenied"
+    assert (
+        code(s3.get_object, **names, **customer("d"))
+        == code(s3.copy_object, **copy, **customer("d", "CopySource"))
+        == "AccessDenied"
+    )
     assert code(s3.head_object, **names) == "400"
     assert code(s3.put_object, **names, ServerSideEncryption="aws:kms", SSEKMSKeyId="other") == "InvalidArgument"
     assert code(s3.put_object, **names, ServerSideEncryption="AES256", **customer("c")) == "InvalidArgument"
@@ -144,7 +169,9 @@ def test_wrong_and_missing_keys_are_refused(cluster):
     assert "ChecksumCRC32" not in s3.list_parts(**upload)["Parts"][0]
     # For ListParts boto3 neither encodes the key nor adds its MD5.
     key, md5 = (base64.b64encode(value).decode() for value in (b"c" * 32, hashlib.md5(b"c" * 32).digest()))
-    (listed,) = s3.list_parts(**upload, SSECustomerAlgorithm="AES256", SSECustomerKey=key, SSECustomerKeyMD5=md5)["Parts"]
+    (listed,) = s3.list_parts(**upload, SSECustomerAlgorithm="AES256", SSECustomerKey=key, SSECustomerKeyMD5=md5)[
+        "Parts"
+    ]
     claim = {name: listed[name] for name in ("PartNumber", "ETag", "ChecksumCRC32")}
     assert "ChecksumCRC32" not in s3.complete_multipart_upload(**upload, MultipartUpload={"Parts": [claim]})
     assert "Contents" in s3.list_objects_v2(Bucket="plain") and read(s3, "plain", "guarded", "c") == b"data"
@@ -153,20 +180,45 @@ def test_wrong_and_missing_keys_are_refused(cluster):
 def test_a_policy_that_demands_encryption_allows_encrypted_uploads_in_parts(cluster):
     root, (user, user_id) = cluster.s3(1), cluster.user("careful")
     root.create_bucket(Bucket="demanding")
-    statement = {"Principal": {"CanonicalUser": user_id}, "Action": "s3:PutObject", "Resource": "arn:aws:s3:::demanding/*"}
-    root.put_bucket_policy(Bucket="demanding", Policy=json.dumps({"Statement": [
-        statement | {"Effect": "Allow"},
-        statement | {"Effect": "Deny", "Condition": {"StringNotEquals": {"s3:x-amz-server-side-encryption": "AES256"}}},
-    ]}))
-    assert code(user.put_object, Bucket="demanding", Key="o") == code(user.create_multipart_upload, Bucket="demanding", Key="o") == "AccessDenied"
+    statement = {
+        "Principal": {"CanonicalUser": user_id},
+        "Action": "s3:PutObject",
+        "Resource": "arn:aws:s3:::demanding/*",
+    }
+    root.put_bucket_policy(
+        Bucket="demanding",
+        Policy=json.dumps(
+            {
+                "Statement": [
+                    statement | {"Effect": "Allow"},
+                    statement
+                    | {
+                        "Effect": "Deny",
+                        "Condition": {"StringNotEquals": {"s3:x-amz-server-side-encryption": "AES256"}},
+                    },
+                ]
+            }
+        ),
+    )
+    assert (
+        code(user.put_object, Bucket="demanding", Key="o")
+        == code(user.create_multipart_upload, Bucket="demanding", Key="o")
+        == "AccessDenied"
+    )
     assert reported(write(user, "demanding", "o", content(3, 6 * MIB), "s3")) == "AES256"
 
 
 @pytest.mark.quick
 def test_real_programs_encrypt_and_their_copies_are_free(cluster, tmp_path):
     def run(script):
-        variables = cluster.keys() | {"PATH": f"{Path(sys.executable).parent}:{os.defpath}", "HOME": str(tmp_path), "AWS_ENDPOINT_URL": cluster.endpoint(1)}
-        subprocess.run(["bash", "-ec", cluster.cluster_env("rclone", 2) + script], cwd=tmp_path, env=variables, check=True)
+        variables = cluster.keys() | {
+            "PATH": f"{Path(sys.executable).parent}:{os.defpath}",
+            "HOME": str(tmp_path),
+            "AWS_ENDPOINT_URL": cluster.endpoint(1),
+        }
+        subprocess.run(
+            ["bash", "-ec", cluster.cluster_env("rclone", 2) + script], cwd=tmp_path, env=variables, check=True
+        )
 
     (tmp_path / "file").write_bytes(content(4, 40 * MIB + 1))
     run("aws s3 cp --sse --quiet file s3://plain/cli; rclone copyto --s3-upload-cutoff 5M file triolet:secret/rclone")
@@ -189,24 +241,53 @@ def test_disks_show_nothing_and_backups_need_the_keys(own_cluster, tmp_path):
     cluster.down()
 
     disks = [cluster.data(node) for node in (1, 2, 3)]
-    stored = b"".join(file.read_bytes() for disk in disks for file in disk.rglob("*") if file.is_file() and file.name != "ballast")
+    stored = b"".join(
+        file.read_bytes() for disk in disks for file in disk.rglob("*") if file.is_file() and file.name != "ballast"
+    )
     for (bucket, key), body in bodies.items():
-        assert all((marker in stored) == (bucket == "plain") for marker in (body[1000:1016], body[-1016:-1000])), (bucket, key)
+        assert all((marker in stored) == (bucket == "plain") for marker in (body[1000:1016], body[-1016:-1000])), (
+            bucket,
+            key,
+        )
     keys = [line.split()[2] for line in cluster.key_file.read_text().splitlines()]
-    secrets = [*map(bytes.fromhex, keys), *map(str.encode, keys), b"c" * 32, base64.b64encode(b"c" * 32), access["secret_key"].encode()]
+    secrets = [
+        *map(bytes.fromhex, keys),
+        *map(str.encode, keys),
+        b"c" * 32,
+        base64.b64encode(b"c" * 32),
+        access["secret_key"].encode(),
+    ]
     assert not any(secret in stored for secret in secrets)
     del stored
 
     blind = cluster.run("salvage", *map(str, disks), "--to", str(tmp_path / "blind"), check=False)
-    assert blind.returncode == 3 and "without these keys" in blind.stdout and blind.stdout.count("missing: secret/") == 3
-    seeing = cluster.run("salvage", str(disks[0]), str(disks[1]), "--to", str(tmp_path / "out"), "--key-file", str(cluster.key_file), check=False)
+    assert (
+        blind.returncode == 3 and "without these keys" in blind.stdout and blind.stdout.count("missing: secret/") == 3
+    )
+    seeing = cluster.run(
+        "salvage",
+        str(disks[0]),
+        str(disks[1]),
+        "--to",
+        str(tmp_path / "out"),
+        "--key-file",
+        str(cluster.key_file),
+        check=False,
+    )
     assert seeing.stdout.count("missing: ") == 1 and "SSE-C" in seeing.stdout
     assert all((tmp_path / "out/objects" / bucket / key).read_bytes() == body for (bucket, key), body in bodies.items())
 
     copies = [shutil.move(disk, tmp_path / f"old{number}") for number, disk in enumerate(disks)]
     for node in (2, 3):
         cluster.serve(node)
-    cluster.run("recover", "--config", str(cluster.directory / "n1/triolet.yaml"), "--from", *map(str, copies), "--accept-data-loss")
+    cluster.run(
+        "recover",
+        "--config",
+        str(cluster.directory / "n1/triolet.yaml"),
+        "--from",
+        *map(str, copies),
+        "--accept-data-loss",
+    )
     s3 = cluster.s3(2)
     assert all(read(s3, bucket, key) == body for (bucket, key), body in bodies.items())
     assert read(s3, "plain", "customer", "c") == bodies["secret", "parts"]
@@ -217,7 +298,10 @@ def test_disks_show_nothing_and_backups_need_the_keys(own_cluster, tmp_path):
 def test_a_rotation_covers_archived_versions_uploads_and_secrets(own_cluster):
     cluster, s3, names = own_cluster, own_cluster.s3(1), {"Bucket": "secret", "Key": "o"}
     s3.put_bucket_versioning(Bucket="secret", VersioningConfiguration={"Status": "Enabled"})
-    versions = {s3.put_object(**names, Body=content(number, 200 * number))["VersionId"]: content(number, 200 * number) for number in range(40)}
+    versions = {
+        s3.put_object(**names, Body=content(number, 200 * number))["VersionId"]: content(number, 200 * number)
+        for number in range(40)
+    }
     upload = names | {"UploadId": s3.create_multipart_upload(**names)["UploadId"]}
     part = {"PartNumber": 1, "ETag": s3.upload_part(**upload, PartNumber=1, Body=b"part")["ETag"]}
     user, _ = cluster.user("rotated")
@@ -237,5 +321,8 @@ def test_a_rotation_covers_archived_versions_uploads_and_secrets(own_cluster):
     user.list_buckets()
 
     cluster.key_file.write_text(first)
-    wait_until(lambda: "missing or wrong" in cluster.readiness(1) and "default 2" in cluster.readiness(1), "the node names the key it lacks")
+    wait_until(
+        lambda: "missing or wrong" in cluster.readiness(1) and "default 2" in cluster.readiness(1),
+        "the node names the key it lacks",
+    )
     assert code(cluster.s3(1, attempts=1).get_object, **names) == "ServiceUnavailable"

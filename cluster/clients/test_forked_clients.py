@@ -5,7 +5,6 @@ import sys
 import uuid
 
 import pytest
-
 from lib.cluster import code, started
 from lib.fast import FastClient
 
@@ -35,7 +34,9 @@ os._exit(0)
 def test_a_forking_pool_of_pyarrow_moves_200_files_over_four_keys(cluster):
     cluster.s3(1).create_bucket(Bucket="forked")
     environment = cluster.variables() | cluster.keys() | {"AWS_EC2_METADATA_DISABLED": "true"}
-    done = subprocess.run([sys.executable, "-c", MOVER, cluster.host(1)], env=environment, capture_output=True, text=True, timeout=300)
+    done = subprocess.run(
+        [sys.executable, "-c", MOVER, cluster.host(1)], env=environment, capture_output=True, text=True, timeout=300
+    )
     assert done.stdout == "200\n", done.stderr
 
 
@@ -46,14 +47,25 @@ def is_executed_twice(cluster, headers):
     client = FastClient(cluster.host(1), cluster.keys())
     for _ in range(2):
         s3.put_object(**name, Body=b"x")
-        client.request("DELETE", f"/{name['Bucket']}/key", headers={"amz-sdk-invocation-id": "7b3c2f0e-2c1d-4e55-9a61-0d5f6c1b8e42"} | headers)
+        client.request(
+            "DELETE",
+            f"/{name['Bucket']}/key",
+            headers={"amz-sdk-invocation-id": "7b3c2f0e-2c1d-4e55-9a61-0d5f6c1b8e42"} | headers,
+        )
     return code(s3.head_object, **name) == "404"
 
 
-@pytest.mark.parametrize(("agent", "attempt", "executes"), [
-    ("Botocore/1.43.11", 1, True), ("Botocore/1.43.11", 2, False), ("my-program", None, False),
-    ("aws-sdk-cpp/1.11.920", 2, True), ("aws-sdk-rust/1.3.7", 2, True), ("unknown-sdk/1", 2, True),
-])
+@pytest.mark.parametrize(
+    ("agent", "attempt", "executes"),
+    [
+        ("Botocore/1.43.11", 1, True),
+        ("Botocore/1.43.11", 2, False),
+        ("my-program", None, False),
+        ("aws-sdk-cpp/1.11.920", 2, True),
+        ("aws-sdk-rust/1.3.7", 2, True),
+        ("unknown-sdk/1", 2, True),
+    ],
+)
 def test_only_a_later_attempt_with_a_unique_id_is_a_retry(cluster, agent, attempt, executes):
     headers = {"user-agent": agent} | ({"amz-sdk-request": f"attempt={attempt}; max=3"} if attempt else {})
     assert is_executed_twice(cluster, headers) == executes

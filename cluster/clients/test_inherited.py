@@ -4,7 +4,6 @@ import json
 import uuid
 
 import pytest
-
 from lib.cluster import code
 
 PUBLIC, GOOD, EVIL = {"ACL": "public-read"}, {"Tagging": "class=good"}, {"Tagging": "class=evil"}
@@ -19,10 +18,20 @@ CASES = [
     (("Deny", "s3:PutObjectAcl", "target", {}), PUBLIC, "copy", {}, True),
     (REQUIRES_PUBLIC, {}, "rename", {"x-amz-acl": "public-read"}, False),
     (REQUIRES_PUBLIC, PUBLIC, "rename", {}, True),
-    (("Deny", "s3:PutObject", "target", {"StringLike": {"s3:x-amz-grant-write-acp": "*AllUsers*"}}),
-     {"GrantWriteACP": "uri=http://acs.amazonaws.com/groups/global/AllUsers"}, "rename", {}, False),
-    (("Deny", "s3:PutObject", "target", {"StringEquals": {"s3:x-amz-storage-class": "REDUCED_REDUNDANCY"}}),
-     {"StorageClass": "REDUCED_REDUNDANCY"}, "rename", {"x-amz-storage-class": "STANDARD"}, False),
+    (
+        ("Deny", "s3:PutObject", "target", {"StringLike": {"s3:x-amz-grant-write-acp": "*AllUsers*"}}),
+        {"GrantWriteACP": "uri=http://acs.amazonaws.com/groups/global/AllUsers"},
+        "rename",
+        {},
+        False,
+    ),
+    (
+        ("Deny", "s3:PutObject", "target", {"StringEquals": {"s3:x-amz-storage-class": "REDUCED_REDUNDANCY"}}),
+        {"StorageClass": "REDUCED_REDUNDANCY"},
+        "rename",
+        {"x-amz-storage-class": "STANDARD"},
+        False,
+    ),
     (("Deny", "s3:GetObjectTagging", "source", {}), EVIL, "copy", {"x-amz-tagging-directive": "REPLACE"}, True),
     (REQUIRES_TAG, EVIL, "copy", {"x-amz-tagging": "class=good", "x-amz-tagging-directive": "REPLACE"}, True),
 ] + [
@@ -50,18 +59,34 @@ def bucket_with(users, statement):
     root, _, user = users
     bucket = f"inherited-{uuid.uuid4().hex}"
     root.create_bucket(Bucket=bucket)
-    statements = [("Allow", "s3:*", "source", {}), statement] + [("Allow", "s3:*", "target", {})] * (statement[0] == "Deny")
-    root.put_bucket_policy(Bucket=bucket, Policy=json.dumps({"Statement": [
-        {"Effect": effect, "Principal": {"CanonicalUser": user}, "Action": action, "Resource": f"arn:aws:s3:::{bucket}/{key}"}
-        | ({"Condition": condition} if condition else {})
-        for effect, action, key, condition in statements
-    ]}))
+    statements = [("Allow", "s3:*", "source", {}), statement] + [("Allow", "s3:*", "target", {})] * (
+        statement[0] == "Deny"
+    )
+    root.put_bucket_policy(
+        Bucket=bucket,
+        Policy=json.dumps(
+            {
+                "Statement": [
+                    {
+                        "Effect": effect,
+                        "Principal": {"CanonicalUser": user},
+                        "Action": action,
+                        "Resource": f"arn:aws:s3:::{bucket}/{key}",
+                    }
+                    | ({"Condition": condition} if condition else {})
+                    for effect, action, key, condition in statements
+                ]
+            }
+        ),
+    )
     return bucket
 
 
 @pytest.mark.parametrize(("statement", "source", "operation", "headers", "is_allowed"), CASES)
 @pytest.mark.quick
-def test_a_copy_or_rename_is_judged_as_the_put_of_the_same_object(users, statement, source, operation, headers, is_allowed):
+def test_a_copy_or_rename_is_judged_as_the_put_of_the_same_object(
+    users, statement, source, operation, headers, is_allowed
+):
     (root, s3, _), bucket = users, bucket_with(users, statement)
     root.put_object(Bucket=bucket, Key="source", Body=b"x", **source)
 
@@ -75,15 +100,25 @@ def test_a_copy_or_rename_is_judged_as_the_put_of_the_same_object(users, stateme
         answer = code(call, Bucket=bucket, Key="target", **{name: f"{bucket}/source"})
     finally:
         s3.meta.events.unregister("before-sign.s3", add_headers)
-    assert (answer, code(root.head_object, Bucket=bucket, Key="target")) == ((None, None) if is_allowed else ("AccessDenied", "404"))
+    assert (answer, code(root.head_object, Bucket=bucket, Key="target")) == (
+        (None, None) if is_allowed else ("AccessDenied", "404")
+    )
 
 
 def test_a_required_acl_header_does_not_cover_another_list_in_the_body(users):
-    (root, s3, _), bucket = users, bucket_with(users, ("Allow", "s3:PutObjectAcl", "target", {"StringEquals": {"s3:x-amz-acl": "private"}}))
+    (root, s3, _), bucket = (
+        users,
+        bucket_with(users, ("Allow", "s3:PutObjectAcl", "target", {"StringEquals": {"s3:x-amz-acl": "private"}})),
+    )
     name = {"Bucket": bucket, "Key": "target"}
     root.put_object(**name, Body=b"x")
-    grant = {"Grantee": {"Type": "Group", "URI": "http://acs.amazonaws.com/groups/global/AllUsers"}, "Permission": "READ"}
-    assert code(s3.put_object_acl, **name, ACL="private", AccessControlPolicy={"Grants": [grant]}) == "UnexpectedContent"
+    grant = {
+        "Grantee": {"Type": "Group", "URI": "http://acs.amazonaws.com/groups/global/AllUsers"},
+        "Permission": "READ",
+    }
+    assert (
+        code(s3.put_object_acl, **name, ACL="private", AccessControlPolicy={"Grants": [grant]}) == "UnexpectedContent"
+    )
     s3.put_object_acl(**name, ACL="private")
 
 
@@ -91,7 +126,11 @@ def test_a_copy_does_not_reveal_a_delete_marker_of_another_user(cluster):
     root, (stranger, _) = cluster.s3(1), cluster.user("stranger")
     root.create_bucket(Bucket="marked")
     root.put_bucket_versioning(Bucket="marked", VersioningConfiguration={"Status": "Enabled"})
-    source = {"Bucket": "marked", "Key": "gone", "VersionId": root.delete_object(Bucket="marked", Key="gone")["VersionId"]}
+    source = {
+        "Bucket": "marked",
+        "Key": "gone",
+        "VersionId": root.delete_object(Bucket="marked", Key="gone")["VersionId"],
+    }
     stranger.create_bucket(Bucket="strangers")
     assert code(stranger.copy_object, Bucket="strangers", Key="x", CopySource=source) == "AccessDenied"
     assert code(root.copy_object, Bucket="marked", Key="x", CopySource=source) == "InvalidRequest"

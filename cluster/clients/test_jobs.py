@@ -7,7 +7,6 @@ import subprocess
 import threading
 
 import pytest
-
 from lib.cluster import BINARY, code, content, started, wait_until
 from lib.fast import FastClient, Refused
 
@@ -24,7 +23,9 @@ class Commands:
         self.host = cluster.host(node)
 
     def __call__(self, line, exits=0):
-        result = subprocess.run([BINARY, *line.split()], env={"PATH": os.defpath} | self.keys, capture_output=True, text=True, timeout=300)
+        result = subprocess.run(
+            [BINARY, *line.split()], env={"PATH": os.defpath} | self.keys, capture_output=True, text=True, timeout=300
+        )
         assert result.returncode == exits, result.stdout + result.stderr
         return result.stdout + result.stderr
 
@@ -41,7 +42,11 @@ class Commands:
 def listing(s3, bucket, prefix=""):
     """ETag and size by the rest of each key."""
     pages = s3.get_paginator("list_objects_v2").paginate(Bucket=bucket, Prefix=prefix)
-    return {entry["Key"].removeprefix(prefix): (entry["ETag"], entry["Size"]) for page in pages for entry in page.get("Contents", [])}
+    return {
+        entry["Key"].removeprefix(prefix): (entry["ETag"], entry["Size"])
+        for page in pages
+        for entry in page.get("Contents", [])
+    }
 
 
 def problems(job):
@@ -49,7 +54,9 @@ def problems(job):
 
 
 def fill(cluster, bucket, *workloads):
-    cluster.run("bench", "--directory", str(cluster.directory), "--bucket", bucket, "--keep", "--time", "120s", *workloads)
+    cluster.run(
+        "bench", "--directory", str(cluster.directory), "--bucket", bucket, "--keep", "--time", "120s", *workloads
+    )
 
 
 @pytest.fixture
@@ -64,14 +71,27 @@ def test_a_move_brings_metadata_tags_checksums_and_folder_markers(cluster, bucke
     s3, triolet = cluster.s3(2), Commands(cluster)
     keys = ["", "sub/", "sub/ü +&<.txt", "large"]
     for number, key in enumerate(keys):
-        s3.put_object(Bucket=bucket, Key=f"a/{key}", Body=b"" if key[-1:] in "/" else content(number, 40_000 * number), Tagging="a=b",
-                      Metadata={"n": str(number)}, CacheControl="no-cache", ContentType="text/x", WebsiteRedirectLocation="/x",
-                      ChecksumAlgorithm="SHA256", StorageClass="REDUCED_REDUNDANCY" if number == 3 else "STANDARD")
+        s3.put_object(
+            Bucket=bucket,
+            Key=f"a/{key}",
+            Body=b"" if key[-1:] in "/" else content(number, 40_000 * number),
+            Tagging="a=b",
+            Metadata={"n": str(number)},
+            CacheControl="no-cache",
+            ContentType="text/x",
+            WebsiteRedirectLocation="/x",
+            ChecksumAlgorithm="SHA256",
+            StorageClass="REDUCED_REDUNDANCY" if number == 3 else "STANDARD",
+        )
     s3.put_object(Bucket=bucket, Key="ab", Body=b"no part of the folder a")
 
     def described(key):
         answer = s3.get_object(Bucket=bucket, Key=key, ChecksumMode="ENABLED")
-        own = {"Body": answer["Body"].read(), "ResponseMetadata": s3.get_object_tagging(Bucket=bucket, Key=key)["TagSet"], "LastModified": 0}
+        own = {
+            "Body": answer["Body"].read(),
+            "ResponseMetadata": s3.get_object_tagging(Bucket=bucket, Key=key)["TagSet"],
+            "LastModified": 0,
+        }
         return answer | own
 
     before = [described(f"a/{key}") for key in keys]
@@ -95,8 +115,17 @@ def test_single_objects_and_mistakes(cluster, bucket):
     assert "overlap" in triolet(f"mv -r s3://{bucket}/dir s3://{bucket}/dir/below", exits=2)
     assert "overlap" in triolet(f"mv -r s3://{bucket}/dir s3://{bucket}", exits=2)
     assert "NoSuchBucket" in triolet(f"cp -r s3://{bucket} s3://no-such-bucket", exits=4)
-    assert problems(triolet.json(f"mv -r s3://{bucket}/dir s3://{bucket}/{'k' * 1_022}", exits=1)) == {"dir/x2": "KeyTooLong", "dir/xy": "KeyTooLong"}
-    for body in ("", "<Prefix/><Dryrun>true</Dryrun>", "<Prefix/><DryRun>True</DryRun>", "<Prefix/><Key>dir/xy</Key>", "<Key/>"):
+    assert problems(triolet.json(f"mv -r s3://{bucket}/dir s3://{bucket}/{'k' * 1_022}", exits=1)) == {
+        "dir/x2": "KeyTooLong",
+        "dir/xy": "KeyTooLong",
+    }
+    for body in (
+        "",
+        "<Prefix/><Dryrun>true</Dryrun>",
+        "<Prefix/><DryRun>True</DryRun>",
+        "<Prefix/><Key>dir/xy</Key>",
+        "<Key/>",
+    ):
         with pytest.raises(Refused, match="400"):
             triolet.request("POST", f"/{bucket}", body=f"<Job><Operation>Delete</Operation>{body}</Job>")
     assert len(listing(s3, bucket)) == 3
@@ -113,15 +142,41 @@ def test_a_job_has_the_rights_of_single_requests(cluster, bucket):
 
     def allow(address):
         def statement(effect, action, key, **more):
-            return {"Effect": effect, "Principal": {"CanonicalUser": ada.user}, "Action": action, "Resource": f"arn:aws:s3:::{bucket}{key}"} | more
-        s3.put_bucket_policy(Bucket=bucket, Policy=json.dumps({"Version": "2012-10-17", "Statement": [
-            statement("Allow", "s3:ListBucket", "", Condition={"StringLike": {"s3:prefix": "a/*"}}),
-            statement("Allow", "s3:*", "/*", Condition={"IpAddress": {"aws:SourceIp": address}}),
-            statement("Deny", "s3:GetObject", "/a/unreadable"), statement("Deny", "s3:DeleteObject", "/a/undeletable"),
-            statement("Deny", "s3:PutObject", "/b/unwritable"), statement("Deny", "s3:GetObjectTagging", "/b/free"),
-            statement("Deny", "s3:GetObject", "/*", Condition={"StringEquals": {"s3:ExistingObjectTag/class": "secret"}}),
-            statement("Deny", "s3:PutObject", "/*", Condition={"StringEquals": {"s3:RequestObjectTag/class": "public"}}),
-        ]}))
+            return {
+                "Effect": effect,
+                "Principal": {"CanonicalUser": ada.user},
+                "Action": action,
+                "Resource": f"arn:aws:s3:::{bucket}{key}",
+            } | more
+
+        s3.put_bucket_policy(
+            Bucket=bucket,
+            Policy=json.dumps(
+                {
+                    "Version": "2012-10-17",
+                    "Statement": [
+                        statement("Allow", "s3:ListBucket", "", Condition={"StringLike": {"s3:prefix": "a/*"}}),
+                        statement("Allow", "s3:*", "/*", Condition={"IpAddress": {"aws:SourceIp": address}}),
+                        statement("Deny", "s3:GetObject", "/a/unreadable"),
+                        statement("Deny", "s3:DeleteObject", "/a/undeletable"),
+                        statement("Deny", "s3:PutObject", "/b/unwritable"),
+                        statement("Deny", "s3:GetObjectTagging", "/b/free"),
+                        statement(
+                            "Deny",
+                            "s3:GetObject",
+                            "/*",
+                            Condition={"StringEquals": {"s3:ExistingObjectTag/class": "secret"}},
+                        ),
+                        statement(
+                            "Deny",
+                            "s3:PutObject",
+                            "/*",
+                            Condition={"StringEquals": {"s3:RequestObjectTag/class": "public"}},
+                        ),
+                    ],
+                }
+            ),
+        )
 
     allow("10.0.0.0/8")
     assert ada.json(move, exits=1)["failed"]["keys"] == 6

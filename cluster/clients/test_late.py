@@ -56,19 +56,24 @@ def copy(client, verb, source, target):
     """Copies or moves to another storage class, through node 1."""
     if isinstance(client, DRIVERS["aws"]):
         verb = {"copy": "cp", "move": "mv"}[verb]
-        client.aws(
-            1, verb, "--storage-class", REDUCED, f"s3://{BUCKET}/{source}", f"s3://{BUCKET}/{target}"
-        )
+        client.aws(1, verb, "--storage-class", REDUCED, f"s3://{BUCKET}/{source}", f"s3://{BUCKET}/{target}")
     elif isinstance(client, DRIVERS["rclone"]):
         verb = {"copy": "copyto", "move": "moveto"}[verb]
         client.rclone(
-            1, "--low-level-retries=1", f"--s3-storage-class={REDUCED}", verb,
-            f"triolet:{BUCKET}/{source}", f"triolet:{BUCKET}/{target}",
+            1,
+            "--low-level-retries=1",
+            f"--s3-storage-class={REDUCED}",
+            verb,
+            f"triolet:{BUCKET}/{source}",
+            f"triolet:{BUCKET}/{target}",
         )
     elif isinstance(client, DRIVERS["s3cmd"]):
         verb = {"copy": "cp", "move": "mv"}[verb]
         client.s3cmd(
-            1, f"--storage-class={REDUCED}", verb, f"s3://{BUCKET}/{source}",
+            1,
+            f"--storage-class={REDUCED}",
+            verb,
+            f"s3://{BUCKET}/{source}",
             f"s3://{BUCKET}/{target}",
         )
     else:
@@ -115,15 +120,11 @@ def test_late_success_is_accepted(slow_cluster, tmp_path, name):
 
 
 @pytest.mark.parametrize("name", sorted(DRIVERS))
-def test_broken_response_is_a_failure_and_a_move_keeps_its_source(
-    slow_cluster, tmp_path, name
-):
+def test_broken_response_is_a_failure_and_a_move_keeps_its_source(slow_cluster, tmp_path, name):
     client = prepared(DRIVERS[name](slow_cluster, tmp_path / "home"))
     key = f"{name}-to-move"
     # By reference: fast.
-    slow_cluster.s3(1).copy_object(
-        Bucket=BUCKET, Key=key, CopySource={"Bucket": BUCKET, "Key": "source"}
-    )
+    slow_cluster.s3(1).copy_object(Bucket=BUCKET, Key=key, CopySource={"Bucket": BUCKET, "Key": "source"})
     errors = (AssertionError, BotoCoreError, ClientError)
     with ThreadPoolExecutor(1) as pool, slow_cluster.gate.closed():
         moving = pool.submit(copy, client, "move", key, f"{name}-moved")
@@ -152,9 +153,7 @@ def raw_copy(cluster, source, target):
     credentials = Credentials(keys["AWS_ACCESS_KEY_ID"], keys["AWS_SECRET_ACCESS_KEY"])
     SigV4Auth(credentials, "s3", keys["AWS_DEFAULT_REGION"]).add_auth(request)
     connection = http.client.HTTPConnection(cluster.host(1), timeout=60)
-    connection.request("PUT", f"/{BUCKET}/{target}", headers=dict(request.headers) | {
-        "Content-Length": "0"
-    })
+    connection.request("PUT", f"/{BUCKET}/{target}", headers=dict(request.headers) | {"Content-Length": "0"})
     return connection
 
 

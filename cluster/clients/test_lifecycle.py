@@ -1,7 +1,6 @@
 """Lifecycle rules on a real cluster with days of some seconds: expired objects are deleted, also while
 a node is down; others are kept."""
 
-
 import pytest
 from botocore.exceptions import ClientError
 from lib.cluster import content, started, wait_until
@@ -57,9 +56,7 @@ def test_objects(short):
     s3.put_object(Bucket="logs", Key="later/a", Body=b"x")
     head = nodes[2].head_object(Bucket="logs", Key="later/a")
     assert 'rule-id="later"' in head["Expiration"]
-    wait_until(
-        lambda: keys(nodes[1], "logs") == ["kept", "later/a"], "old objects are not deleted"
-    )
+    wait_until(lambda: keys(nodes[1], "logs") == ["kept", "later/a"], "old objects are not deleted")
     wait_until(
         lambda: short.total("triolet_lifecycle_expired_total", what="object") == 41,
         "the metric does not count each object once",
@@ -101,10 +98,7 @@ def test_versions_and_uploads(short):
         return [version["VersionId"] for version in found.get("Versions", [])]
 
     wait_until(lambda: versions() == made[:1:-1], "noncurrent versions are not deleted")
-    wait_until(
-        lambda: not other.list_multipart_uploads(Bucket="kept").get("Uploads"),
-        "the upload is not aborted"
-    )
+    wait_until(lambda: not other.list_multipart_uploads(Bucket="kept").get("Uploads"), "the upload is not aborted")
     set_rules(
         s3,
         "kept",

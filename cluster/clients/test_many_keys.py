@@ -111,8 +111,10 @@ def test_a_bucket_of_many_keys(many, checks_limits):
     took = time.monotonic() - began
     syncs = cluster.total("triolet_node_syncs_total", store="rows")
     writes = cluster.total("triolet_node_synced_writes_total", store="rows")
-    say(f"put in {took:.1f} s, {KEYS / took:.0f}/s; {syncs / KEYS / 3:.3f} syncs of a replica per"
-        f" put, {writes / syncs:.1f} writes per sync")
+    say(
+        f"put in {took:.1f} s, {KEYS / took:.0f}/s; {syncs / KEYS / 3:.3f} syncs of a replica per"
+        f" put, {writes / syncs:.1f} writes per sync"
+    )
     assert syncs < writes, "writers share syncs"
     say("memory after the load: " + str({node: memory(cluster, node) for node in (1, 2, 3)}))
 

@@ -88,7 +88,7 @@ def delete(s3, entries):
     for start in range(0, len(entries), 1000):
         objects = "".join(
             f"<Object><Key>{key}</Key>{f'<VersionId>{version}</VersionId>' if version else ''}</Object>"
-            for key, version in entries[start:start + 1000]
+            for key, version in entries[start : start + 1000]
         )
         document = f"<Delete><Quiet>true</Quiet>{objects}</Delete>".encode()
         assert elements("Message", s3.request("POST", f"/{BUCKET}", {"delete": ""}, document)) == []
@@ -110,7 +110,7 @@ def check_empty(cluster):
 
 def is_live(row):
     """Whether a sealed row has a value other than a tombstone (docs/format/metadata.md)."""
-    return any(row[SEAL + 16:SEAL + 32]) and not row[SEAL + 33] & 1
+    return any(row[SEAL + 16 : SEAL + 32]) and not row[SEAL + 33] & 1
 
 
 def test_versions_are_listed_read_and_deleted(versioned):
@@ -131,7 +131,9 @@ def test_versions_are_listed_read_and_deleted(versioned):
     for number in (start + odd for start in range(0, COUNT, COUNT // 100) for odd in (0, 1)):
         assert timed(times, other.request, "GET", f"/{BUCKET}/key", {"versionId": ids[number]}) == body(number)
     timed(times, delete, other, [("key", version) for version in reversed(ids)])
-    print(f"listed in {times[0]:.1f} s, GET by id {median(times) * 1e3:.2f} ms, deleted {COUNT / times[-1]:.0f} a second")
+    print(
+        f"listed in {times[0]:.1f} s, GET by id {median(times) * 1e3:.2f} ms, deleted {COUNT / times[-1]:.0f} a second"
+    )
     delete(other, [("short", version) for version in short])
     check_empty(versioned)
 
@@ -142,7 +144,9 @@ def test_versions_of_many_writers_expire(versioned):
     s3 = client(versioned, 3)
     assert sorted(listed(s3, "Version")) == sorted(ids)
     rule = {
-        "Status": "Enabled", "Filter": {}, "Expiration": {"Days": 1},
+        "Status": "Enabled",
+        "Filter": {},
+        "Expiration": {"Days": 1},
         "NoncurrentVersionExpiration": {"NoncurrentDays": 1},
     }
     versioned.s3(1).put_bucket_lifecycle_configuration(Bucket=BUCKET, LifecycleConfiguration={"Rules": [rule]})
@@ -193,7 +197,9 @@ def test_lists_skip_objects_and_tombstones(plain):
     before = plain.node_total(1, "triolet_meta_rounds_total", phase="scan")
     assert elements("Key", timed(times, s3.request, "GET", f"/{BUCKET}", {"max-keys": "1"})) == ["last"]
     rounds = plain.node_total(1, "triolet_meta_rounds_total", phase="scan") - before
-    print(f"deleted {COUNT / times[0]:.0f} keys a second; then max-keys=1: {rounds:.0f} rounds, {times[1] * 1e3:.0f} ms")
+    print(
+        f"deleted {COUNT / times[0]:.0f} keys a second; then max-keys=1: {rounds:.0f} rounds, {times[1] * 1e3:.0f} ms"
+    )
     assert 1 <= rounds <= 3
 
 
@@ -222,9 +228,14 @@ def test_state_and_lock_file_of_terraform(versioned):
 
 
 def test_restic_prunes_a_versioned_bucket(versioned, tmp_path):
-    variables = os.environ | versioned.keys() | {
-        "RESTIC_REPOSITORY": f"s3:{versioned.endpoint(1)}/{BUCKET}", "RESTIC_PASSWORD": "example",
-    }
+    variables = (
+        os.environ
+        | versioned.keys()
+        | {
+            "RESTIC_REPOSITORY": f"s3:{versioned.endpoint(1)}/{BUCKET}",
+            "RESTIC_PASSWORD": "example",
+        }
+    )
 
     def restic(*arguments):
         return subprocess.check_output(["restic", "--no-cache", *arguments], env=variables, text=True)

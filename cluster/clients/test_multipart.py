@@ -7,8 +7,8 @@ import zlib
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from botocore.exceptions import ClientError
 from boto3.s3.transfer import TransferConfig
+from botocore.exceptions import ClientError
 from lib.cluster import content, digest
 from lib.drivers import DRIVERS
 from test_copy import Spent, moved
@@ -64,13 +64,15 @@ def bucket_of(cluster, name):
 def put_in_parts(client, node, file, bucket, key):
     if isinstance(client, DRIVERS["boto3"]):
         with open(file, "rb") as body:
-            client.cluster.s3(node).upload_fileobj(
-                body, bucket, key, Config=TransferConfig(max_concurrency=8)
-            )
+            client.cluster.s3(node).upload_fileobj(body, bucket, key, Config=TransferConfig(max_concurrency=8))
     elif isinstance(client, DRIVERS["rclone"]):
         # rclone alone uploads files of up to 200 MiB at once.
         client.rclone(
-            node, "--s3-upload-cutoff=5Mi", "--s3-chunk-size=5Mi", "copyto", str(file),
+            node,
+            "--s3-upload-cutoff=5Mi",
+            "--s3-chunk-size=5Mi",
+            "copyto",
+            str(file),
             f"triolet:{bucket}/{key}",
         )
     else:
@@ -120,9 +122,7 @@ def test_parts_through_different_nodes_in_any_order(cluster):
     nodes[2].upload_part(**name, PartNumber=40, Body=b"to be replaced")
     tags = {}
     for index, number in [(3, 40), (1, 20), (0, 10), (2, 30)]:
-        part = nodes[1 + number // 10 % 3].upload_part(
-            **name, PartNumber=number, Body=parts[index]
-        )
+        part = nodes[1 + number // 10 % 3].upload_part(**name, PartNumber=number, Body=parts[index])
         assert part["ETag"] == f'"{hashlib.md5(parts[index]).hexdigest()}"'
         tags[number] = part
     listed = nodes[3].list_parts(**name, MaxParts=3)
@@ -174,16 +174,15 @@ def test_small_parts_are_refused_and_an_abort_removes_all_parts(cluster):
     parts = []
     for number in (1, 2):
         part = s3.upload_part(**name, PartNumber=number, Body=b"small")
-        parts.append(
-            {"PartNumber": number, "ETag": part["ETag"], "ChecksumCRC32": part["ChecksumCRC32"]}
-        )
+        parts.append({"PartNumber": number, "ETag": part["ETag"], "ChecksumCRC32": part["ChecksumCRC32"]})
     complete = {"MultipartUpload": {"Parts": parts}}
     assert error_code(s3.complete_multipart_upload, **name, **complete) == "EntityTooSmall"
     grouped = s3.list_multipart_uploads(Bucket=bucket, Delimiter="/")
     assert [entry["Prefix"] for entry in grouped["CommonPrefixes"]] == ["a/"]
     cluster.s3(3).abort_multipart_upload(**name)
     for call, options in [
-        (s3.abort_multipart_upload, {}), (s3.list_parts, {}),
+        (s3.abort_multipart_upload, {}),
+        (s3.list_parts, {}),
         (s3.upload_part, {"PartNumber": 3, "Body": b"x"}),
         (s3.complete_multipart_upload, complete),
     ]:
@@ -201,27 +200,18 @@ def test_checksums_of_parts_make_those_of_the_object(cluster):
     data = content(13, 6 * MEBIBYTE)
     parts = pieces(data, 5 * MEBIBYTE)
     for kind in ("COMPOSITE", "FULL_OBJECT"):
-        upload = s3.create_multipart_upload(
-            Bucket=bucket, Key=kind, ChecksumAlgorithm="CRC32", ChecksumType=kind
-        )["UploadId"]
+        upload = s3.create_multipart_upload(Bucket=bucket, Key=kind, ChecksumAlgorithm="CRC32", ChecksumType=kind)[
+            "UploadId"
+        ]
         name = {"Bucket": bucket, "Key": kind, "UploadId": upload}
         entries = []
         for number, part in enumerate(parts, start=1):
-            answer = s3.upload_part(
-                **name, PartNumber=number, Body=part, ChecksumAlgorithm="CRC32"
-            )
+            answer = s3.upload_part(**name, PartNumber=number, Body=part, ChecksumAlgorithm="CRC32")
             assert answer["ChecksumCRC32"] == crc32(part)
-            entries.append(
-                {"PartNumber": number, "ETag": answer["ETag"], "ChecksumCRC32": crc32(part)}
-            )
+            entries.append({"PartNumber": number, "ETag": answer["ETag"], "ChecksumCRC32": crc32(part)})
         options = {"MultipartUpload": {"Parts": entries}, "ChecksumType": kind}
         if kind == "FULL_OBJECT":
-            assert (
-                error_code(
-                    s3.complete_multipart_upload, **name, **options, ChecksumCRC32="AAAAAA=="
-                )
-                == "BadDigest"
-            )
+            assert error_code(s3.complete_multipart_upload, **name, **options, ChecksumCRC32="AAAAAA==") == "BadDigest"
             options["ChecksumCRC32"] = crc32(data)
         done = s3.complete_multipart_upload(**name, **options)
         digests = b"".join(zlib.crc32(part).to_bytes(4, "big") for part in parts)
@@ -229,9 +219,9 @@ def test_checksums_of_parts_make_those_of_the_object(cluster):
         assert done["ChecksumCRC32"] == expected and done["ChecksumType"] == kind
         head = cluster.s3(2).head_object(Bucket=bucket, Key=kind, ChecksumMode="ENABLED")
         assert head["ChecksumCRC32"] == expected and head["ChecksumType"] == kind
-        about = cluster.s3(3).get_object_attributes(
-            Bucket=bucket, Key=kind, ObjectAttributes=["ObjectParts"]
-        )["ObjectParts"]
+        about = cluster.s3(3).get_object_attributes(Bucket=bucket, Key=kind, ObjectAttributes=["ObjectParts"])[
+            "ObjectParts"
+        ]
         listed = [(part["Size"], part["ChecksumCRC32"]) for part in about.get("Parts", [])]
         assert about["TotalPartsCount"] == len(parts)
         assert listed == ([(len(part), crc32(part)) for part in parts] if kind == "COMPOSITE" else [])
@@ -287,22 +277,23 @@ def test_ranges_of_a_tiny_source_have_the_md5_of_their_bytes(cluster):
     s3.put_object(Bucket=bucket, Key="digits", Body=b"0123456789")
     upload = s3.create_multipart_upload(Bucket=bucket, Key="target")["UploadId"]
     copy = {
-        "Bucket": bucket, "Key": "target", "UploadId": upload,
+        "Bucket": bucket,
+        "Key": "target",
+        "UploadId": upload,
         "CopySource": {"Bucket": bucket, "Key": "digits"},
     }
     for number, (first, last) in enumerate([(0, 8), (1, 1), (0, 0)], start=1):
-        result = s3.upload_part_copy(
-            **copy, PartNumber=number, CopySourceRange=f"bytes={first}-{last}"
-        )["CopyPartResult"]
+        result = s3.upload_part_copy(**copy, PartNumber=number, CopySourceRange=f"bytes={first}-{last}")[
+            "CopyPartResult"
+        ]
         expected = hashlib.md5(b"0123456789"[first : last + 1]).hexdigest()
         assert result["ETag"] == f'"{expected}"'
     for bad, code in [
-        ("bytes=0-100", "InvalidArgument"), ("bytes=100-200", "InvalidRequest"),
+        ("bytes=0-100", "InvalidArgument"),
+        ("bytes=100-200", "InvalidRequest"),
         ("bytes=1-", "InvalidArgument"),
     ]:
-        assert (
-            error_code(s3.upload_part_copy, **copy, PartNumber=9, CopySourceRange=bad) == code
-        )
+        assert error_code(s3.upload_part_copy, **copy, PartNumber=9, CopySourceRange=bad) == code
     s3.abort_multipart_upload(Bucket=bucket, Key="target", UploadId=upload)
 
 
@@ -339,7 +330,9 @@ def copy_in_ranges(s3, bucket, source, target, size):
     for number, first in enumerate(range(0, size, 5 << 30), 1):
         last = min(first + (5 << 30), size) - 1
         result = s3.upload_part_copy(
-            **name, PartNumber=number, CopySource={"Bucket": bucket, "Key": source},
+            **name,
+            PartNumber=number,
+            CopySource={"Bucket": bucket, "Key": source},
             CopySourceRange=f"bytes={first}-{last}",
         )["CopyPartResult"]
         entries.append({"PartNumber": number, "ETag": result["ETag"]})
@@ -358,9 +351,9 @@ def test_ten_thousand_parts(cluster):
     count = int(os.environ["TEST_MANY_PARTS"])
 
     def copy_part(number):
-        result = s3.upload_part_copy(
-            **name, PartNumber=number, CopySource={"Bucket": bucket, "Key": "source"}
-        )["CopyPartResult"]
+        result = s3.upload_part_copy(**name, PartNumber=number, CopySource={"Bucket": bucket, "Key": "source"})[
+            "CopyPartResult"
+        ]
         return {"PartNumber": number, "ETag": result["ETag"]}
 
     with ThreadPoolExecutor(8) as threads:

@@ -24,49 +24,53 @@ PAST, FUTURE = (datetime.datetime(year, 1, 1, tzinfo=datetime.timezone.utc) for 
 ALL_USERS = 'uri="http://acs.amazonaws.com/groups/global/AllUsers"'
 
 # Valid values by member name; functions create required resources. `Request.sample` has the others.
-VALUES = {
-    "AllowedMethods": ["GET"],
-    "Body": CONTENT,
-    "Bucket": lambda request: request.new_name() if request.operation == "CreateBucket" else request.bucket,
-    "ChecksumType": "FULL_OBJECT",
-    "ContentLength": len(CONTENT),
-    "ContinuationToken": lambda request: request.continuation_token(),
-    "CopySource": lambda request: request.source,
-    "CopySourceRange": "bytes=0-4",
-    "Expires": FUTURE,
-    "IfMatchLastModifiedTime": lambda request: request.last_modified(),
-    "IfMatchSize": len(CONTENT),
-    "Key": lambda request: request.key,
-    "LifecycleConfiguration": {"Rules": [{"Prefix": "x", "Status": "Enabled", "Expiration": {"Days": 1}}]},
-    "MpuObjectSize": len(CONTENT),
-    "MultipartUpload": {"Parts": [{"PartNumber": 1, "ETag": ETAG}]},
-    "LegalHold": {"Status": "OFF"},
-    "ObjectLockConfiguration": {"ObjectLockEnabled": "Enabled"},
-    "Retention": {"Mode": "GOVERNANCE", "RetainUntilDate": FUTURE},
-    "Policy": lambda request: json.dumps({
-        "Version": "2012-10-17",
-        "Statement": [{
-            "Effect": "Deny", "Principal": "*", "Action": "s3:GetObject",
-            "Resource": f"arn:aws:s3:::{request.bucket}/x",
-        }],
-    }),
-    "PublicAccessBlockConfiguration": {"BlockPublicAcls": False},
-    "Range": "bytes=0-4",
-    "RenameSource": lambda request: request.source,
-    "UploadId": lambda request: request.upload_id(),
-    "VersionId": "null",
-    "VersionIdMarker": "null",
-    "VersioningConfiguration": {"Status": "Enabled"},
-    "WebsiteRedirectLocation": "/x",
-} | {
-    name: ALL_USERS for name in ("GrantFullControl", "GrantRead", "GrantReadACP", "GrantWrite", "GrantWriteACP")
-} | {
-    name: ETAG for name in ("CopySourceIfMatch", "DestinationIfMatch", "IfMatch", "SourceIfMatch")
-} | {
-    name: OTHER_ETAG for name in ("CopySourceIfNoneMatch", "SourceIfNoneMatch")
-} | {
-    name: lambda request: request.none_match() for name in ("DestinationIfNoneMatch", "IfNoneMatch")
-}
+VALUES = (
+    {
+        "AllowedMethods": ["GET"],
+        "Body": CONTENT,
+        "Bucket": lambda request: request.new_name() if request.operation == "CreateBucket" else request.bucket,
+        "ChecksumType": "FULL_OBJECT",
+        "ContentLength": len(CONTENT),
+        "ContinuationToken": lambda request: request.continuation_token(),
+        "CopySource": lambda request: request.source,
+        "CopySourceRange": "bytes=0-4",
+        "Expires": FUTURE,
+        "IfMatchLastModifiedTime": lambda request: request.last_modified(),
+        "IfMatchSize": len(CONTENT),
+        "Key": lambda request: request.key,
+        "LifecycleConfiguration": {"Rules": [{"Prefix": "x", "Status": "Enabled", "Expiration": {"Days": 1}}]},
+        "MpuObjectSize": len(CONTENT),
+        "MultipartUpload": {"Parts": [{"PartNumber": 1, "ETag": ETAG}]},
+        "LegalHold": {"Status": "OFF"},
+        "ObjectLockConfiguration": {"ObjectLockEnabled": "Enabled"},
+        "Retention": {"Mode": "GOVERNANCE", "RetainUntilDate": FUTURE},
+        "Policy": lambda request: json.dumps(
+            {
+                "Version": "2012-10-17",
+                "Statement": [
+                    {
+                        "Effect": "Deny",
+                        "Principal": "*",
+                        "Action": "s3:GetObject",
+                        "Resource": f"arn:aws:s3:::{request.bucket}/x",
+                    }
+                ],
+            }
+        ),
+        "PublicAccessBlockConfiguration": {"BlockPublicAcls": False},
+        "Range": "bytes=0-4",
+        "RenameSource": lambda request: request.source,
+        "UploadId": lambda request: request.upload_id(),
+        "VersionId": "null",
+        "VersionIdMarker": "null",
+        "VersioningConfiguration": {"Status": "Enabled"},
+        "WebsiteRedirectLocation": "/x",
+    }
+    | {name: ALL_USERS for name in ("GrantFullControl", "GrantRead", "GrantReadACP", "GrantWrite", "GrantWriteACP")}
+    | {name: ETAG for name in ("CopySourceIfMatch", "DestinationIfMatch", "IfMatch", "SourceIfMatch")}
+    | {name: OTHER_ETAG for name in ("CopySourceIfNoneMatch", "SourceIfNoneMatch")}
+    | {name: lambda request: request.none_match() for name in ("DestinationIfNoneMatch", "IfNoneMatch")}
+)
 
 # Required members that the model does not mark, and operations without any.
 NEEDED = {
@@ -85,8 +89,16 @@ NEEDED = {
 }
 
 CHECKSUM_BYTES = {
-    "CRC32": 4, "CRC32C": 4, "CRC64NVME": 8, "MD5": 16, "SHA1": 20, "SHA256": 32, "SHA512": 64,
-    "XXHASH3": 8, "XXHASH64": 8, "XXHASH128": 16,
+    "CRC32": 4,
+    "CRC32C": 4,
+    "CRC64NVME": 8,
+    "MD5": 16,
+    "SHA1": 20,
+    "SHA256": 32,
+    "SHA512": 64,
+    "XXHASH3": 8,
+    "XXHASH64": 8,
+    "XXHASH128": 16,
 }
 # Invalid values with their expected status: a success would mean that they are ignored.
 WRONG = {f"Checksum{name}": (b64encode(bytes(count)).decode(), 400) for name, count in CHECKSUM_BYTES.items()} | {
@@ -163,7 +175,9 @@ class Request:
         self.s3.put_object(Bucket=self.bucket, Key="o", Body=CONTENT)
         if self.operation.endswith(("ObjectLegalHold", "ObjectRetention")):
             self.s3.put_bucket_versioning(Bucket=self.bucket, VersioningConfiguration=VALUES["VersioningConfiguration"])
-            self.s3.put_object_lock_configuration(Bucket=self.bucket, ObjectLockConfiguration=VALUES["ObjectLockConfiguration"])
+            self.s3.put_object_lock_configuration(
+                Bucket=self.bucket, ObjectLockConfiguration=VALUES["ObjectLockConfiguration"]
+            )
             self.s3.put_object_retention(Bucket=self.bucket, Key="o", Retention=VALUES["Retention"])
             self.s3.put_object_legal_hold(Bucket=self.bucket, Key="o", LegalHold=VALUES["LegalHold"])
         return "o"
@@ -219,7 +233,8 @@ def s3(tmp_path_factory):
 
 
 @pytest.mark.parametrize(
-    "rows, names", [(OPERATIONS, set(MODEL.operations)), (PARAMETERS, MODEL.all_parameters())],
+    "rows, names",
+    [(OPERATIONS, set(MODEL.operations)), (PARAMETERS, MODEL.all_parameters())],
     ids=["operations", "parameters"],
 )
 @pytest.mark.quick

@@ -83,9 +83,7 @@ def test_exactly_one_client_creates_a_key(fresh_cluster):
                 outcomes[result] += 1
             winners = [racer for racer, result in zip(racers, results) if result == WON]
             assert len(winners) <= 1, f"{key}: {len(winners)} winners"
-            possible = winners or [
-                racer for racer, result in zip(racers, results) if result == UNKNOWN
-            ]
+            possible = winners or [racer for racer, result in zip(racers, results) if result == UNKNOWN]
             for node in (1, 2):
                 found = cluster.s3(node).get_object(Bucket=BUCKET, Key=key)["Body"].read()
                 assert found in [racer.body for racer in possible], f"{key} through n{node}"

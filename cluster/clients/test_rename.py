@@ -36,9 +36,7 @@ def read(s3, key):
 
 
 def rename(s3, old, new, **parameters):
-    answer = s3.rename_object(
-        Bucket=BUCKET, Key=new, RenameSource=f"/{BUCKET}/{old}", **parameters
-    )
+    answer = s3.rename_object(Bucket=BUCKET, Key=new, RenameSource=f"/{BUCKET}/{old}", **parameters)
     assert answer["ResponseMetadata"]["HTTPStatusCode"] == 200
 
 
@@ -53,9 +51,7 @@ def test_renames_through_all_nodes(quick):
     first.create_bucket(Bucket=BUCKET)
     for number, size in enumerate(SIZES):
         data = content(number, size)
-        first.put_object(
-            Bucket=BUCKET, Key="old", Body=data, Metadata={"n": str(number)}, Tagging="a=b"
-        )
+        first.put_object(Bucket=BUCKET, Key="old", Body=data, Metadata={"n": str(number)}, Tagging="a=b")
         before = second.head_object(Bucket=BUCKET, Key="old")
         rename(clients[number], "old", "new")
         for s3 in clients:
@@ -101,9 +97,7 @@ def test_renames_through_all_nodes(quick):
     assert read(second, "new") == b"odd" and keys(second) == ["new"]
 
     second.delete_object(Bucket=BUCKET, Key="new")
-    wait_until(
-        lambda: quick.total("triolet_chunks_stored") == 0, "chunks without a version", within=120
-    )
+    wait_until(lambda: quick.total("triolet_chunks_stored") == 0, "chunks without a version", within=120)
     first.delete_bucket(Bucket=BUCKET)
 
 

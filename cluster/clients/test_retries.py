@@ -53,7 +53,10 @@ WRITES = {
     ),
     "CopyObject": (
         lambda s3, bucket: s3.copy_object(
-            Bucket=bucket, Key="new", CopySource=f"{bucket}/old", IfNoneMatch="*",
+            Bucket=bucket,
+            Key="new",
+            CopySource=f"{bucket}/old",
+            IfNoneMatch="*",
             CopySourceIfMatch=etag(b"old"),
         ),
         (b"old", b"old"),
@@ -73,17 +76,13 @@ WRITES = {
 
 @pytest.mark.parametrize("meanwhile", ["nothing", "still running", "overwritten"])
 @pytest.mark.parametrize("operation", WRITES)
-def test_a_conditional_write_succeeds_although_its_answer_is_lost(
-    cluster, s3, bucket, proxy, operation, meanwhile
-):
+def test_a_conditional_write_succeeds_although_its_answer_is_lost(cluster, s3, bucket, proxy, operation, meanwhile):
     write, expected = WRITES[operation]
     s3.put_object(Bucket=bucket, Key="old", Body=b"old")
     proxy.overlaps = meanwhile == "still running"
     if meanwhile == "overwritten":
         expected = (b"newer", b"newer")
-        proxy.after_loss = lambda: [
-            s3.put_object(Bucket=bucket, Key=key, Body=b"newer") for key in ("old", "new")
-        ]
+        proxy.after_loss = lambda: [s3.put_object(Bucket=bucket, Key=key, Body=b"newer") for key in ("old", "new")]
     before = cluster.total(METRIC, op=operation)
     answer = write(cluster.s3(1, attempts=4, endpoint=proxy.endpoint), bucket)
     [(_, _, status, headers)] = proxy.lost

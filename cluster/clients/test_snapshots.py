@@ -11,7 +11,6 @@ from pathlib import Path
 import pytest
 import tigris_boto3_ext as tigris
 import urllib3
-
 from lib.cluster import BINARY, REPOSITORY, code, content, new_key, started, wait_until
 
 
@@ -19,7 +18,12 @@ from lib.cluster import BINARY, REPOSITORY, code, content, new_key, started, wai
 def cluster(tmp_path_factory):
     directory = tmp_path_factory.mktemp("snapshots")
     key_file = new_key(directory / "keys")
-    settings = {"TRIOLET_ENCRYPTION_KEY_FILE": key_file, "TRIOLET_TUNING_COLLECTION_INTERVAL": "1s", "TRIOLET_TUNING_RELEASE_GRACE": "1s", "TRIOLET_TUNING_CHANGE_DEADLINE": "5s"}
+    settings = {
+        "TRIOLET_ENCRYPTION_KEY_FILE": key_file,
+        "TRIOLET_TUNING_COLLECTION_INTERVAL": "1s",
+        "TRIOLET_TUNING_RELEASE_GRACE": "1s",
+        "TRIOLET_TUNING_CHANGE_DEADLINE": "5s",
+    }
     for cluster in started(directory / "cluster", environment=settings):
         cluster.key_file = Path(key_file)
         wait_until(lambda: key_states(cluster) == ["current"], "the cluster has its format and its key")
@@ -37,13 +41,23 @@ def bucket(cluster, request):
 def shell(cluster, tmp_path):
     def run(script, wait=True):
         variables = cluster.keys() | {
-            "PATH": f"{Path(sys.executable).parent}:{os.defpath}", "HOME": str(tmp_path),
-            "AWS_ENDPOINT_URL": cluster.endpoint(1), "RESTIC_PASSWORD": "correct horse",
+            "PATH": f"{Path(sys.executable).parent}:{os.defpath}",
+            "HOME": str(tmp_path),
+            "AWS_ENDPOINT_URL": cluster.endpoint(1),
+            "RESTIC_PASSWORD": "correct horse",
         }
-        command = ["bash", "-ec", f'triolet() {{ "{BINARY}" "$@" --admin 127.0.0.1:{cluster.base_port + 1}; }}\n' + cluster.cluster_env("rclone", 1) + script]
+        command = [
+            "bash",
+            "-ec",
+            f'triolet() {{ "{BINARY}" "$@" --admin 127.0.0.1:{cluster.base_port + 1}; }}\n'
+            + cluster.cluster_env("rclone", 1)
+            + script,
+        ]
         if not wait:
             return subprocess.Popen(command, cwd=tmp_path, env=variables)
-        return subprocess.run(command, cwd=tmp_path, env=variables, check=True, stdout=subprocess.PIPE, text=True).stdout
+        return subprocess.run(
+            command, cwd=tmp_path, env=variables, check=True, stdout=subprocess.PIPE, text=True
+        ).stdout
 
     return run
 
@@ -64,8 +78,10 @@ def key_states(cluster):
 
 
 def objects(s3, bucket):
-    return {entry["Key"]: s3.get_object(Bucket=bucket, Key=entry["Key"])["Body"].read()
-            for entry in s3.list_objects_v2(Bucket=bucket).get("Contents", [])}
+    return {
+        entry["Key"]: s3.get_object(Bucket=bucket, Key=entry["Key"])["Body"].read()
+        for entry in s3.list_objects_v2(Bucket=bucket).get("Contents", [])
+    }
 
 
 def put(s3, bucket, bodies, **options):
@@ -74,7 +90,10 @@ def put(s3, bucket, bodies, **options):
 
 
 def names(cluster, bucket):
-    return [json.loads(line).get("name") for line in cluster.command("snapshot", "list", bucket, "--json").stdout.splitlines()]
+    return [
+        json.loads(line).get("name")
+        for line in cluster.command("snapshot", "list", bucket, "--json").stdout.splitlines()
+    ]
 
 
 @pytest.mark.quick
@@ -101,9 +120,18 @@ def test_clients_read_a_snapshot_as_a_bucket_also_while_a_node_is_down(cluster, 
         assert refused.returncode != 0 and "no reply came from n3" in refused.stderr
         shell(f"aws s3 sync s3://{bucket}--nightly aws; rclone copy triolet:{bucket}--nightly rclone")
         for client in ("aws", "rclone"):
-            assert {str(path.relative_to(tmp_path / client)): path.read_bytes() for path in (tmp_path / client).rglob("*") if path.is_file()} == bodies
+            assert {
+                str(path.relative_to(tmp_path / client)): path.read_bytes()
+                for path in (tmp_path / client).rglob("*")
+                if path.is_file()
+            } == bodies
         keys = cluster.keys()
-        arrow = fs.S3FileSystem(access_key=keys["AWS_ACCESS_KEY_ID"], secret_key=keys["AWS_SECRET_ACCESS_KEY"], endpoint_override=cluster.endpoint(2), region="us-east-1")
+        arrow = fs.S3FileSystem(
+            access_key=keys["AWS_ACCESS_KEY_ID"],
+            secret_key=keys["AWS_SECRET_ACCESS_KEY"],
+            endpoint_override=cluster.endpoint(2),
+            region="us-east-1",
+        )
         assert arrow.open_input_file(f"{bucket}--nightly/a/large").read() == bodies["a/large"]
         assert objects(s3, f"{bucket}--nightly") == bodies
         cluster.command("fork", "create", bucket, "degraded", "--snapshot", "nightly")
@@ -118,10 +146,17 @@ def test_a_snapshot_refuses_every_write_and_a_copy_out_of_it_is_free(cluster, bu
     put(s3, bucket, {"o": body})
     create_snapshot(cluster, bucket, "one")
     s3.delete_object(Bucket=bucket, Key="o")
-    for call, more in ((s3.put_object, {"Key": "o"}), (s3.delete_object, {"Key": "o"}), (s3.create_multipart_upload, {"Key": "o"}),
-                       (s3.delete_objects, {"Delete": {"Objects": [{"Key": "o"}]}}), (s3.delete_bucket, {}), (s3.create_bucket, {}),
-                       (s3.put_object_tagging, {"Key": "o", "Tagging": {"TagSet": []}}), (s3.put_bucket_acl, {"ACL": "public-read"}),
-                       (s3.copy_object, {"Key": "p", "CopySource": f"{alias}/o"})):
+    for call, more in (
+        (s3.put_object, {"Key": "o"}),
+        (s3.delete_object, {"Key": "o"}),
+        (s3.create_multipart_upload, {"Key": "o"}),
+        (s3.delete_objects, {"Delete": {"Objects": [{"Key": "o"}]}}),
+        (s3.delete_bucket, {}),
+        (s3.create_bucket, {}),
+        (s3.put_object_tagging, {"Key": "o", "Tagging": {"TagSet": []}}),
+        (s3.put_bucket_acl, {"ACL": "public-read"}),
+        (s3.copy_object, {"Key": "p", "CopySource": f"{alias}/o"}),
+    ):
         assert code(call, Bucket=alias, **more) == "AccessDenied", call
     assert code(s3.delete_bucket, Bucket=bucket) == "BucketNotEmpty"
     assert code(s3.get_object, Bucket=f"{bucket}--other", Key="o") == "NoSuchBucket"
@@ -130,7 +165,10 @@ def test_a_snapshot_refuses_every_write_and_a_copy_out_of_it_is_free(cluster, bu
     stored = 3 * max(cluster.node_total(node, "triolet_chunks_stored") for node in (1, 2, 3))
     shell(f"aws s3 cp s3://{alias}/o s3://{bucket}/parts")
     s3.copy_object(Bucket=bucket, Key="whole", CopySource=f"{alias}/o")
-    assert 0 < cluster.total("triolet_chunks_stored") <= stored and objects(s3, bucket) == {"parts": body, "whole": body}
+    assert 0 < cluster.total("triolet_chunks_stored") <= stored and objects(s3, bucket) == {
+        "parts": body,
+        "whole": body,
+    }
 
 
 @pytest.mark.quick
@@ -145,7 +183,10 @@ def test_the_library_of_tigris_creates_lists_reads_forks_and_deletes(cluster):
     assert [entry["Name"] for entry in tigris.list_snapshots(s3, "tigris")["Buckets"]] == [f"{version}; name=first"]
     assert tigris.get_object_from_snapshot(s3, "tigris", "o", version)["Body"].read() == b"old"
     assert tigris.list_objects_from_snapshot(s3, "tigris", version)["KeyCount"] == 1
-    assert urllib3.request("GET", s3.generate_presigned_url("get_object", {"Bucket": "tigris--first", "Key": "o"})).data == b"old"
+    assert (
+        urllib3.request("GET", s3.generate_presigned_url("get_object", {"Bucket": "tigris--first", "Key": "o"})).data
+        == b"old"
+    )
     tigris.create_fork(s3, "tigris-then", "tigris", snapshot_version=version)
     tigris.create_fork(s3, "tigris-now", "tigris")
     assert objects(s3, "tigris-then") == {"o": b"old"} and objects(s3, "tigris-now") == {"o": b"new", "p": b"new"}
@@ -160,9 +201,11 @@ def test_the_library_of_tigris_creates_lists_reads_forks_and_deletes(cluster):
 def test_a_retried_request_gets_its_first_snapshot(cluster, bucket):
     s3, versions = cluster.s3(1), []
     for attempt in (1, 2):
+
         def resend(request, attempt=attempt, **_):
             request.headers["amz-sdk-invocation-id"] = "0b8f3d5e-7c1a-4f6b-9e2d-3a4c5b6d7e8f"
             request.headers["amz-sdk-request"] = f"attempt={attempt}; max=3"
+
         s3.meta.events.register("before-send.s3.CreateBucket", resend)
         versions.append(tigris.get_snapshot_version(tigris.create_snapshot(s3, bucket, snapshot_name="once")))
     assert versions[0] == versions[1]
@@ -176,16 +219,34 @@ def test_a_snapshot_needs_the_rights_for_old_versions_and_no_key_deletes_a_prote
     version = json.loads(cluster.command("snapshot", "create", "guarded", "--name", "kept", "--json").stdout)["version"]
 
     def policy(*statements):
-        owner.put_bucket_policy(Bucket="guarded", Policy=json.dumps({"Statement": [
-            {"Effect": effect, "Principal": {"CanonicalUser": reader_id}, "Action": action, "Resource": "arn:aws:s3:::guarded/*"} for effect, action in statements]}))
+        owner.put_bucket_policy(
+            Bucket="guarded",
+            Policy=json.dumps(
+                {
+                    "Statement": [
+                        {
+                            "Effect": effect,
+                            "Principal": {"CanonicalUser": reader_id},
+                            "Action": action,
+                            "Resource": "arn:aws:s3:::guarded/*",
+                        }
+                        for effect, action in statements
+                    ]
+                }
+            ),
+        )
         return code(reader.get_object, Bucket="guarded--kept", Key="o")
 
     assert policy(("Allow", "s3:GetObject")) == "AccessDenied"
     assert policy(("Allow", "s3:GetObjectVersion"), ("Deny", "s3:GetObject")) == "AccessDenied"
     assert policy(("Allow", "s3:GetObjectVersion")) is None
     for client in (reader, stranger):
-        for attack in (lambda: tigris.create_snapshot(client, "guarded"), lambda: tigris.list_snapshots(client, "guarded"),
-                       lambda: tigris.create_fork(client, "stolen", "guarded", version), lambda: client.list_objects_v2(Bucket="guarded--kept")):
+        for attack in (
+            lambda: tigris.create_snapshot(client, "guarded"),
+            lambda: tigris.list_snapshots(client, "guarded"),
+            lambda: tigris.create_fork(client, "stolen", "guarded", version),
+            lambda: client.list_objects_v2(Bucket="guarded--kept"),
+        ):
             assert code(attack) == "AccessDenied"
     assert code(stranger.copy_object, Bucket="loot", Key="o", CopySource="guarded--kept/o") == "AccessDenied"
     assert code(stranger.create_bucket, Bucket="guarded--kept") == "AccessDenied"
@@ -220,7 +281,10 @@ def test_snapshots_during_a_backup_of_restic_pass_its_check(cluster, bucket, she
         (tmp_path / f"file{number}").write_bytes(content(number, 2 << 20))
     restic = f"restic --no-cache -q -r s3:{cluster.endpoint(2)}/{bucket}"
     shell(f"{restic} init")
-    backups = shell(f"for n in $(seq 200); do [ ! -e stop ] || break; {restic} backup --pack-size 4 --limit-upload 8000 file*; date > file0; done", wait=False)
+    backups = shell(
+        f"for n in $(seq 200); do [ ! -e stop ] || break; {restic} backup --pack-size 4 --limit-upload 8000 file*; date > file0; done",
+        wait=False,
+    )
     s3 = cluster.s3(1)
     wait_until(lambda: "Contents" in s3.list_objects_v2(Bucket=bucket, Prefix="locks/"), "the backup runs")
 
@@ -258,7 +322,10 @@ def test_encrypted_objects_stay_encrypted_and_readable_after_their_key_is_retire
     cluster.command("snapshot", "rollback", bucket, "before", "--yes")
     cluster.command("fork", "create", bucket, "encrypted")
     for name in (bucket, "encrypted"):
-        assert objects(s3, name) == bodies and s3.head_object(Bucket=name, Key="chunks")["ServerSideEncryption"] == "AES256"
+        assert (
+            objects(s3, name) == bodies
+            and s3.head_object(Bucket=name, Key="chunks")["ServerSideEncryption"] == "AES256"
+        )
 
 
 def test_salvage_takes_a_snapshot_from_copies_of_different_times(tmp_path):
@@ -266,14 +333,20 @@ def test_salvage_takes_a_snapshot_from_copies_of_different_times(tmp_path):
         s3, body = cluster.s3(1), content(4, 50_000)
         s3.create_bucket(Bucket="moving")
         put(s3, "moving", {"0": body})
-        wait_until(lambda: cluster.command("snapshot", "create", "moving", "--name", "backup", check=False).returncode == 0, "the cluster has its format")
+        wait_until(
+            lambda: cluster.command("snapshot", "create", "moving", "--name", "backup", check=False).returncode == 0,
+            "the cluster has its format",
+        )
         for node in (1, 2, 3):
             cluster.s3(node).rename_object(Bucket="moving", Key=str(node), RenameSource=f"moving/{node - 1}")
             cluster.kill(node)
             shutil.copytree(cluster.data(node), tmp_path / f"copy{node}")
             cluster.restart(node)
         copies = [str(tmp_path / f"copy{node}") for node in (1, 2, 3)]
-        assert "--snapshot: of moving backup" in cluster.run("salvage", *copies, "--to", str(tmp_path / "live"), check=False).stdout
+        assert (
+            "--snapshot: of moving backup"
+            in cluster.run("salvage", *copies, "--to", str(tmp_path / "live"), check=False).stdout
+        )
         cluster.run("salvage", *copies, "--snapshot", "moving/backup", "--to", str(tmp_path / "out"))
         assert {path.name: path.read_bytes() for path in (tmp_path / "out/objects/moving").iterdir()} == {"0": body}
         for node in (1, 2, 3):
@@ -281,5 +354,14 @@ def test_salvage_takes_a_snapshot_from_copies_of_different_times(tmp_path):
             shutil.rmtree(cluster.data(node))
         for node in (2, 3):
             cluster.serve(node)
-        cluster.run("recover", "--config", str(cluster.directory / "n1/triolet.yaml"), "--from", *copies, "--snapshot", "moving/backup", "--accept-data-loss")
+        cluster.run(
+            "recover",
+            "--config",
+            str(cluster.directory / "n1/triolet.yaml"),
+            "--from",
+            *copies,
+            "--snapshot",
+            "moving/backup",
+            "--accept-data-loss",
+        )
         assert objects(cluster.s3(2), "moving") == {"0": body}

@@ -100,9 +100,7 @@ class Worker(threading.Thread):
         slot = self.random.randrange(SLOTS)
         key = self.key(slot)
         full = [other for other, hash in self.holds.items() if hash]
-        kind = self.random.choice(
-            ["put", "copy", "copy", "foreign", "foreign", "self", "parts", "delete", "get"]
-        )
+        kind = self.random.choice(["put", "copy", "copy", "foreign", "foreign", "self", "parts", "delete", "get"])
         if kind in ("self", "get") and not self.holds.get(key) or not full:
             kind = "put"
         before, self.tries = self.holds.get(key), 0
@@ -152,8 +150,7 @@ class Worker(threading.Thread):
         return self.copy(source, key, mode)
 
     def do_self(self, turn, key, _):
-        return self.copy(key, key, "reference", MetadataDirective="REPLACE",
-                         Metadata={"turn": str(turn)})
+        return self.copy(key, key, "reference", MetadataDirective="REPLACE", Metadata={"turn": str(turn)})
 
     def do_foreign(self, _, key, __):
         """Copies a key of another worker; the ETag in the response identifies the copied version."""
@@ -217,13 +214,13 @@ class Worker(threading.Thread):
 
         created = self.attempt(lambda s3: s3.create_multipart_upload(Bucket=BUCKET, Key=key))
         name = {"Bucket": BUCKET, "Key": key, "UploadId": created["UploadId"]}
-        etags = [
-            self.attempt(lambda s3: s3.upload_part(**name, PartNumber=1, Body=own))["ETag"]
-        ]
+        etags = [self.attempt(lambda s3: s3.upload_part(**name, PartNumber=1, Body=own))["ETag"]]
         for number, (source, first, last) in enumerate(ranges, 2):
             answer = self.attempt(
                 lambda s3: s3.upload_part_copy(
-                    **name, PartNumber=number, CopySourceRange=f"bytes={first}-{last}",
+                    **name,
+                    PartNumber=number,
+                    CopySourceRange=f"bytes={first}-{last}",
                     CopySource={"Bucket": BUCKET, "Key": source},
                 )
             )
@@ -242,9 +239,7 @@ class Worker(threading.Thread):
         self.attempt(lambda s3: s3.delete_object(Bucket=BUCKET, Key=key), {None})
 
     def do_get(self, _, key, __):
-        answer = self.attempt(
-            lambda s3: digest(s3.get_object(Bucket=BUCKET, Key=key)["Body"].read())
-        )
+        answer = self.attempt(lambda s3: digest(s3.get_object(Bucket=BUCKET, Key=key)["Body"].read()))
         assert answer == self.holds[key], f"{key}: wrong content"
         return answer
 
@@ -339,8 +334,7 @@ def test_a_storm_of_copies_and_kills(storm_cluster):
         for worker in workers:
             worker.join(timeout=300)
     counts = sum((worker.counts for worker in workers), collections.Counter())
-    print(f"{KILLS} kills: {dict(sorted(counts.items()))};"
-          f" {volume_bytes(cluster) >> 20} MiB of volumes")
+    print(f"{KILLS} kills: {dict(sorted(counts.items()))}; {volume_bytes(cluster) >> 20} MiB of volumes")
     assert [worker.failure for worker in workers if worker.failure] == []
     assert counts["copy"] > 0 and counts["parts"] > 0
 
@@ -353,11 +347,7 @@ def test_a_storm_of_copies_and_kills(storm_cluster):
         wait_until(lambda: cluster.readiness(away) == "ready", f"n{away} is not ready")
 
     empty(cluster)
-    wait_until(
-        lambda: cluster.total("triolet_chunks_stored") == 0, "chunks without an object", within=180
-    )
-    wait_until(
-        lambda: volume_bytes(cluster) <= cluster.nodes * PREALLOCATED, "the disk space is not freed"
-    )
+    wait_until(lambda: cluster.total("triolet_chunks_stored") == 0, "chunks without an object", within=180)
+    wait_until(lambda: volume_bytes(cluster) <= cluster.nodes * PREALLOCATED, "the disk space is not freed")
     print(f"all deleted: no chunk, {volume_bytes(cluster) >> 20} MiB of volumes")
     cluster.s3(2).delete_bucket(Bucket=BUCKET)

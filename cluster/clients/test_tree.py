@@ -31,7 +31,5 @@ def test_sync_up_across_and_back(fresh_cluster, tmp_path):
     aws.aws(2, "sync", "--only-show-errors", "s3://tree-one", "s3://tree-two")
     assert cluster.total("triolet_node_chunk_bytes_pulled_total") == pulled
     aws.aws(3, "sync", "--only-show-errors", "s3://tree-two", str(tmp_path / "back"))
-    subprocess.run(
-        ["diff", "-r", str(tmp_path / "tree"), str(tmp_path / "back")], check=True, timeout=60
-    )
+    subprocess.run(["diff", "-r", str(tmp_path / "tree"), str(tmp_path / "back")], check=True, timeout=60)
     assert len(aws.keys(3, "tree-two")) == FILES

@@ -101,9 +101,7 @@ def test_versions_from_the_first_to_the_last(quick):
         name, status, headers = code(s3.get_object, Bucket=BUCKET, Key="o")
         assert (name, status) == ("NoSuchKey", 404)
         assert headers["x-amz-delete-marker"] == "true"
-        name, status, headers = code(
-            s3.get_object, Bucket=BUCKET, Key="o", VersionId=marker["VersionId"]
-        )
+        name, status, headers = code(s3.get_object, Bucket=BUCKET, Key="o", VersionId=marker["VersionId"])
         assert (name, status) == ("MethodNotAllowed", 405)
         keys = [item["Key"] for item in s3.list_objects_v2(Bucket=BUCKET)["Contents"]]
         assert keys == ["copy"]
@@ -136,13 +134,9 @@ def test_versions_from_the_first_to_the_last(quick):
 
     # All versions can be deleted, then the bucket.
     listed, markers = versions(second)
-    objects = [
-        {"Key": item["Key"], "VersionId": item["VersionId"]} for item in listed + markers
-    ]
+    objects = [{"Key": item["Key"], "VersionId": item["VersionId"]} for item in listed + markers]
     answer = second.delete_objects(Bucket=BUCKET, Delete={"Objects": objects})
     assert len(answer["Deleted"]) == len(objects) and "Errors" not in answer
     assert versions(third) == ([], [])
     third.delete_bucket(Bucket=BUCKET)
-    wait_until(
-        lambda: quick.total("triolet_chunks_stored") == 0, "chunks without a version", within=120
-    )
+    wait_until(lambda: quick.total("triolet_chunks_stored") == 0, "chunks without a version", within=120)

@@ -15,14 +15,23 @@ from lib.browser import Console, address, admin_token, chromium, new_key, root_k
 from lib.cluster import BINARY, REPOSITORY, started
 
 DOCUMENTED = {
-    "full-overview-wide-light": "overview", "full-browse-wide-light": "browse", "full-plan-wide-light": "plan",
-    "full-object-wide-dark": "object", "degraded-overview-wide-dark": "degraded", "degraded-nodes-narrow-light": "nodes",
+    "full-overview-wide-light": "overview",
+    "full-browse-wide-light": "browse",
+    "full-plan-wide-light": "plan",
+    "full-object-wide-dark": "object",
+    "degraded-overview-wide-dark": "degraded",
+    "degraded-nodes-narrow-light": "nodes",
 }
 PAGES = {
-    "overview": ({}, "nodes up"), "buckets": ({}, "rclone|Created"), "keys": ({}, "all rights"), "nodes": ({}, "Members"), "jobs": ({}, "Repair and scrub"),
+    "overview": ({}, "nodes up"),
+    "buckets": ({}, "rclone|Created"),
+    "keys": ({}, "all rights"),
+    "nodes": ({}, "Members"),
+    "jobs": ({}, "Repair and scrub"),
 }
 OF_BUCKET = {
-    "browse": ({"bucket": "projects", "prefix": "triolet/"}, "README"), "settings": ({"bucket": "projects"}, "Save policy"),
+    "browse": ({"bucket": "projects", "prefix": "triolet/"}, "README"),
+    "settings": ({"bucket": "projects"}, "Save policy"),
     "object": ({"bucket": "projects", "key": "triolet/copy-time.svg"}, "Versions"),
 }
 everything = Path(sys.argv[1]) if len(sys.argv) > 1 else None
@@ -39,8 +48,12 @@ def fill(cluster):
     for file in [*REPOSITORY.glob("*.md"), *REPOSITORY.glob("docs/**/*.md"), *REPOSITORY.glob("deploy/*.yaml")]:
         s3.upload_file(file, "projects", f"triolet/{file.relative_to(REPOSITORY)}")
     for _ in range(2):
-        s3.upload_file(REPOSITORY / "docs/reports/copy-time.svg", "projects", "triolet/copy-time.svg",
-                       {"ContentType": "image/svg+xml", "Metadata": {"source": "cluster/bench"}, "Tagging": "state=final"})
+        s3.upload_file(
+            REPOSITORY / "docs/reports/copy-time.svg",
+            "projects",
+            "triolet/copy-time.svg",
+            {"ContentType": "image/svg+xml", "Metadata": {"source": "cluster/bench"}, "Tagging": "state=final"},
+        )
     s3.upload_file(BINARY, "backups", "monday")
     for day in ("tuesday", "wednesday", "thursday"):
         s3.copy_object(Bucket="backups", Key=day, CopySource="backups/monday")
@@ -65,7 +78,11 @@ def photograph(browser, cluster, state, pages):
                 name = f"{state}-{page}-{size}-{scheme}"
                 assert tab.page.evaluate("document.documentElement.scrollWidth <= innerWidth"), f"{name} is too wide"
                 if everything or name in DOCUMENTED:
-                    path = everything / f"{name}.png" if everything else REPOSITORY / f"docs/operate/console/{DOCUMENTED[name]}.png"
+                    path = (
+                        everything / f"{name}.png"
+                        if everything
+                        else REPOSITORY / f"docs/operate/console/{DOCUMENTED[name]}.png"
+                    )
                     tab.page.screenshot(path=path, full_page=page != "plan")
 
             if state == "empty":

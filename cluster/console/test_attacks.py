@@ -16,7 +16,12 @@ MARK = "localStorage.setItem('ran', 'yes')"
 
 
 def grant(cluster, key, bucket, **permissions):
-    assert request(f"http://127.0.0.1:{cluster.base_port + 1}/v1/keys/{key[0]}/grants/{bucket}", "PUT", body=permissions)[0] == 200
+    assert (
+        request(f"http://127.0.0.1:{cluster.base_port + 1}/v1/keys/{key[0]}/grants/{bucket}", "PUT", body=permissions)[
+            0
+        ]
+        == 200
+    )
 
 
 def test_a_limited_key_sees_no_other_bucket_and_no_page_of_the_cluster(tabs, cluster):
@@ -44,7 +49,9 @@ def test_a_limited_key_sees_no_other_bucket_and_no_page_of_the_cluster(tabs, clu
     token = tab.page.evaluate("localStorage['triolet.session']")
     assert request(tab.origin + "/s3/granted/new", "PUT", token, body="x")[0] == 403
     for kind in ("links", "downloads"):
-        url = json.loads(request(f"{tab.origin}/api/{kind}", "POST", token, {"bucket": "hidden", "key": "file"})[2])["url"]
+        url = json.loads(request(f"{tab.origin}/api/{kind}", "POST", token, {"bucket": "hidden", "key": "file"})[2])[
+            "url"
+        ]
         assert request(url if kind == "links" else tab.origin + url)[0] == 403
 
 
@@ -55,7 +62,11 @@ def test_no_path_of_the_admin_api_opens_to_root_without_the_admin_token(cluster)
     for path, methods in paths.items():
         for method in map(str.upper, methods):
             url = origin + path.replace("{", "").replace("}", "")
-            assert [request(url, method, given)[0] for given in (token, None, admin_token(cluster))] == [403, 401, 401], (method, path)
+            assert [request(url, method, given)[0] for given in (token, None, admin_token(cluster))] == [
+                403,
+                401,
+                401,
+            ], (method, path)
 
 
 def test_policies_see_the_address_and_the_transport_of_the_browser(cluster):
@@ -63,10 +74,17 @@ def test_policies_see_the_address_and_the_transport_of_the_browser(cluster):
     s3.create_bucket(Bucket="office")
     _, token = sign_in(address(cluster), key)
     for condition, status in [
-        ({"IpAddress": {"aws:SourceIp": "127.0.0.1"}}, 200), ({"IpAddress": {"aws:SourceIp": "10.0.0.0/8"}}, 403),
+        ({"IpAddress": {"aws:SourceIp": "127.0.0.1"}}, 200),
+        ({"IpAddress": {"aws:SourceIp": "10.0.0.0/8"}}, 403),
         ({"Bool": {"aws:SecureTransport": "true"}}, 403),
     ]:
-        statement = {"Effect": "Allow", "Principal": "*", "Action": "s3:ListBucket", "Resource": "arn:aws:s3:::office", "Condition": condition}
+        statement = {
+            "Effect": "Allow",
+            "Principal": "*",
+            "Action": "s3:ListBucket",
+            "Resource": "arn:aws:s3:::office",
+            "Condition": condition,
+        }
         s3.put_bucket_policy(Bucket="office", Policy=json.dumps({"Statement": statement}))
         forged = {"X-Forwarded-For": "10.0.0.1", "X-Forwarded-Proto": "https"}
         assert request(address(cluster) + "/s3/office", token=token, **forged)[0] == status
@@ -78,34 +96,60 @@ def test_hostile_names_metadata_and_content_run_nothing(admin, cluster):
     markup = f'<img src=x onerror="{MARK}">'
     objects = {
         markup: ("text/html", f"<script>{MARK}</script>"),
-        "image.svg": ("image/svg+xml", f'<svg xmlns="http://www.w3.org/2000/svg" onload="{MARK}"><script>{MARK}</script></svg>'),
-        "script.js": ("text/javascript", MARK), "..": ("text/plain", "dots"), "a/../script.js": ("text/plain", "another object"),
+        "image.svg": (
+            "image/svg+xml",
+            f'<svg xmlns="http://www.w3.org/2000/svg" onload="{MARK}"><script>{MARK}</script></svg>',
+        ),
+        "script.js": ("text/javascript", MARK),
+        "..": ("text/plain", "dots"),
+        "a/../script.js": ("text/plain", "another object"),
         "line\nbreak \u202egnp.exe ?#%2F": (markup, "odd"),
     }
     for key, (kind, body) in objects.items():
-        s3.put_object(Bucket="hostile", Key=key, Body=body.encode(), ContentType=kind, ContentDisposition="inline", Metadata={"note": markup})
+        s3.put_object(
+            Bucket="hostile",
+            Key=key,
+            Body=body.encode(),
+            ContentType=kind,
+            ContentDisposition="inline",
+            Metadata={"note": markup},
+        )
     admin.open("browse", bucket="hostile")
     admin.sees(r"line\\u000abreak \\u202egnp.exe")
     token = admin.page.evaluate("localStorage['triolet.session']")
     for key, (_, body) in objects.items():
         admin.open("object", bucket="hostile", key=key)
-        expect(admin.page.locator("img.preview") if key == "image.svg" else admin.page.locator("pre").filter(has_text=body)).to_be_visible()
+        expect(
+            admin.page.locator("img.preview") if key == "image.svg" else admin.page.locator("pre").filter(has_text=body)
+        ).to_be_visible()
         place = {"bucket": "hostile", "key": key}
         url = json.loads(request(admin.origin + "/api/downloads", "POST", token, place)[2])["url"]
         with admin.page.expect_download() as download:
             admin.page.evaluate("url => location.href = url", url)
         assert download.value.path().read_text() == body
         # Playwright resolves dots in a path as browsers do.
-        assert admin.context.request.get(json.loads(request(admin.origin + "/api/links", "POST", token, place)[2])["url"]).text() == body
+        assert (
+            admin.context.request.get(
+                json.loads(request(admin.origin + "/api/links", "POST", token, place)[2])["url"]
+            ).text()
+            == body
+        )
     assert admin.page.evaluate("localStorage.ran") is None and admin.errors == []
 
     # Even a fault in a page could neither insert markup nor load a stored script.
-    assert "TrustedHTML" in admin.page.evaluate("() => { try { document.body.innerHTML = '<b>' } catch (error) { return error.message } }")
-    url = json.loads(request(admin.origin + "/api/downloads", "POST", token, {"bucket": "hostile", "key": "script.js"})[2])["url"]
+    assert "TrustedHTML" in admin.page.evaluate(
+        "() => { try { document.body.innerHTML = '<b>' } catch (error) { return error.message } }"
+    )
+    url = json.loads(
+        request(admin.origin + "/api/downloads", "POST", token, {"bucket": "hostile", "key": "script.js"})[2]
+    )["url"]
     assert admin.page.evaluate("url => import(url).then(() => 'loaded', () => 'refused')", url) == "refused"
     admin.errors.clear()
     headers = request(admin.origin + "/s3/hostile/image.svg?response-content-type=text/html", token=token)[1]
-    assert headers.get_all("Content-Type") == ["application/octet-stream"] and "sandbox" in headers["Content-Security-Policy"]
+    assert (
+        headers.get_all("Content-Type") == ["application/octet-stream"]
+        and "sandbox" in headers["Content-Security-Policy"]
+    )
 
 
 def test_a_download_has_the_stored_bytes_of_an_encoded_object(admin, cluster):
@@ -127,7 +171,8 @@ def test_a_page_of_the_s3_port_can_neither_use_nor_read_nor_frame_the_console(ad
     lure, statuses = admin.context.new_page(), []
     lure.on("response", lambda answer: statuses.append((answer.url, answer.status)))
     lure.goto(f"{cluster.endpoint(1)}/lure/page")
-    outcomes = lure.evaluate("""async (origin) => {
+    outcomes = lure.evaluate(
+        """async (origin) => {
         const attempt = (path, options) => fetch(origin + path, { credentials: "include", ...options }).then((answer) => answer.text(), () => "");
         const frame = Object.assign(document.createElement("iframe"), { src: origin });
         await new Promise((resolve) => { frame.onload = resolve; document.body.append(frame) });
@@ -137,7 +182,9 @@ def test_a_page_of_the_s3_port_can_neither_use_nor_read_nor_frame_the_console(ad
             await attempt("/v1/keys", { method: "POST", mode: "no-cors", body: '{"user": "intruder"}' }),
             await attempt("/s3/lure?triolet-job", { method: "POST", mode: "no-cors", body: "<Job><Operation>Delete</Operation><Prefix/></Job>" }),
         ];
-    }""", admin.origin)
+    }""",
+        admin.origin,
+    )
     assert outcomes == [""] * 7 and admin.context.cookies() == []
     assert not any(url.endswith("app.js") for url, _ in statuses)
     assert code(s3.head_object, Bucket="lure", Key="victim") is None and "intruder" not in cluster.admin(1, "/v1/keys")
@@ -154,7 +201,9 @@ def test_a_session_works_on_every_node_and_ends_everywhere(tabs, fresh_cluster):
 
     tab = tabs(address(cluster)).sign_in(key)
     ended, (_, other) = tab.page.evaluate("localStorage['triolet.session']"), sign_in(address(cluster), key)
-    download = json.loads(request(tab.origin + "/api/downloads", "POST", ended, {"bucket": "absent", "key": "a"})[2])["url"]
+    download = json.loads(request(tab.origin + "/api/downloads", "POST", ended, {"bucket": "absent", "key": "a"})[2])[
+        "url"
+    ]
     assert statuses(ended) == {200} and statuses(download.split("/")[-1]) == {401}
     tab.click("Sign out")
     tab.sees("Sign in to Triolet")
@@ -188,9 +237,15 @@ def test_sessions_expire_and_guesses_are_limited(tmp_path):
             keys = [hmac.digest(secret.encode(), b"triolet console session", "sha256") for secret in secrets]
             return ".".join([claims.hex(), *(hmac.digest(derived, claims, "sha256").hex() for derived in keys)])
 
-        assert [request(origin + "/s3/", token=forged(age, key[1]))[0] for age in (3_500, 3_700, -86_400)] == [200, 401, 401]
+        assert [request(origin + "/s3/", token=forged(age, key[1]))[0] for age in (3_500, 3_700, -86_400)] == [
+            200,
+            401,
+            401,
+        ]
         guesses = [*map(str, range(10)), admin_token(cluster)]
-        assert [request(origin + "/v1/keys", token=forged(0, key[1], guess))[0] for guess in guesses] == [403] * 10 + [429]
+        assert [request(origin + "/v1/keys", token=forged(0, key[1], guess))[0] for guess in guesses] == [403] * 10 + [
+            429
+        ]
         with ThreadPoolExecutor(8) as pool:
             statuses = list(pool.map(lambda guess: sign_in(origin, (key[0], str(guess)))[0], range(40)))
         assert sorted(statuses) == [401] * 10 + [429] * 30 and sign_in(origin, key)[0] == 429
@@ -200,7 +255,9 @@ def test_sign_ins_that_never_end_keep_out_no_other_address(cluster):
     head = b"POST /api/session HTTP/1.1\r\nHost: a\r\nContent-Type: application/json\r\nContent-Length: 4000\r\n\r\n{"
     with contextlib.ExitStack() as held:
         for number in range(400):
-            connection = held.enter_context(socket.create_connection(("127.0.0.1", cluster.base_port + 23), 10, (f"127.0.0.{9 + number % 2}", 0)))
+            connection = held.enter_context(
+                socket.create_connection(("127.0.0.1", cluster.base_port + 23), 10, (f"127.0.0.{9 + number % 2}", 0))
+            )
             with contextlib.suppress(OSError):
                 connection.sendall(head)
         assert sign_in(address(cluster, 3), root_key(cluster))[0] == 200

@@ -23,7 +23,12 @@ def test_a_killed_node_is_seen_and_replaced(tabs, fresh_cluster):
     cluster.s3(2).copy_object(Bucket="data", Key="b", CopySource="data/a")
     tab.click("Overview")
     tab.sees(r"9.0\sMiBsaved by copies")
-    wait_until(lambda: re.search(r"at most [\d.]+\sMiB/s", tab.page.get_by_role("img", name="Throughput").get_attribute("aria-label")), "no traffic")
+    wait_until(
+        lambda: re.search(
+            r"at most [\d.]+\sMiB/s", tab.page.get_by_role("img", name="Throughput").get_attribute("aria-label")
+        ),
+        "no traffic",
+    )
 
     cluster.kill(3)
     tab.sees("n3 is down; no further node may fail")
@@ -91,7 +96,10 @@ def test_a_key_is_created_granted_and_deleted(admin, cluster):
     admin.click("Grants of carla")
     admin.check("read team")
     admin.sees("Granted read on team")
-    assert code(s3.list_objects_v2, Bucket="team") is None and code(s3.put_object, Bucket="team", Key="a") == "AccessDenied"
+    assert (
+        code(s3.list_objects_v2, Bucket="team") is None
+        and code(s3.put_object, Bucket="team", Key="a") == "AccessDenied"
+    )
     admin.click("Close")
     admin.click(f"Delete key {key[0]}")
     admin.sees("share links end")

@@ -1,12 +1,12 @@
 """Buckets and objects in a real browser; boto3 checks what the clicks have done."""
 
-import pytest
 import json
 import os
 import re
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
+import pytest
 from lib.browser import address, admin_token, new_key, request, root_key
 from lib.cluster import BINARY, REPOSITORY, code, content, started, wait_until
 from lib.cluster import new_key as new_cluster_key
@@ -127,7 +127,12 @@ def test_a_version_of_a_deleted_object_is_restored_and_tagged(admin, cluster):
 def test_settings_keep_rules_of_other_clients_and_explain_errors(admin, cluster):
     s3 = cluster.s3(1)
     s3.create_bucket(Bucket="site")
-    foreign = {"ID": "tagged", "Status": "Enabled", "Filter": {"Tag": {"Key": "k", "Value": "v"}}, "Expiration": {"Days": 9}}
+    foreign = {
+        "ID": "tagged",
+        "Status": "Enabled",
+        "Filter": {"Tag": {"Key": "k", "Value": "v"}},
+        "Expiration": {"Days": 9},
+    }
     s3.put_bucket_lifecycle_configuration(Bucket="site", LifecycleConfiguration={"Rules": [foreign]})
     admin.open("settings", bucket="site")
     admin.click("Add Lifecycle rule")
@@ -150,7 +155,9 @@ def test_settings_keep_rules_of_other_clients_and_explain_errors(admin, cluster)
     admin.fill(Policy='{"Statement": [}')
     admin.click("Save policy")
     admin.sees("The policy is not JSON")
-    admin.fill(Policy=json.dumps({"Statement": {"Effect": "Allow", "Principal": "*", "Action": "s3:Fly", "Resource": "*"}}))
+    admin.fill(
+        Policy=json.dumps({"Statement": {"Effect": "Allow", "Principal": "*", "Action": "s3:Fly", "Resource": "*"}})
+    )
     admin.click("Save policy")
     admin.sees("Statement 1: .*keeps its previous policy")
     admin.expect_refusals(400)
@@ -161,7 +168,10 @@ def test_settings_keep_rules_of_other_clients_and_explain_errors(admin, cluster)
 
     # A grant that was made after the page was loaded is not overwritten.
     key = new_key(cluster, "webmaster")
-    assert request(f"http://127.0.0.1:{cluster.base_port + 1}/v1/keys/{key[0]}/grants/site", "PUT", body={"read": True})[0] == 200
+    assert (
+        request(f"http://127.0.0.1:{cluster.base_port + 1}/v1/keys/{key[0]}/grants/site", "PUT", body={"read": True})[0]
+        == 200
+    )
     admin.click("Save policy")
     admin.sees("changed elsewhere")
     admin.click("Buckets")
@@ -190,7 +200,10 @@ def test_the_first_load_has_at_most_200_kb_and_all_files_are_embedded(tabs, clus
     print(f"first load: {loaded} bytes")
     assert 50_000 < loaded <= 200_000
     for file in (REPOSITORY / "Sources/API/Console/Web").iterdir():
-        assert request(address(cluster) + ("/" if file.name == "index.html" else f"/web/{file.name}"))[2] == file.read_bytes()
+        assert (
+            request(address(cluster) + ("/" if file.name == "index.html" else f"/web/{file.name}"))[2]
+            == file.read_bytes()
+        )
 
 
 @pytest.mark.soak
@@ -214,20 +227,34 @@ def test_an_upload_of_1_gib_keeps_the_memory_of_the_node_bounded(tabs, tmp_path)
 
 def test_the_console_has_the_certificate_of_s3_and_links_have_the_public_address(tabs, tmp_path):
     subprocess.run([BINARY, "dev-cert", "--directory", tmp_path], check=True, capture_output=True)
-    settings = {"TRIOLET_TLS_CERT": f"{tmp_path}/cert.pem", "TRIOLET_TLS_KEY": f"{tmp_path}/key.pem", "TRIOLET_CONSOLE_S3_URL": "https://S3.example.com:443/"}
+    settings = {
+        "TRIOLET_TLS_CERT": f"{tmp_path}/cert.pem",
+        "TRIOLET_TLS_KEY": f"{tmp_path}/key.pem",
+        "TRIOLET_CONSOLE_S3_URL": "https://S3.example.com:443/",
+    }
     for cluster in started(tmp_path / "one", nodes=1, environment=settings):
         s3 = cluster.s3(1, authority=tmp_path / "ca.pem")
         s3.create_bucket(Bucket="secure")
         s3.put_object(Bucket="secure", Key="key", Body=b"only with TLS")
         key = new_key(cluster, "anna")
-        allow = {"Effect": "Allow", "Principal": "*", "Action": "s3:*", "Resource": ["arn:aws:s3:::secure", "arn:aws:s3:::secure/*"]}
-        s3.put_bucket_policy(Bucket="secure", Policy=json.dumps({"Statement": allow | {"Condition": {"Bool": {"aws:SecureTransport": "true"}}}}))
+        allow = {
+            "Effect": "Allow",
+            "Principal": "*",
+            "Action": "s3:*",
+            "Resource": ["arn:aws:s3:::secure", "arn:aws:s3:::secure/*"],
+        }
+        s3.put_bucket_policy(
+            Bucket="secure",
+            Policy=json.dumps({"Statement": allow | {"Condition": {"Bool": {"aws:SecureTransport": "true"}}}}),
+        )
         tab = tabs(address(cluster).replace("http", "https"), ignore_https_errors=True).sign_in(key)
         tab.open("object", bucket="secure", key="key")
         tab.sees("only with TLS")
         tab.click("Share")
         tab.click("Create link")
-        target = re.fullmatch(r"https://s3\.example\.com(/.*)", tab.page.get_by_role("group", name="Link").inner_text())[1]
+        target = re.fullmatch(
+            r"https://s3\.example\.com(/.*)", tab.page.get_by_role("group", name="Link").inner_text()
+        )[1]
         answer = tab.context.request.get(f"https://{cluster.host(1)}{target}", headers={"Host": "s3.example.com"})
         assert answer.body() == b"only with TLS"
 
@@ -271,17 +298,28 @@ def test_object_lock_is_set_up_shown_and_enforced(admin, cluster):
     admin.click("Place legal hold")
     admin.click("Hold")
     admin.sees("Lift legal hold")
-    assert code(s3.delete_object, Bucket="vault", Key="file", VersionId=version, BypassGovernanceRetention=True) == "AccessDenied"
+    assert (
+        code(s3.delete_object, Bucket="vault", Key="file", VersionId=version, BypassGovernanceRetention=True)
+        == "AccessDenied"
+    )
     admin.open("settings", bucket="vault")
     admin.sees(r"4\sB in 1\sversion")
 
 
 def test_encryption_of_a_bucket_is_turned_on_shown_and_turned_off(tabs, tmp_path):
-    for cluster in started(tmp_path / "cluster", nodes=1, environment={"TRIOLET_ENCRYPTION_KEY_FILE": new_cluster_key(tmp_path / "keys")}):
-        wait_until(lambda: [key["state"] for key in cluster.status().get("encryption_keys") or []] == ["current"], "the key is active")
+    for cluster in started(
+        tmp_path / "cluster", nodes=1, environment={"TRIOLET_ENCRYPTION_KEY_FILE": new_cluster_key(tmp_path / "keys")}
+    ):
+        wait_until(
+            lambda: [key["state"] for key in cluster.status().get("encryption_keys") or []] == ["current"],
+            "the key is active",
+        )
         s3, tab = cluster.s3(1), tabs(address(cluster)).sign_in(root_key(cluster), admin_token(cluster))
         s3.create_bucket(Bucket="secret")
-        for action, text, reported in (("Turn on", "encrypted with the key default", "AES256"), ("Turn off", "new objects are plain", None)):
+        for action, text, reported in (
+            ("Turn on", "encrypted with the key default", "AES256"),
+            ("Turn off", "new objects are plain", None),
+        ):
             tab.open("settings", bucket="secret")
             tab.click(action)
             tab.click(action)

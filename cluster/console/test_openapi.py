@@ -13,8 +13,24 @@ CHECKS = "not_a_server_error,status_code_conformance,content_type_conformance,re
 
 
 def fuzz(document, directory, *options):
-    command = [Path(sys.executable).parent / "schemathesis", "run", document, "--seed", "1", "--checks", CHECKS, "--max-examples", "25"]
-    result = subprocess.run([*command, "--phases", "coverage,fuzzing", "--no-color", *options], cwd=directory, capture_output=True, text=True, timeout=600)
+    command = [
+        Path(sys.executable).parent / "schemathesis",
+        "run",
+        document,
+        "--seed",
+        "1",
+        "--checks",
+        CHECKS,
+        "--max-examples",
+        "25",
+    ]
+    result = subprocess.run(
+        [*command, "--phases", "coverage,fuzzing", "--no-color", *options],
+        cwd=directory,
+        capture_output=True,
+        text=True,
+        timeout=600,
+    )
     print(result.stdout[-20_000:], result.stderr)
     assert result.returncode == 0 and int(re.search(r"(\d+) generated", result.stdout)[1]) > 100
 
@@ -26,12 +42,22 @@ def test_schemathesis_finds_no_server_error_and_no_undocumented_answer(fresh_clu
     key = json.loads(cluster.command("key", "create", "--user", "anna", "--json").stdout)["key"]["id"]
     # Half of the names exist, so that the answers of successes are checked, too.
     names = {"bucket": ["photos"], "key": [key, "a"], "node": ["n2"]}
-    (tmp_path / "schemathesis.toml").write_text("".join(
-        f'dictionaries.{name}.values = {json.dumps(values)}\nparameters.{name} = {{ dictionary = "{name}", probability = 0.5 }}\n'
-        for name, values in names.items()))
+    (tmp_path / "schemathesis.toml").write_text(
+        "".join(
+            f'dictionaries.{name}.values = {json.dumps(values)}\nparameters.{name} = {{ dictionary = "{name}", probability = 0.5 }}\n'
+            for name, values in names.items()
+        )
+    )
     fuzz(f"http://127.0.0.1:{cluster.base_port + 1}/v1/openapi.json", tmp_path, "-H", "Content-Type: application/json")
     token = sign_in(address(cluster), root_key(cluster))[1]
-    fuzz(address(cluster) + "/api/openapi.json", tmp_path, "-H", f"Authorization: Bearer {token}", "--exclude-operation-id", "signOut")
+    fuzz(
+        address(cluster) + "/api/openapi.json",
+        tmp_path,
+        "-H",
+        f"Authorization: Bearer {token}",
+        "--exclude-operation-id",
+        "signOut",
+    )
     assert {cluster.readiness(node) for node in (1, 2, 3)} == {"ready"}
 
 

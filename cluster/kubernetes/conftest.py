@@ -25,7 +25,13 @@ class Release:
         self.kubectl("label", "namespace", self.namespace, "pod-security.kubernetes.io/enforce=restricted")
 
     def run(self, program, *arguments, check=True, **options):
-        done = subprocess.run([program, "--namespace", self.namespace, *arguments], text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, **options)
+        done = subprocess.run(
+            [program, "--namespace", self.namespace, *arguments],
+            text=True,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            **options,
+        )
         assert not check or done.returncode == 0, f"{program} {' '.join(arguments)}:\n{done.stdout}"
         return done
 
@@ -34,8 +40,21 @@ class Release:
 
     def install(self, *values):
         repository, tag = IMAGE.rsplit(":", 1)
-        values = [f"image.repository={repository}", f"image.tag={tag}", "buckets={data}", "persistence.size=2Gi", *values]
-        return self.run("helm", "install", "triolet", str(REPOSITORY / "deploy/helm"), "--wait", *(f"--set={value}" for value in values)).stdout
+        values = [
+            f"image.repository={repository}",
+            f"image.tag={tag}",
+            "buckets={data}",
+            "persistence.size=2Gi",
+            *values,
+        ]
+        return self.run(
+            "helm",
+            "install",
+            "triolet",
+            str(REPOSITORY / "deploy/helm"),
+            "--wait",
+            *(f"--set={value}" for value in values),
+        ).stdout
 
     def upgrade(self, *values, check=True):
         command = ["upgrade", "triolet", str(REPOSITORY / "deploy/helm"), "--reuse-values", "--wait", "--timeout=10m"]
@@ -53,25 +72,61 @@ class Release:
 
     def pods(self):
         """By name, the id of each node's pod and the restarts of its container."""
-        pods = json.loads(self.kubectl("get", "pods", "--selector=app.kubernetes.io/component=node", "--output=json"))["items"]
-        return {pod["metadata"]["name"]: (pod["metadata"]["uid"], sum(status["restartCount"] for status in pod["status"].get("containerStatuses", []))) for pod in pods}
+        pods = json.loads(self.kubectl("get", "pods", "--selector=app.kubernetes.io/component=node", "--output=json"))[
+            "items"
+        ]
+        return {
+            pod["metadata"]["name"]: (
+                pod["metadata"]["uid"],
+                sum(status["restartCount"] for status in pod["status"].get("containerStatuses", [])),
+            )
+            for pod in pods
+        }
 
     def start_client_pod(self, secret="triolet"):
         container = {
-            "name": "clients", "image": IMAGE, "imagePullPolicy": "IfNotPresent", "command": ["sleep", "infinity"],
+            "name": "clients",
+            "image": IMAGE,
+            "imagePullPolicy": "IfNotPresent",
+            "command": ["sleep", "infinity"],
             "securityContext": {"allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]}},
             "volumeMounts": [{"name": "work", "mountPath": "/work"}, {"name": "secrets", "mountPath": "/secrets"}],
         }
-        self.kubectl("create", "--filename=-", input=json.dumps({
-            "apiVersion": "v1", "kind": "Pod", "metadata": {"name": "clients"},
-            "spec": {
-                "containers": [container], "terminationGracePeriodSeconds": 0,
-                "securityContext": {"runAsNonRoot": True, "runAsUser": 7330, "seccompProfile": {"type": "RuntimeDefault"}},
-                "volumes": [{"name": "work", "emptyDir": {}}, {"name": "secrets", "secret": {"secretName": secret}}],
-            },
-        }))
+        self.kubectl(
+            "create",
+            "--filename=-",
+            input=json.dumps(
+                {
+                    "apiVersion": "v1",
+                    "kind": "Pod",
+                    "metadata": {"name": "clients"},
+                    "spec": {
+                        "containers": [container],
+                        "terminationGracePeriodSeconds": 0,
+                        "securityContext": {
+                            "runAsNonRoot": True,
+                            "runAsUser": 7330,
+                            "seccompProfile": {"type": "RuntimeDefault"},
+                        },
+                        "volumes": [
+                            {"name": "work", "emptyDir": {}},
+                            {"name": "secrets", "secret": {"secretName": secret}},
+                        ],
+                    },
+                }
+            ),
+        )
         self.kubectl("wait", "pod/clients", "--for=condition=Ready", "--timeout=5m")
-        self.kubectl("exec", "-i", "clients", "--", "sh", "-c", "cat >/work/client; touch /work/log", input=Path(__file__).with_name("client").read_text())
+        self.kubectl(
+            "exec",
+            "-i",
+            "clients",
+            "--",
+            "sh",
+            "-c",
+            "cat >/work/client; touch /work/log",
+            input=Path(__file__).with_name("client").read_text(),
+        )
 
     def shell(self, script, **options):
         return self.kubectl("exec", "clients", "--", "bash", "-c", script, **options)
@@ -81,7 +136,9 @@ class Release:
         """Runs the clients. Afterwards none of their requests may have failed, and no acknowledged object may be lost."""
         before, started = int(self.shell("rm -f /work/stop; wc -l </work/log")), time.monotonic()
         script = f"for number in $(seq {CLIENTS}); do bash /work/client {self.endpoint} run $number & done; wait"
-        clients = subprocess.Popen(["kubectl", "--namespace", self.namespace, "exec", "clients", "--", "bash", "-c", script])
+        clients = subprocess.Popen(
+            ["kubectl", "--namespace", self.namespace, "exec", "clients", "--", "bash", "-c", script]
+        )
         try:
             wait_until(lambda: int(self.shell("wc -l </work/log")) > before, "the clients do not start")
             yield
@@ -91,7 +148,9 @@ class Release:
         lines = self.shell("cat /work/log").splitlines()[before:]
         failed = [line for line in lines if line.split()[2:4] != ["200", "0"]]
         *lost, count = self.shell(f"bash /work/client {self.endpoint} verify").splitlines()
-        print(f"\n{title}: {len(failed)} of {len(lines)} requests failed in {time.monotonic() - started:.0f} s; {len(lost)} of {count} objects lost")
+        print(
+            f"\n{title}: {len(failed)} of {len(lines)} requests failed in {time.monotonic() - started:.0f} s; {len(lost)} of {count} objects lost"
+        )
         assert failed == [] and lost == [] and int(count) > 0
 
     def delete(self):
@@ -113,8 +172,15 @@ def three():
     release = Release()
     started = time.monotonic()
     release.install()
-    release.kubectl("exec", "triolet-0", "--", "sh", "-c", """curl --fail --silent --aws-sigv4 aws:amz:local:s3 --data-binary first -X PUT \
-        --user "root:$(cat /secrets/root-secret-key)" http://triolet:7330/data/first""")
+    release.kubectl(
+        "exec",
+        "triolet-0",
+        "--",
+        "sh",
+        "-c",
+        """curl --fail --silent --aws-sigv4 aws:amz:local:s3 --data-binary first -X PUT \
+        --user "root:$(cat /secrets/root-secret-key)" http://triolet:7330/data/first""",
+    )
     print(f"\nhelm install --wait to the first object: {time.monotonic() - started:.1f} s")
     release.start_client_pod()
     yield release

@@ -26,13 +26,22 @@ def test_it_grows_by_an_upgrade_and_shrinks_only_by_the_documented_steps(three):
         three.upgrade("replicas=5")
         wait_until(lambda: len(three.members()) == 5, "the new pods do not join", 300)
         refusal = three.upgrade("replicas=3", check=False)
-        assert refusal.returncode != 0 and "kubectl exec triolet-0 -- triolet layout remove triolet-4 --yes" in refusal.stdout
+        assert (
+            refusal.returncode != 0
+            and "kubectl exec triolet-0 -- triolet layout remove triolet-4 --yes" in refusal.stdout
+        )
         assert len(three.pods()) == 5
         for pod in ("triolet-4", "triolet-3"):
             three.triolet("layout", "remove", pod, "--yes")
         # A removed pod stays out, also after a restart.
         three.kubectl("delete", "pod", "triolet-3")
-        wait_until(lambda: "removed from the cluster" in three.kubectl("exec", "triolet-3", "--", "triolet", "health", check=False), "no restart", 120)
+        wait_until(
+            lambda: (
+                "removed from the cluster" in three.kubectl("exec", "triolet-3", "--", "triolet", "health", check=False)
+            ),
+            "no restart",
+            120,
+        )
         three.upgrade("replicas=3")
         assert len(three.members()) == 3
         three.upgrade("replicas=4")
@@ -47,7 +56,9 @@ def test_a_deleted_volume_claim_heals(three):
     with three.load("a volume claim is deleted"):
         three.kubectl("delete", "pvc", "data-triolet-1", "--wait=false")
         three.kubectl("delete", "pod", "triolet-1")
-        wait_until(lambda: three.members().get("triolet-1") not in (None, old["triolet-1"]), "the member is not replaced", 300)
+        wait_until(
+            lambda: three.members().get("triolet-1") not in (None, old["triolet-1"]), "the member is not replaced", 300
+        )
 
 
 def test_an_upgrade_is_refused_while_a_pod_is_down(three):
@@ -55,7 +66,11 @@ def test_an_upgrade_is_refused_while_a_pod_is_down(three):
     with three.load("an upgrade while a pod is down"):
         # The pod's image is replaced in place by one that does not exist.
         three.kubectl("set", "image", "pod/triolet-2", "triolet=localhost/absent:1")
-        wait_until(lambda: "is down" in three.kubectl("exec", "triolet-0", "--", "triolet", "status", check=False), "the pod stays up", 120)
+        wait_until(
+            lambda: "is down" in three.kubectl("exec", "triolet-0", "--", "triolet", "status", check=False),
+            "the pod stays up",
+            120,
+        )
         before = three.pods()
         refusal = three.upgrade("settings.log.level=warning", check=False)
         assert refusal.returncode != 0 and "refused: triolet-2 is down" in refusal.stdout and three.pods() == before
@@ -66,9 +81,17 @@ def test_an_upgrade_is_refused_while_a_pod_is_down(three):
 def test_stalled_downloads_under_a_memory_limit_get_503_and_kill_nothing(empty):
     empty.install("replicas=1", "resources.limits.memory=256Mi", "auth.rootSecretKey=secret-of-root")
     empty.start_client_pod()
-    s3 = boto3.client("s3", "local", endpoint_url=empty.endpoint, aws_access_key_id="root", aws_secret_access_key="secret-of-root",
-                      config=Config(signature_version="s3v4", s3={"addressing_style": "path"}))
-    put, get = (s3.generate_presigned_url(call, {"Bucket": "data", "Key": "large"}) for call in ("put_object", "get_object"))
+    s3 = boto3.client(
+        "s3",
+        "local",
+        endpoint_url=empty.endpoint,
+        aws_access_key_id="root",
+        aws_secret_access_key="secret-of-root",
+        config=Config(signature_version="s3v4", s3={"addressing_style": "path"}),
+    )
+    put, get = (
+        s3.generate_presigned_url(call, {"Bucket": "data", "Key": "large"}) for call in ("put_object", "get_object")
+    )
     statuses = empty.shell(f"""
         head -c 64M /dev/urandom >/work/large && curl --fail --silent -T /work/large '{put}'
         for _ in $(seq 500); do
@@ -80,7 +103,10 @@ def test_stalled_downloads_under_a_memory_limit_get_503_and_kill_nothing(empty):
     peak = empty.kubectl("exec", "triolet-0", "--", "grep", "VmHWM", "/proc/1/status").split()[1]
     print(f"\n500 stalled downloads under 256 MiB: {statuses.count('503')} got 503; peak memory {int(peak) >> 10} MiB")
     assert len(statuses) == 500 and set(statuses) == {"200", "503"} and empty.pods()["triolet-0"][1] == 0
-    wait_until(lambda: "same" in empty.shell(f"curl --silent '{get}' | cmp -s - /work/large && echo same", check=False), "the node does not recover")
+    wait_until(
+        lambda: "same" in empty.shell(f"curl --silent '{get}' | cmp -s - /work/large && echo same", check=False),
+        "the node does not recover",
+    )
 
 
 def test_one_replica_with_own_secrets_users_and_tls_grows_to_three(empty, tmp_path):
@@ -88,14 +114,26 @@ def test_one_replica_with_own_secrets_users_and_tls_grows_to_three(empty, tmp_pa
     empty.kubectl("create", "secret", "tls", "certificate", f"--cert={tmp_path}/cert.pem", f"--key={tmp_path}/key.pem")
     keys = ("peer-secret", "root-access-key", "root-secret-key", "admin-token")
     empty.kubectl("create", "secret", "generic", "own", *(f"--from-literal={key}={key}-0123456789" for key in keys))
-    empty.install("replicas=1", "auth.existingSecret=own", "tls.existingSecret=certificate", "users[0].name=anna",
-                  "users[0].keys[0].access_key=ANNAKEY", "users[0].keys[0].secret_key=secret-of-anna",
-                  "ingress.enabled=true", "ingress.host=s3.example.com", "ingress.consoleHost=console.example.com", "zones.label=kubernetes.io/os",
-                  "networkPolicy.enabled=true", "settings.admin.hosts={admin.example.com}")
+    empty.install(
+        "replicas=1",
+        "auth.existingSecret=own",
+        "tls.existingSecret=certificate",
+        "users[0].name=anna",
+        "users[0].keys[0].access_key=ANNAKEY",
+        "users[0].keys[0].secret_key=secret-of-anna",
+        "ingress.enabled=true",
+        "ingress.host=s3.example.com",
+        "ingress.consoleHost=console.example.com",
+        "zones.label=kubernetes.io/os",
+        "networkPolicy.enabled=true",
+        "settings.admin.hosts={admin.example.com}",
+    )
     empty.endpoint = "https://triolet:7330"
     empty.start_client_pod("own")
-    session = json.loads(empty.shell("""curl --silent --insecure https://triolet-admin:7333/api/session -H 'Content-Type: application/json' \
-        --data '{"access_key": "ANNAKEY", "secret_key": "secret-of-anna", "admin_token": "admin-token-0123456789"}'"""))
+    session = json.loads(
+        empty.shell("""curl --silent --insecure https://triolet-admin:7333/api/session -H 'Content-Type: application/json' \
+        --data '{"access_key": "ANNAKEY", "secret_key": "secret-of-anna", "admin_token": "admin-token-0123456789"}'""")
+    )
     assert (session["user"], session["admin"], session["endpoint"]) == ("anna", True, "http://s3.example.com")
     with empty.load("1 to 3 replicas"):
         empty.upgrade("replicas=3")
@@ -120,12 +158,18 @@ def test_coded_encrypted_objects_outlive_lost_claims_of_disks_and_of_metadata(em
 
     def wait_for_repair():
         def is_repaired():
-            return empty.members() and empty.run("kubectl", "exec", "triolet-0", "--", "triolet", "may-stop", check=False).returncode == 0
+            return (
+                empty.members()
+                and empty.run("kubectl", "exec", "triolet-0", "--", "triolet", "may-stop", check=False).returncode == 0
+            )
+
         wait_until(is_repaired, "the chunks are not repaired", 300)
 
     subprocess.run([BINARY, "encryption", "new-key", tmp_path / "keys"], check=True, capture_output=True)
     empty.kubectl("create", "secret", "generic", "triolet-keys", f"--from-file={tmp_path}/keys")
-    empty.install("persistence.disks.count=2", "persistence.disks.size=2Gi", "code=4+2", "encryption.existingSecret=triolet-keys")
+    empty.install(
+        "persistence.disks.count=2", "persistence.disks.size=2Gi", "code=4+2", "encryption.existingSecret=triolet-keys"
+    )
     empty.start_client_pod()
     empty.shell("head -c 64M /dev/urandom >/work/large")
     s3("-T /work/large -H 'x-amz-server-side-encryption: AES256'")
@@ -141,10 +185,16 @@ def test_coded_encrypted_objects_outlive_lost_claims_of_disks_and_of_metadata(em
         wait_for_repair()
         empty.kubectl("delete", "pvc", "data-triolet-2", "disk-1-triolet-2", "disk-2-triolet-2", "--wait=false")
         empty.kubectl("delete", "pod", "triolet-2")
-        wait_until(lambda: empty.members().get("triolet-2") not in (None, old["triolet-2"]), "the member is not replaced", 300)
+        wait_until(
+            lambda: empty.members().get("triolet-2") not in (None, old["triolet-2"]), "the member is not replaced", 300
+        )
         wait_for_repair()
 
     # Three of the four chunks that remain of each stripe have been rebuilt.
     empty.kubectl("set", "image", "pod/triolet-0", "triolet=localhost/absent:1")
-    wait_until(lambda: "is down" in empty.kubectl("exec", "triolet-1", "--", "triolet", "status", check=False), "the pod stays up", 120)
+    wait_until(
+        lambda: "is down" in empty.kubectl("exec", "triolet-1", "--", "triolet", "status", check=False),
+        "the pod stays up",
+        120,
+    )
     s3("| cmp - /work/large")

@@ -52,7 +52,9 @@ def request(url, method="GET", token=None, body=None, **headers):
 
 def sign_in(origin, key, token=None):
     """Returns the status, and the token of the session."""
-    status, _, body = request(origin + "/api/session", "POST", body={"access_key": key[0], "secret_key": key[1], "admin_token": token})
+    status, _, body = request(
+        origin + "/api/session", "POST", body={"access_key": key[0], "secret_key": key[1], "admin_token": token}
+    )
     return status, json.loads(body).get("token")
 
 
@@ -85,7 +87,9 @@ class Console:
         return self.page.locator("dialog[open]:last-of-type, body:not(:has(dialog[open]))")
 
     def click(self, name):
-        self.top.get_by_role("button", name=name, exact=True).or_(self.top.get_by_role("link", name=name, exact=True)).first.click()
+        self.top.get_by_role("button", name=name, exact=True).or_(
+            self.top.get_by_role("link", name=name, exact=True)
+        ).first.click()
 
     def fill(self, **values):
         for label, value in values.items():

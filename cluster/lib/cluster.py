@@ -76,9 +76,7 @@ class Cluster:
         return result
 
     def cluster(self, verb, *arguments, check=True):
-        return self.run(
-            "cluster", verb, *arguments, "--directory", str(self.directory), check=check
-        )
+        return self.run("cluster", verb, *arguments, "--directory", str(self.directory), check=check)
 
     def up(self):
         self.cluster("up", "--nodes", str(self.nodes), "--base-port", str(self.base_port))
@@ -119,7 +117,9 @@ class Cluster:
         """Writes the settings of a further node, whose seeds are node 1 or `seeds`; returns their file."""
         directory = self.directory / f"n{node}"
         directory.mkdir(exist_ok=True)
-        text = (self.directory / "n1/triolet.yaml").read_text().replace(": n1", f": n{node}").replace("/n1/", f"/n{node}/")
+        text = (
+            (self.directory / "n1/triolet.yaml").read_text().replace(": n1", f": n{node}").replace("/n1/", f"/n{node}/")
+        )
         for offset in range(3):
             text = text.replace(f':{self.base_port + offset}"', f':{self.base_port + 10 * (node - 1) + offset}"')
         addresses = ", ".join(f'"127.0.0.1:{self.peer_port(seed)}"' for seed in seeds or [1])
@@ -178,7 +178,7 @@ class Cluster:
             return answer.read().decode()
 
     def readiness(self, node):
-        """"ready", why a node is not, or None if it does not answer."""
+        """ "ready", why a node is not, or None if it does not answer."""
         try:
             self.admin(node, "/health/ready")
             return "ready"
@@ -206,9 +206,7 @@ class Cluster:
     def total(self, name, /, nodes=None, **labels):
         """The sum over all nodes, or some, of all series with these labels."""
         return sum(
-            value
-            for found, those, value in self.metrics(nodes)
-            if found == name and labels.items() <= those.items()
+            value for found, those, value in self.metrics(nodes) if found == name and labels.items() <= those.items()
         )
 
     def node_total(self, node, name, /, **labels):
@@ -252,14 +250,9 @@ class Cluster:
         return dict(re.findall(r"export (\w+)=(\S+)", text))
 
     def cluster_env(self, client, node):
-        return self.run(
-            "env", "--for", client, "--node", str(node), "--directory", str(self.directory)
-        ).stdout
+        return self.run("env", "--for", client, "--node", str(node), "--directory", str(self.directory)).stdout
 
-    def s3(
-        self, node, attempts=2, access_key=None, secret_key=None, authority=None, endpoint=None,
-        **config
-    ):
+    def s3(self, node, attempts=2, access_key=None, secret_key=None, authority=None, endpoint=None, **config):
         """A boto3 client of one node; `attempts` includes the first one.
 
         `authority` is the file of a CA certificate; with it the client uses TLS. `endpoint` is that of a proxy."""
@@ -292,7 +285,9 @@ def small_disks(cluster, size, nodes=None):
     try:
         for node in nodes or range(1, cluster.nodes + 1):
             cluster.data(node).mkdir(parents=True)
-            subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size},mode=700", "none", cluster.data(node)], check=True)
+            subprocess.run(
+                ["mount", "-t", "tmpfs", "-o", f"size={size},mode=700", "none", cluster.data(node)], check=True
+            )
             mounted.append(cluster.data(node))
         cluster.up()
         yield cluster

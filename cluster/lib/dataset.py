@@ -16,27 +16,43 @@ CHUNK = 4 * MEBIBYTE
 TOMBSTONE_SECONDS = 600
 POLICY = {
     "Version": "2012-10-17",
-    "Statement": [{
-        "Sid": "PublicRead", "Effect": "Allow", "Principal": "*", "Action": "s3:GetObject",
-        "Resource": "arn:aws:s3:::settings/public/*",
-        "Condition": {"IpAddress": {"aws:SourceIp": "192.0.2.0/24"}},
-    }],
+    "Statement": [
+        {
+            "Sid": "PublicRead",
+            "Effect": "Allow",
+            "Principal": "*",
+            "Action": "s3:GetObject",
+            "Resource": "arn:aws:s3:::settings/public/*",
+            "Condition": {"IpAddress": {"aws:SourceIp": "192.0.2.0/24"}},
+        }
+    ],
 }
 # Lifecycle rules that never match the data set.
 LIFECYCLE = [
     {
-        "ID": "temporary", "Status": "Enabled",
+        "ID": "temporary",
+        "Status": "Enabled",
         "Filter": {"And": {"Prefix": "tmp/", "Tags": [{"Key": "keep", "Value": "no"}]}},
         "Expiration": {"Days": 30},
     },
     {
-        "ID": "versions", "Status": "Disabled", "Filter": {"Prefix": ""},
+        "ID": "versions",
+        "Status": "Disabled",
+        "Filter": {"Prefix": ""},
         "NoncurrentVersionExpiration": {"NoncurrentDays": 2, "NewerNoncurrentVersions": 5},
         "AbortIncompleteMultipartUpload": {"DaysAfterInitiation": 7},
     },
 ]
 ODD_KEYS = [
-    "a//b", "../a", "/a", "a/", "a b+c&d=e?f#g%41", "ä/ü\u0308/😀", "quote'\"<>&", "\x01\x7f", "k" * 1_024,
+    "a//b",
+    "../a",
+    "/a",
+    "a/",
+    "a b+c&d=e?f#g%41",
+    "ä/ü\u0308/😀",
+    "quote'\"<>&",
+    "\x01\x7f",
+    "k" * 1_024,
 ]
 
 
@@ -123,21 +139,23 @@ class Writer:
 
         The metadata stores the fingerprint, so that a test can complete the upload and check the object."""
         bodies = [
-            part if isinstance(part, bytes)
-            else memoryview(self.bodies[bucket, part[0]])[part[1] : part[2]]
+            part if isinstance(part, bytes) else memoryview(self.bodies[bucket, part[0]])[part[1] : part[2]]
             for part in parts
         ]
         digest = fingerprint(sum(map(len, bodies)), reader(bodies))
         name = {"Bucket": bucket, "Key": key}
-        name["UploadId"] = self.s3.create_multipart_upload(
-            **name, Metadata={"fingerprint": digest}, **options
-        )["UploadId"]
+        name["UploadId"] = self.s3.create_multipart_upload(**name, Metadata={"fingerprint": digest}, **options)[
+            "UploadId"
+        ]
         algorithm = {name: options[name] for name in options if name == "ChecksumAlgorithm"}
         with ThreadPoolExecutor(8) as threads:
-            sent = list(threads.map(
-                lambda number, part: self.part(name | {"PartNumber": number}, part, algorithm),
-                range(1, len(parts) + 1), parts,
-            ))
+            sent = list(
+                threads.map(
+                    lambda number, part: self.part(name | {"PartNumber": number}, part, algorithm),
+                    range(1, len(parts) + 1),
+                    parts,
+                )
+            )
         if is_completed:
             answer = self.s3.complete_multipart_upload(**name, MultipartUpload={"Parts": sent})
             self.wrote(bucket, key, answer, bodies)
@@ -148,16 +166,15 @@ class Writer:
         else:
             source, first, end, mode = part
             answer = next(self.clients[mode]).upload_part_copy(
-                **name, CopySource={"Bucket": name["Bucket"], "Key": source},
+                **name,
+                CopySource={"Bucket": name["Bucket"], "Key": source},
                 CopySourceRange=f"bytes={first}-{end - 1}",
             )
             made = answer["ResponseMetadata"]["HTTPHeaders"]["x-triolet-copy-mode"]
             assert mode in (made, "automatic")
             answer = answer["CopyPartResult"]
         kept = ("ETag", "ChecksumCRC32", "ChecksumSHA256")
-        return {"PartNumber": name["PartNumber"]} | {
-            field: answer[field] for field in kept if field in answer
-        }
+        return {"PartNumber": name["PartNumber"]} | {field: answer[field] for field in kept if field in answer}
 
 
 def write_objects(writer):
@@ -168,10 +185,18 @@ def write_objects(writer):
     writer.put(bucket, "text", text(1, 4 * CHUNK))
     writer.put(bucket, "reduced", noise(2, CHUNK + 2), StorageClass="REDUCED_REDUNDANCY")
     writer.put(
-        bucket, "headers", b"headers", ContentType="text/plain", CacheControl="no-cache",
-        ContentDisposition="attachment", ContentEncoding="identity", ContentLanguage="de",
-        Expires="Thu, 01 Jan 2026 00:00:00 GMT", WebsiteRedirectLocation="/elsewhere",
-        Metadata={"colour": "blue", "empty": ""}, Tagging="kind=cat&name=M%C3%AFa",
+        bucket,
+        "headers",
+        b"headers",
+        ContentType="text/plain",
+        CacheControl="no-cache",
+        ContentDisposition="attachment",
+        ContentEncoding="identity",
+        ContentLanguage="de",
+        Expires="Thu, 01 Jan 2026 00:00:00 GMT",
+        WebsiteRedirectLocation="/elsewhere",
+        Metadata={"colour": "blue", "empty": ""},
+        Tagging="kind=cat&name=M%C3%AFa",
         ACL="public-read",
     )
     for number, key in enumerate(ODD_KEYS):
@@ -190,9 +215,7 @@ def write_copies(writer):
     writer.put(bucket, "source", noise(4, 20_000))
     # A manifest has up to 224 references; further versions use child manifests.
     with ThreadPoolExecutor(8) as threads:
-        list(threads.map(
-            lambda number: writer.copy(bucket, "source", f"copy-{number:03}"), range(240)
-        ))
+        list(threads.map(lambda number: writer.copy(bucket, "source", f"copy-{number:03}"), range(240)))
     writer.copy(bucket, "copy-239", "copy-of-copy")
     writer.copy(bucket, "source", "independent", mode="independent")
     writer.put(bucket, "deleted-source", noise(5, CHUNK + 5))
@@ -216,9 +239,7 @@ def write_uploads(writer):
     ]
     writer.upload(bucket, "copied-parts", [*pieces, last])
     # More segments than fit into the object's record, or into the row of its manifest.
-    ranges = [
-        ("source", first * CHUNK, (first + 2) * CHUNK, "reference") for first in (0, 1, 2, 1)
-    ]
+    ranges = [("source", first * CHUNK, (first + 2) * CHUNK, "reference") for first in (0, 1, 2, 1)]
     writer.upload(bucket, "many-parts", ranges * 105)
     writer.upload(bucket, "open", [first, *pieces, last], is_completed=False)
     writer.upload(bucket, "open", [last], is_completed=False, ChecksumAlgorithm="SHA256")
@@ -248,19 +269,32 @@ def write_settings(writer):
     name = {"Bucket": "settings"}
     writer.s3.create_bucket(**name, ObjectOwnership="ObjectWriter")
     writer.s3.put_bucket_policy(**name, Policy=json.dumps(POLICY))
-    writer.s3.put_bucket_cors(**name, CORSConfiguration={"CORSRules": [{
-        "AllowedMethods": ["GET", "PUT"], "AllowedOrigins": ["https://*.example.com"],
-        "AllowedHeaders": ["*"], "ExposeHeaders": ["ETag"], "MaxAgeSeconds": 60,
-    }]})
-    writer.s3.put_bucket_lifecycle_configuration(
-        **name, LifecycleConfiguration={"Rules": LIFECYCLE}
+    writer.s3.put_bucket_cors(
+        **name,
+        CORSConfiguration={
+            "CORSRules": [
+                {
+                    "AllowedMethods": ["GET", "PUT"],
+                    "AllowedOrigins": ["https://*.example.com"],
+                    "AllowedHeaders": ["*"],
+                    "ExposeHeaders": ["ETag"],
+                    "MaxAgeSeconds": 60,
+                }
+            ]
+        },
     )
+    writer.s3.put_bucket_lifecycle_configuration(**name, LifecycleConfiguration={"Rules": LIFECYCLE})
     writer.s3.put_bucket_tagging(**name, Tagging={"TagSet": [{"Key": "team", "Value": "blue"}]})
     writer.s3.put_bucket_acl(**name, ACL="authenticated-read")
-    writer.s3.put_public_access_block(**name, PublicAccessBlockConfiguration={
-        "BlockPublicAcls": True, "IgnorePublicAcls": False, "BlockPublicPolicy": True,
-        "RestrictPublicBuckets": False,
-    })
+    writer.s3.put_public_access_block(
+        **name,
+        PublicAccessBlockConfiguration={
+            "BlockPublicAcls": True,
+            "IgnorePublicAcls": False,
+            "BlockPublicPolicy": True,
+            "RestrictPublicBuckets": False,
+        },
+    )
     writer.put("settings", "object", b"an object among settings")
 
 
@@ -271,8 +305,17 @@ def write_users(writer):
     secret.write_text(secret_key)
     admin = ("--admin", f"127.0.0.1:{cluster.base_port + 1}")
     cluster.run(
-        "key", "create", "--user", "alice", "--name", "laptop", "--access-key", access_key,
-        "--secret-file", str(secret), *admin,
+        "key",
+        "create",
+        "--user",
+        "alice",
+        "--name",
+        "laptop",
+        "--access-key",
+        access_key,
+        "--secret-file",
+        str(secret),
+        *admin,
     )
     secret.unlink()
     alice = cluster.s3(2, access_key=access_key, secret_key=secret_key)
@@ -319,9 +362,6 @@ def write(cluster):
     cluster.up()
     write_garbage(Writer(cluster, written), "garbage")
     lines = inventory(cluster)
-    found = {
-        (entry["key"], entry["version"]): entry["sha256"]
-        for entry in map(json.loads, lines) if "sha256" in entry
-    }
+    found = {(entry["key"], entry["version"]): entry["sha256"] for entry in map(json.loads, lines) if "sha256" in entry}
     assert found == written
     return lines

@@ -28,14 +28,23 @@ def with_disks(directory, count, environment, image_size=None):
                 subprocess.run(["mkfs.ext4", "-q", "-m", "0", image, image_size], check=True, capture_output=True)
                 subprocess.run(["mount", "-o", "loop", image, path], check=True)
                 stack.callback(subprocess.run, ["umount", "--lazy", path], capture_output=True)
-        cluster = stack.enter_context(contextlib.contextmanager(started)(directory / "cluster", environment=environment | {"TRIOLET_PEER_TLS": "off"}))
+        cluster = stack.enter_context(
+            contextlib.contextmanager(started)(
+                directory / "cluster", environment=environment | {"TRIOLET_PEER_TLS": "off"}
+            )
+        )
         cluster.disks = disks
         for node in disks:
             cluster.kill(node)
         start_again(cluster, *disks)
         for node, paths in disks.items():
             # A new cluster learns its format shortly after it has formed.
-            wait_until(lambda: cluster.command("disk", "add", *map(str, paths), "--node", f"n{node}", check=False).returncode == 0, "the disks are added")
+            wait_until(
+                lambda: (
+                    cluster.command("disk", "add", *map(str, paths), "--node", f"n{node}", check=False).returncode == 0
+                ),
+                "the disks are added",
+            )
         yield cluster
 
 
@@ -47,16 +56,26 @@ def disk_list(cluster, node):
 
 def stripes(cluster):
     """The stripes of all nodes by their spare, as `triolet repair status` has them."""
-    reports = [next(iter(json.loads(line).values())) for line in cluster.command("repair", "status", "--json", check=False).stdout.splitlines()]
-    return {field: sum((report.get("stripes") or {}).get(field, 0) for report in reports) for field in ("two_spares", "one_spare", "no_spare", "lost")}
+    reports = [
+        next(iter(json.loads(line).values()))
+        for line in cluster.command("repair", "status", "--json", check=False).stdout.splitlines()
+    ]
+    return {
+        field: sum((report.get("stripes") or {}).get(field, 0) for report in reports)
+        for field in ("two_spares", "one_spare", "no_spare", "lost")
+    }
 
 
 def wait_for_repair(cluster, within=120):
     """Runs repair rounds until one has nothing to do, and every stripe has two spares."""
+
     def is_whole():
         cluster.command("repair", "start", "--wait", "2m")
         rounds = [json.loads(cluster.admin(node, "/v1/repairs/repair")) for node in (1, 2, 3)]
         counts = stripes(cluster)
-        is_idle = not any(last["copies_missing"] + last["copies_repaired"] + last["handoffs_returned"] for last in rounds)
+        is_idle = not any(
+            last["copies_missing"] + last["copies_repaired"] + last["handoffs_returned"] for last in rounds
+        )
         return is_idle and counts["two_spares"] == sum(counts.values()) > 0
+
     wait_until(is_whole, "every stripe has two spares", within)

@@ -19,24 +19,16 @@ class CommandLine:
         return {}
 
     def run(self, node, *command):
-        environment = {
-            name: value for name, value in os.environ.items() if not name.startswith("AWS_")
-        }
+        environment = {name: value for name, value in os.environ.items() if not name.startswith("AWS_")}
         environment |= {"HOME": str(self.directory)} | self.environment(node) | self.extra
-        result = subprocess.run(
-            command, env=environment, capture_output=True, text=True, timeout=120
-        )
+        result = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=120)
         if result.returncode != 0:
             raise AssertionError(f"{' '.join(command)}: {result.stdout}{result.stderr}")
         return result.stdout
 
     def exports(self, client, node):
         lines = self.cluster.cluster_env(client, node).splitlines()
-        return dict(
-            line.removeprefix("export ").split("=", 1)
-            for line in lines
-            if line.startswith("export ")
-        )
+        return dict(line.removeprefix("export ").split("=", 1) for line in lines if line.startswith("export "))
 
 
 class AwsCli(CommandLine):
@@ -163,9 +155,7 @@ class Boto3:
         Path(file).write_bytes(answer["Body"].read())
 
     def copy(self, node, bucket, source, target):
-        self.cluster.s3(node).copy_object(
-            Bucket=bucket, Key=target, CopySource={"Bucket": bucket, "Key": source}
-        )
+        self.cluster.s3(node).copy_object(Bucket=bucket, Key=target, CopySource={"Bucket": bucket, "Key": source})
 
     def move(self, node, bucket, source, target):
         self.copy(node, bucket, source, target)

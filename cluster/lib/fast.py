@@ -67,8 +67,7 @@ class FastClient:
     def request(self, method, path, parameters=None, body=b"", headers=None):
         """Returns the body; raises `Refused` for an error response and OSError for a broken connection."""
         query = "&".join(
-            f"{quote(name, safe='')}={quote(value, safe='')}"
-            for name, value in sorted((parameters or {}).items())
+            f"{quote(name, safe='')}={quote(value, safe='')}" for name, value in sorted((parameters or {}).items())
         )
         if self.socket is None:
             self.connect()
@@ -83,7 +82,10 @@ class FastClient:
         now = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
         digest = hashlib.sha256(body).hexdigest() if body else EMPTY
         named = {
-            "host": self.host, "x-amz-content-sha256": digest, "x-amz-date": now, **more,
+            "host": self.host,
+            "x-amz-content-sha256": digest,
+            "x-amz-date": now,
+            **more,
         }
         headers = ";".join(sorted(named))
         lines = "".join(f"{name}:{named[name]}\n" for name in sorted(named))

@@ -41,5 +41,3 @@ def read_until_spaces(response):
         assert piece, f"the response ends without spaces: {body}"
         body += piece
     return body
-
-

@@ -87,8 +87,7 @@ def replay(version, program, exchanges, delay=0):
         cluster.kill(2)
         cluster.kill(3)
         return [
-            send(bytes.fromhex(exchange["hello"]), bytes.fromhex(exchange["request"])).hex()
-            for exchange in exchanges
+            send(bytes.fromhex(exchange["hello"]), bytes.fromhex(exchange["request"])).hex() for exchange in exchanges
         ]
 
 
@@ -123,9 +122,7 @@ def run_workload(s3):
     s3.create_bucket(Bucket="frames")
     s3.put_object(Bucket="frames", Key="inline", Body=content(1, 100))
     s3.put_object(Bucket="frames", Key="chunk", Body=b"compressible " * 10_000)
-    s3.copy_object(
-        Bucket="frames", Key="copy", CopySource="frames/chunk", StorageClass="REDUCED_REDUNDANCY"
-    )
+    s3.copy_object(Bucket="frames", Key="copy", CopySource="frames/chunk", StorageClass="REDUCED_REDUNDANCY")
     for key in ("inline", "chunk", "copy"):
         s3.get_object(Bucket="frames", Key=key)["Body"].read()
         s3.delete_object(Bucket="frames", Key=key)
@@ -143,7 +140,8 @@ def capture(version, program):
             threading.Thread(target=proxy.serve_forever, daemon=True).start()
             quiet = cluster.environment
             cluster.environment = quiet | {
-                "TRIOLET_PEER_LISTEN": "%s:%d" % BEHIND_PROXY, "TRIOLET_PEER_ADVERTISE": "%s:%d" % PEER,
+                "TRIOLET_PEER_LISTEN": "%s:%d" % BEHIND_PROXY,
+                "TRIOLET_PEER_ADVERTISE": "%s:%d" % PEER,
             }
             cluster.serve(1)
             cluster.environment = quiet

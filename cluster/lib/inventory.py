@@ -13,7 +13,12 @@ WHOLE_BYTES_MAX = 32 * MEBIBYTE
 RANGES = 16
 RANGE_BYTES = 64 << 10
 BUCKET_SETTINGS = [
-    "versioning", "policy", "cors", "lifecycle_configuration", "tagging", "ownership_controls",
+    "versioning",
+    "policy",
+    "cors",
+    "lifecycle_configuration",
+    "tagging",
+    "ownership_controls",
 ]
 OBJECT_FIELDS = re.compile(
     "ContentType|CacheControl|ContentDisposition|ContentEncoding|ContentLanguage|ExpiresString"
@@ -54,9 +59,7 @@ def inventory(cluster):
     for number, bucket in enumerate(s3.list_buckets()["Buckets"]):
         name = bucket["Name"]
         lines.append(bucket_line(clients[number % len(clients)], name, bucket["CreationDate"]))
-        pages = s3.get_paginator("list_object_versions").paginate(
-            Bucket=name, PaginationConfig={"PageSize": 100}
-        )
+        pages = s3.get_paginator("list_object_versions").paginate(Bucket=name, PaginationConfig={"PageSize": 100})
         found = [entry for page in pages for entry in entries(page)]
         with ThreadPoolExecutor(8) as threads:
             lines += threads.map(
@@ -75,9 +78,7 @@ def entries(page):
     """Versions and delete markers of one page, by key, newest first."""
     return sorted(
         page.get("Versions", []) + page.get("DeleteMarkers", []),
-        key=lambda entry: (
-            entry["Key"], not entry["IsLatest"], -entry["LastModified"].timestamp()
-        ),
+        key=lambda entry: (entry["Key"], not entry["IsLatest"], -entry["LastModified"].timestamp()),
     )
 
 
@@ -104,29 +105,32 @@ def access_list(answer):
     """The grants of an ACL; None if only the owner has access."""
     owner = answer["Owner"]["ID"]
     grants = [
-        [grant["Grantee"].get("ID") or grant["Grantee"]["URI"], grant["Permission"]]
-        for grant in answer["Grants"]
+        [grant["Grantee"].get("ID") or grant["Grantee"]["URI"], grant["Permission"]] for grant in answer["Grants"]
     ]
     return grants if grants != [[owner, "FULL_CONTROL"]] else None
 
 
 def bucket_line(s3, bucket, created):
     acl = s3.get_bucket_acl(Bucket=bucket)
-    settings = {
-        name: optional(getattr(s3, f"get_bucket_{name}"), Bucket=bucket)
-        for name in BUCKET_SETTINGS
-    }
+    settings = {name: optional(getattr(s3, f"get_bucket_{name}"), Bucket=bucket) for name in BUCKET_SETTINGS}
     return line(
-        bucket=bucket, created=created, owner=acl["Owner"]["ID"], access=access_list(acl),
-        public_access_block=optional(s3.get_public_access_block, Bucket=bucket), **settings,
+        bucket=bucket,
+        created=created,
+        owner=acl["Owner"]["ID"],
+        access=access_list(acl),
+        public_access_block=optional(s3.get_public_access_block, Bucket=bucket),
+        **settings,
     )
 
 
 def version_line(s3, bucket, entry):
     key, version = entry["Key"], entry["VersionId"]
     listed = {
-        "key": f"{bucket}/{key}", "version": version, "latest": entry["IsLatest"],
-        "owner": entry["Owner"]["ID"], "modified": entry["LastModified"],
+        "key": f"{bucket}/{key}",
+        "version": version,
+        "latest": entry["IsLatest"],
+        "owner": entry["Owner"]["ID"],
+        "modified": entry["LastModified"],
     }
     if "Size" not in entry:
         return line(**listed, delete_marker=True)
@@ -144,9 +148,13 @@ def version_line(s3, bucket, entry):
         first = s3.head_object(**name, PartNumber=1)
         parts = {"parts": first.get("PartsCount"), "first_part": first["ContentLength"]}
     return line(
-        **listed, size=entry["Size"], etag=entry["ETag"], sha256=fingerprint(entry["Size"], read),
+        **listed,
+        size=entry["Size"],
+        etag=entry["ETag"],
+        sha256=fingerprint(entry["Size"], read),
         tags="TagCount" in found and s3.get_object_tagging(**name)["TagSet"],
-        access=access_list(s3.get_object_acl(**name)), **parts,
+        access=access_list(s3.get_object_acl(**name)),
+        **parts,
         **{field: value for field, value in found.items() if OBJECT_FIELDS.fullmatch(field)},
     )
 
@@ -158,6 +166,9 @@ def upload_line(s3, bucket, upload):
         for part in s3.list_parts(**name).get("Parts", [])
     ]
     return line(
-        upload=f"{bucket}/{upload['Key']}", id=upload["UploadId"], initiated=upload["Initiated"],
-        parts=parts, storage_class=upload["StorageClass"],
+        upload=f"{bucket}/{upload['Key']}",
+        id=upload["UploadId"],
+        initiated=upload["Initiated"],
+        parts=parts,
+        storage_class=upload["StorageClass"],
     )

@@ -33,11 +33,22 @@ def pack(directory, archive):
     names = [*SECRETS, "cluster.json", *sorted(path.name for path in directory.glob("n?"))]
     tar = subprocess.run(
         [
-            "tar", "--create", "--sparse", "--hole-detection=raw", "--sort=name", "--owner=root:0",
-            "--group=root:0", "--exclude=LOG*", "--exclude=log", "--exclude=triolet.yaml",
-            "--directory", str(directory), *names,
+            "tar",
+            "--create",
+            "--sparse",
+            "--hole-detection=raw",
+            "--sort=name",
+            "--owner=root:0",
+            "--group=root:0",
+            "--exclude=LOG*",
+            "--exclude=log",
+            "--exclude=triolet.yaml",
+            "--directory",
+            str(directory),
+            *names,
         ],
-        stdout=subprocess.PIPE, check=True,
+        stdout=subprocess.PIPE,
+        check=True,
     )
     archive.write_bytes(lzma.compress(tar.stdout, preset=9 | lzma.PRESET_EXTREME))
 

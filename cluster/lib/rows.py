@@ -26,8 +26,12 @@ def places(directory, suffix, needle):
 def library():
     rocksdb = ctypes.CDLL("librocksdb.so")
     for function in (
-        "rocksdb_options_create", "rocksdb_open_column_families", "rocksdb_readoptions_create",
-        "rocksdb_writeoptions_create", "rocksdb_create_iterator_cf", "rocksdb_iter_key",
+        "rocksdb_options_create",
+        "rocksdb_open_column_families",
+        "rocksdb_readoptions_create",
+        "rocksdb_writeoptions_create",
+        "rocksdb_create_iterator_cf",
+        "rocksdb_iter_key",
         "rocksdb_iter_value",
     ):
         getattr(rocksdb, function).restype = ctypes.c_void_p
@@ -57,18 +61,14 @@ def change_rows(directory, change):
     assert not error.value, error.value
     rows = pointer(handles[FAMILIES.index("rows")])
     iterator = pointer(
-        rocksdb.rocksdb_create_iterator_cf(
-            database, pointer(rocksdb.rocksdb_readoptions_create()), rows
-        )
+        rocksdb.rocksdb_create_iterator_cf(database, pointer(rocksdb.rocksdb_readoptions_create()), rows)
     )
     replaced = []
     rocksdb.rocksdb_iter_seek_to_first(iterator)
     while rocksdb.rocksdb_iter_valid(iterator):
         length = ctypes.c_size_t()
         key = ctypes.string_at(rocksdb.rocksdb_iter_key(iterator, ctypes.byref(length)), length.value)
-        value = ctypes.string_at(
-            rocksdb.rocksdb_iter_value(iterator, ctypes.byref(length)), length.value
-        )
+        value = ctypes.string_at(rocksdb.rocksdb_iter_value(iterator, ctypes.byref(length)), length.value)
         result = change(key, value)
         if result is not None:
             replaced.append((key, result))
@@ -77,8 +77,13 @@ def change_rows(directory, change):
     writing = pointer(rocksdb.rocksdb_writeoptions_create())
     for key, value in replaced:
         rocksdb.rocksdb_put_cf(
-            database, writing, rows,
-            key, ctypes.c_size_t(len(key)), value, ctypes.c_size_t(len(value)),
+            database,
+            writing,
+            rows,
+            key,
+            ctypes.c_size_t(len(key)),
+            value,
+            ctypes.c_size_t(len(value)),
             ctypes.byref(error),
         )
         assert not error.value, error.value

@@ -10,8 +10,10 @@ from lib.cluster import content, wait_until
 def call(cluster, method, path, body=None):
     """Returns the status, the decoded body and the headers."""
     request = urllib.request.Request(
-        f"http://127.0.0.1:{cluster.base_port + 1}/v1{path}", method=method,
-        data=None if body is None else json.dumps(body).encode(), headers={"Content-Type": "application/json"},
+        f"http://127.0.0.1:{cluster.base_port + 1}/v1{path}",
+        method=method,
+        data=None if body is None else json.dumps(body).encode(),
+        headers={"Content-Type": "application/json"},
     )
     try:
         response = urllib.request.urlopen(request, timeout=30)
@@ -25,7 +27,11 @@ def test_keys_grants_and_buckets(cluster):
     assert (status, headers["Cache-Control"]) == (201, "no-store")
     key = f"/keys/{new['key']['id']}"
     assert new["secret_key"] not in json.dumps([call(cluster, "GET", path)[1] for path in ("/keys", key)])
-    assert [call(cluster, "POST", "/buckets", {"name": name})[0] for name in ("granted", "granted", "-")] == [201, 409, 400]
+    assert [call(cluster, "POST", "/buckets", {"name": name})[0] for name in ("granted", "granted", "-")] == [
+        201,
+        409,
+        400,
+    ]
 
     def permissions(method, query="", body=None):
         grant = call(cluster, method, f"{key}/grants/granted{query}", body)[1]
@@ -35,7 +41,12 @@ def test_keys_grants_and_buckets(cluster):
     assert permissions("DELETE", "?permissions=write") == ["read"]
     assert permissions("DELETE") == []
     assert call(cluster, "DELETE", f"{key}/grants/granted?permissions=all")[0] == 400
-    assert [call(cluster, "DELETE", path)[0] for path in ("/buckets/granted", "/buckets/granted", key, key)] == [204, 404, 200, 404]
+    assert [call(cluster, "DELETE", path)[0] for path in ("/buckets/granted", "/buckets/granted", key, key)] == [
+        204,
+        404,
+        200,
+        404,
+    ]
 
 
 def test_reports_about_nodes_copies_and_repairs(cluster):
@@ -59,4 +70,6 @@ def test_every_background_job_is_listed_with_its_metrics(cluster):
     workers = {job["name"]: job for job in json.loads(cluster.command("workers", "--json").stdout)["workers"]}
     assert {"collect-garbage", "expire-objects", "heartbeats", "watch-disk"} <= workers.keys()
     assert workers["create-buckets"]["state"] == "finished" and workers["heartbeats"]["steps"] > 0
-    assert {labels["worker"] for name, labels, _ in cluster.metrics([1]) if name == "triolet_worker_steps_total"} == workers.keys()
+    assert {
+        labels["worker"] for name, labels, _ in cluster.metrics([1]) if name == "triolet_worker_steps_total"
+    } == workers.keys()

@@ -8,7 +8,6 @@ import time
 from pathlib import Path
 
 import pytest
-
 from lib.cluster import QUIET, content, started, wait_until
 from lib.fast import FastClient
 
@@ -18,7 +17,9 @@ CLIENTS, REQUESTS = 16, 800
 ROUNDS = 10
 KEY = "photos/2026/cat.jpg"
 HOOKS = (
-    "_swift_release", "_swift_retain", "_ZL21_swift_retain_adapter",
+    "_swift_release",
+    "_swift_retain",
+    "_ZL21_swift_retain_adapter",
     "_swift_enableSwizzlingOfAllocationAndRefCountingFunctions_forInstrumentsOnly",
 )
 
@@ -50,7 +51,9 @@ def test_allocations_and_releases_of_a_head(quiet_cluster, tmp_path):
     time.sleep(0.5)
     cluster.kill(1)
     cluster.environment = QUIET | {
-        "LD_PRELOAD": str(library), "ALLOCATIONS_FILE": str(counter), "RELEASE_HOOK": release_hook(cluster.binary),
+        "LD_PRELOAD": str(library),
+        "ALLOCATIONS_FILE": str(counter),
+        "RELEASE_HOOK": release_hook(cluster.binary),
         # Requests share less work on more event loops.
         "NIO_SINGLETON_GROUP_LOOP_COUNT": "2",
     }

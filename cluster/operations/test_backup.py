@@ -7,7 +7,6 @@ import shutil
 import subprocess
 
 import pytest
-
 from lib.cluster import QUICK, Cluster, code, content, small_disks, started, wait_until
 
 MIB = 1 << 20
@@ -28,13 +27,22 @@ def fill(cluster):
     s3.put_bucket_lifecycle_configuration(Bucket="plain", LifecycleConfiguration=RULES)
     s3.put_bucket_versioning(Bucket="versions", VersioningConfiguration={"Status": "Enabled"})
     for key, size in PLAIN.items():
-        s3.put_object(Bucket="plain", Key=key, Body=content(size, size), Metadata={"kind": "test"}, Tagging="a=b", ContentType="text/x")
+        s3.put_object(
+            Bucket="plain",
+            Key=key,
+            Body=content(size, size),
+            Metadata={"kind": "test"},
+            Tagging="a=b",
+            ContentType="text/x",
+        )
     for number in range(3):
         s3.copy_object(Bucket="plain", Key=f"copy-{number}", CopySource="plain/large")
     upload = {"Bucket": "plain", "Key": "parts"}
     upload["UploadId"] = s3.create_multipart_upload(**upload)["UploadId"]
     etags = [s3.upload_part(**upload, PartNumber=number, Body=content(number, 5 * MIB))["ETag"] for number in (1, 2)]
-    s3.complete_multipart_upload(**upload, MultipartUpload={"Parts": [{"PartNumber": n + 1, "ETag": e} for n, e in enumerate(etags)]})
+    s3.complete_multipart_upload(
+        **upload, MultipartUpload={"Parts": [{"PartNumber": n + 1, "ETag": e} for n, e in enumerate(etags)]}
+    )
     ids = [s3.put_object(Bucket="versions", Key="state", Body=content(n, 40 * n))["VersionId"] for n in range(80)]
     s3.delete_object(Bucket="versions", Key="state", VersionId=ids[5])
     s3.put_object(Bucket="versions", Key="hidden", Body=b"old")
@@ -54,7 +62,12 @@ def inventory(s3):
         for version in listed["Versions"]:
             name = {"Bucket": bucket, "Key": version["Key"], "VersionId": version["VersionId"]}
             got = s3.get_object(**name)
-            found[tuple(name.values())] = hashlib.md5(got["Body"].read()).hexdigest(), got["Metadata"], got["ContentType"], got.get("TagCount")
+            found[tuple(name.values())] = (
+                hashlib.md5(got["Body"].read()).hexdigest(),
+                got["Metadata"],
+                got["ContentType"],
+                got.get("TagCount"),
+            )
     return found
 
 
@@ -84,7 +97,12 @@ def backup(tmp_path_factory):
             subprocess.run(["cp", "-a", "--sparse=always", cluster.data(node), directory / f"n{node}"], check=True)
             cluster.restart(node)
             cluster.s3(node).put_object(Bucket="night", Key=f"after-{node}", Body=content(node, 50_000))
-    return {"cluster": cluster, "copies": [directory / f"n{node}" for node in (1, 2, 3)], "seen": seen, "settings": exported}
+    return {
+        "cluster": cluster,
+        "copies": [directory / f"n{node}" for node in (1, 2, 3)],
+        "seen": seen,
+        "settings": exported,
+    }
 
 
 def recover(cluster, copies, *arguments):
@@ -121,7 +139,9 @@ def test_recover_forms_a_new_cluster_with_all_that_clients_saw(backup, fresh_clu
     before = checksums(copies[0] / "rows")
     cluster.kill(1)
     statement = recover(cluster, copies)
-    assert statement.returncode == 2 and "may be missing" in statement.stdout and "--accept-data-loss" in statement.stderr
+    assert (
+        statement.returncode == 2 and "may be missing" in statement.stdout and "--accept-data-loss" in statement.stderr
+    )
     assert ("too few replicas are left" in statement.stdout) == (count == 1)
     for _ in range(2):
         done = recover(cluster, copies, "--accept-data-loss")
@@ -129,8 +149,17 @@ def test_recover_forms_a_new_cluster_with_all_that_clients_saw(backup, fresh_clu
     cluster.restart(1)
 
     s3 = cluster.s3(3)
-    seen = json.loads(json.dumps(list(backup["seen"].items()), default=str).replace(backup["cluster"].keys()["AWS_ACCESS_KEY_ID"], "root"))
-    assert json.loads(json.dumps(list(inventory(s3).items()), default=str).replace(cluster.keys()["AWS_ACCESS_KEY_ID"], "root")) == seen
+    seen = json.loads(
+        json.dumps(list(backup["seen"].items()), default=str).replace(
+            backup["cluster"].keys()["AWS_ACCESS_KEY_ID"], "root"
+        )
+    )
+    assert (
+        json.loads(
+            json.dumps(list(inventory(s3).items()), default=str).replace(cluster.keys()["AWS_ACCESS_KEY_ID"], "root")
+        )
+        == seen
+    )
     assert s3.get_object(Bucket="plain", Key="parts", PartNumber=2)["Body"].read() == content(2, 5 * MIB)
     restored = settings(cluster, tmp_path / "settings.json")
     restored["buckets"] = [bucket for bucket in restored["buckets"] if bucket["name"] != "night"]
@@ -153,15 +182,24 @@ def test_salvage_writes_files_and_lists_what_is_missing(backup, cluster, tmp_pat
                 file.write(b"damage")
     alone = cluster.run("salvage", str(damaged), "--to", str(tmp_path / "alone"), check=False)
     assert alone.returncode == 3, alone.stdout + alone.stderr
-    assert [line for line in alone.stdout.splitlines() if line.startswith("missing")] == ["missing: plain/parts: the content of version null"]
+    assert [line for line in alone.stdout.splitlines() if line.startswith("missing")] == [
+        "missing: plain/parts: the content of version null"
+    ]
 
     # Another directory has that chunk, though its own metadata is gone.
     subprocess.run(["cp", "-a", "--sparse=always", backup["copies"][1], tmp_path / "chunks-only"], check=True)
     shutil.rmtree(tmp_path / "chunks-only/rows")
     folder = tmp_path / "whole"
-    assert "metadata unreadable" in cluster.run("salvage", str(damaged), str(tmp_path / "chunks-only"), "--to", str(folder)).stdout
+    assert (
+        "metadata unreadable"
+        in cluster.run("salvage", str(damaged), str(tmp_path / "chunks-only"), "--to", str(folder)).stdout
+    )
     index = [json.loads(line) for line in (folder / "index.jsonl").read_text().splitlines()]
-    files = {(line["bucket"], line["key"], line["version"]): line for line in index if line.get("file") and line["bucket"] != "night"}
+    files = {
+        (line["bucket"], line["key"], line["version"]): line
+        for line in index
+        if line.get("file") and line["bucket"] != "night"
+    }
     hashes = {name: hashlib.md5((folder / line["file"]).read_bytes()).hexdigest() for name, line in files.items()}
     assert hashes == {name: seen[0] for name, seen in backup["seen"].items() if isinstance(name, tuple)}
     assert files["plain", "large", "null"]["file"] == "objects/plain/large"
@@ -231,7 +269,9 @@ def copy_parts(s3, key, sources):
     upload["UploadId"] = s3.create_multipart_upload(**upload)["UploadId"]
     parts = []
     for number, (source, start, end) in enumerate(sources, 1):
-        copied = s3.upload_part_copy(**upload, PartNumber=number, CopySource=f"parts/{source}", CopySourceRange=f"bytes={start}-{end - 1}")
+        copied = s3.upload_part_copy(
+            **upload, PartNumber=number, CopySource=f"parts/{source}", CopySourceRange=f"bytes={start}-{end - 1}"
+        )
         parts.append({"PartNumber": number, "ETag": copied["CopyPartResult"]["ETag"]})
     s3.complete_multipart_upload(**upload, MultipartUpload={"Parts": parts})
 
@@ -242,26 +282,48 @@ def test_recover_shares_parts_again_and_goes_on_behind_what_does_not_fit(tmp_pat
     for old in started(tmp_path / "old", nodes=1, keep_data=True):
         s3, _ = old.user("bob")
         s3.create_bucket(Bucket="parts")
-        for key, body in {"source": data, "deleted": data[::-1], "huge": os.urandom(90 * MIB), "small": b"small"}.items():
+        for key, body in {
+            "source": data,
+            "deleted": data[::-1],
+            "huge": os.urandom(90 * MIB),
+            "small": b"small",
+        }.items():
             s3.put_object(Bucket="parts", Key=key, Body=body)
         copy_parts(s3, "repeated", [("source", 0, 8 * MIB)] * 20)
-        copy_parts(s3, "two-sources", [("source", 100, 6 * MIB + 7), ("deleted", 0, 8 * MIB), ("repeated", 7 * MIB, 30 * MIB), ("deleted", 0, 8 * MIB)])
+        copy_parts(
+            s3,
+            "two-sources",
+            [
+                ("source", 100, 6 * MIB + 7),
+                ("deleted", 0, 8 * MIB),
+                ("repeated", 7 * MIB, 30 * MIB),
+                ("deleted", 0, 8 * MIB),
+            ],
+        )
         s3.delete_object(Bucket="parts", Key="deleted")
-    expected = {"repeated": data * 20, "source": data, "small": b"small",
-                "two-sources": data[100 : 6 * MIB + 7] + data[::-1] + (data * 4)[7 * MIB : 30 * MIB] + data[::-1]}
+    expected = {
+        "repeated": data * 20,
+        "source": data,
+        "small": b"small",
+        "two-sources": data[100 : 6 * MIB + 7] + data[::-1] + (data * 4)[7 * MIB : 30 * MIB] + data[::-1],
+    }
 
     settings = {"TRIOLET_TUNING_DISK_RESERVE": "16MiB"} | QUICK
     with small_disks(Cluster(tmp_path / "new", 1, settings, old.base_port), "80m") as new:
         new.kill(1)
         done = recover(new, [old.data(1)], "--accept-data-loss")
-        assert done.returncode == 3 and done.stdout.count("missing: ") == 1 and "missing: parts/huge: " in done.stdout, done
+        assert (
+            done.returncode == 3 and done.stdout.count("missing: ") == 1 and "missing: parts/huge: " in done.stdout
+        ), done
         new.restart(1)
         # The client of the old cluster works: its key is restored.
         assert code(s3.head_object, Bucket="parts", Key="huge") == "404"
         for key, body in expected.items():
             assert s3.get_object(Bucket="parts", Key=key)["Body"].read() == body, key
             s3.delete_object(Bucket="parts", Key=key)
-        wait_until(lambda: new.total("triolet_chunks_stored_bytes") == 0, "shared chunks are freed with their last object")
+        wait_until(
+            lambda: new.total("triolet_chunks_stored_bytes") == 0, "shared chunks are freed with their last object"
+        )
 
 
 def test_salvage_names_a_volume_that_it_cannot_read(backup, cluster, tmp_path):

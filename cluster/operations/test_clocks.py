@@ -4,7 +4,6 @@ import subprocess
 from pathlib import Path
 
 import pytest
-
 from lib.cluster import started, wait_until
 
 SOURCE = Path(__file__).resolve().parents[2] / "Tests/Chaos/triolet-chaos/clock/clock.c"

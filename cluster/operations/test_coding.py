@@ -7,9 +7,9 @@ import fcntl
 import hashlib
 import http.client
 import itertools
-import re
 import json
 import os
+import re
 import resource
 import shutil
 import struct
@@ -18,7 +18,6 @@ import threading
 import time
 
 import pytest
-
 from lib.cluster import QUICK, Cluster, content, wait_until
 from lib.disks import disk_list, start_again, stripes, wait_for_repair, with_disks
 from lib.drivers import AwsCli
@@ -80,9 +79,11 @@ def check(cluster, node, large, keys=("put", "parts")):
 
 def wait_for_spread(cluster, node):
     """Waits until both disks of a node have one chunk of each stripe; short stripes may make a difference."""
+
     def is_even():
         first, second = (report["chunks"] for report in disk_list(cluster, node))
         return abs(first - second) <= 2
+
     wait_until(is_even, "the chunks of each stripe are moved apart", 120)
 
 
@@ -104,7 +105,13 @@ def test_copies_of_aws_cli_stay_free_between_both_forms(coded, large):
     assert "stored as replicas" in coded.command("bucket", "set", "plain", "--code", "replicas").stdout
     put(s3, large[0], "plain", "source")
     wait_for_repair(coded)
-    copies = [("coded/put", "coded/a"), ("coded/put", "plain/b"), ("plain/b", "coded/c"), ("coded/parts", "plain/d"), ("plain/source", "coded/e")]
+    copies = [
+        ("coded/put", "coded/a"),
+        ("coded/put", "plain/b"),
+        ("plain/b", "coded/c"),
+        ("coded/parts", "plain/d"),
+        ("plain/source", "coded/e"),
+    ]
     for is_down in (False, True):
         if is_down:
             coded.kill(3)
@@ -138,7 +145,15 @@ def test_two_directories_of_three_restore_everything(coded, large, tmp_path):
         new.up()
         try:
             new.kill(1)
-            new.run("recover", "--config", str(new.directory / "n1/triolet.yaml"), "--from", *places[1], *places[3], "--accept-data-loss")
+            new.run(
+                "recover",
+                "--config",
+                str(new.directory / "n1/triolet.yaml"),
+                "--from",
+                *places[1],
+                *places[3],
+                "--accept-data-loss",
+            )
             new.restart(1)
             check(new, 1, large)
             wait_for_repair(new)
@@ -171,7 +186,13 @@ def test_a_disk_that_is_not_mounted_is_not_written_and_returns_without_second_co
     wait_for_spread(coded, 2)
     wait_until(lambda: stored(coded, [2]) == before, "no chunk is counted twice")
     # Each disk may have preallocated 64 MiB.
-    wait_until(lambda: sum(file.stat().st_blocks * 512 for path in coded.disks[2] for file in path.iterdir()) < before + 2 * 65 * MIB, "no chunk is stored twice")
+    wait_until(
+        lambda: (
+            sum(file.stat().st_blocks * 512 for path in coded.disks[2] for file in path.iterdir())
+            < before + 2 * 65 * MIB
+        ),
+        "no chunk is stored twice",
+    )
 
 
 def test_a_disk_emptied_at_two_nodes_loses_nothing(coded, large):
@@ -239,14 +260,18 @@ def test_a_disk_that_dies_while_idle_is_noticed_and_no_other_node_may_stop_befor
         assert may_stop()
         for disk in cluster.disks[2]:
             pull(disk)
-        wait_until(lambda: {report["state"] for report in disk_list(cluster, 2)} == {"failed"}, "the disks are out of service")
+        wait_until(
+            lambda: {report["state"] for report in disk_list(cluster, 2)} == {"failed"}, "the disks are out of service"
+        )
         wait_until(lambda: stripes(cluster)["no_spare"] == 1, "a repair round has missed the chunks")
         assert not may_stop() and cluster.status()["tolerance"]["nodes"] == 0
 
         first = cluster.disks[2][0]
         cluster.command("disk", "forget", str(first), node=2)
         assert not may_stop()
-        wait_until(lambda: subprocess.run(["umount", first], capture_output=True).returncode == 0, "the node releases the disk")
+        wait_until(
+            lambda: subprocess.run(["umount", first], capture_output=True).returncode == 0, "the node releases the disk"
+        )
         cluster.command("disk", "add", str(first), node=2)
         wait_for_repair(cluster)
         wait_until(may_stop, "the node may stop")
@@ -261,7 +286,9 @@ def test_disks_stay_in_service_while_the_node_can_open_no_file(tmp_path):
 
         def checks():
             admin.request("GET", "/metrics")
-            return float(re.search(r'worker_steps_total{worker="watch-disk"} (\S+)', admin.getresponse().read().decode())[1])
+            return float(
+                re.search(r'worker_steps_total{worker="watch-disk"} (\S+)', admin.getresponse().read().decode())[1]
+            )
 
         checks()
         resource.prlimit(process, resource.RLIMIT_NOFILE, (0, limits[1]))
@@ -282,6 +309,7 @@ def test_clients_notice_no_pulled_disk_killed_node_or_full_disk(tmp_path, large)
 
         def under_load(fault):
             """Runs the fault while a client writes and reads; returns the time of the fault."""
+
             def load():
                 while not done.wait(0.05):
                     key, seed = f"k{len(written) % 20}", len(written)
@@ -316,7 +344,9 @@ def test_clients_notice_no_pulled_disk_killed_node_or_full_disk(tmp_path, large)
         wait_until(lambda: disk_list(cluster, 2)[0]["state"] == "failed", "the disk is out of service")
         wait_until(lambda: "a node has lost a disk" in str(cluster.log(3)), "another node starts a repair round")
         report("a disk pulled", began)
-        wait_until(lambda: subprocess.run(["umount", lost], capture_output=True).returncode == 0, "the node releases the disk")
+        wait_until(
+            lambda: subprocess.run(["umount", lost], capture_output=True).returncode == 0, "the node releases the disk"
+        )
 
         under_load(lambda: cluster.kill(3))
         began = time.monotonic()
@@ -324,7 +354,11 @@ def test_clients_notice_no_pulled_disk_killed_node_or_full_disk(tmp_path, large)
         report("a node killed and started again", began)
 
         full = cluster.disks[1][0]
-        began = under_load(lambda: subprocess.run(["fallocate", "-l", str(shutil.disk_usage(full).free * 99 // 100), full / ".filler"], check=False))
+        began = under_load(
+            lambda: subprocess.run(
+                ["fallocate", "-l", str(shutil.disk_usage(full).free * 99 // 100), full / ".filler"], check=False
+            )
+        )
         report("a disk full", began)
         assert {report["state"] for report in disk_list(cluster, 1)} == {"active"}
 

@@ -126,7 +126,9 @@ def test_flipped_bits_in_tables_of_rows(fresh_cluster):
                 lambda: "out of service" in (cluster.readiness(3) or ""),
                 "the damage is not detected",
             )
-            wait_until(lambda: '"level":"critical"' in log_text(cluster, 3)[before:].replace('": "', '":"'), "no log line")
+            wait_until(
+                lambda: '"level":"critical"' in log_text(cluster, 3)[before:].replace('": "', '":"'), "no log line"
+            )
             assert_others_serve(cluster)
             # Its S3 port serves from the other nodes.
             assert served(cluster, 3) == OBJECTS
@@ -179,7 +181,9 @@ def test_an_empty_directory_is_a_new_node(fresh_cluster):
     shutil.rmtree(cluster.data(3))
     cluster.serve(3)
     wait_until(lambda: "not a member" in (cluster.readiness(3) or ""), "it does not report that it is no member")
-    lines = wait_until(lambda: [line for line in cluster.log(3) if line["msg"].startswith("not a member")], "no log line")
+    lines = wait_until(
+        lambda: [line for line in cluster.log(3) if line["msg"].startswith("not a member")], "no log line"
+    )
     assert lines[-1]["member.id"] == old["n3"] and lines[-1]["node.id"] != old["n3"]
     assert "triolet layout replace" in lines[-1]["hint"]
 

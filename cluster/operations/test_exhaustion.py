@@ -27,10 +27,7 @@ def test_silent_connections(cluster):
     s3.create_bucket(Bucket="silent")
     base = cluster.base_port
     for port in (base, base + 1, base + 2, base):
-        silent = [
-            socket.create_connection(("127.0.0.1", port), source_address=("127.0.0.2", 0))
-            for _ in range(SILENT)
-        ]
+        silent = [socket.create_connection(("127.0.0.1", port), source_address=("127.0.0.2", 0)) for _ in range(SILENT)]
         try:
             assert_serves(s3, "silent")
             assert_serves(cluster.s3(1, **PATIENT), "silent")

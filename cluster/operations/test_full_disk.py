@@ -8,7 +8,6 @@ import shutil
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-
 from lib.cluster import QUICK, Cluster, code, small_disks, wait_until
 
 MIB = 1 << 20
@@ -38,11 +37,15 @@ def fill_from_outside(directory):
 
 def delete(s3, keys):
     for first in range(0, len(keys), 1_000):
-        assert "Errors" not in s3.delete_objects(Bucket="fill", Delete={"Objects": [{"Key": key} for key in keys[first : first + 1_000]]})
+        assert "Errors" not in s3.delete_objects(
+            Bucket="fill", Delete={"Objects": [{"Key": key} for key in keys[first : first + 1_000]]}
+        )
 
 
 def wait_for_room(s3):
-    wait_until(lambda: code(s3.put_object, Bucket="fill", Key="again", Body=os.urandom(MIB)) is None, "deletions make room")
+    wait_until(
+        lambda: code(s3.put_object, Bucket="fill", Key="again", Body=os.urandom(MIB)) is None, "deletions make room"
+    )
 
 
 @pytest.mark.parametrize("nodes", [1, 3])
@@ -60,7 +63,9 @@ def test_full_nodes_refuse_new_rows_and_go_on_reading_and_deleting(tmp_path, nod
             (s3.create_bucket, {"Bucket": "other"}),
         ]:
             wait_until(lambda: code(call, **parameters) == FULL, f"{call.__name__} is refused", within=5)
-        wait_until(lambda: "of its reserve of 16.0 MiB" in json.dumps(cluster.status()), "the status reports the reserve")
+        wait_until(
+            lambda: "of its reserve of 16.0 MiB" in json.dumps(cluster.status()), "the status reports the reserve"
+        )
 
         for node in range(1, nodes + 1):
             assert cluster.readiness(node) == "ready" and shutil.disk_usage(cluster.data(node)).free > 8 * MIB
@@ -124,7 +129,10 @@ def test_a_full_disk_refuses_a_rollback_and_has_room_again_without_its_snapshot(
         stored = {str(number): os.urandom(MIB) for number in range(40)}
         for key, body in stored.items():
             s3.put_object(Bucket="fill", Key=key, Body=body)
-        wait_until(lambda: cluster.command("snapshot", "create", "fill", "--name", "all", check=False).returncode == 0, "the cluster has its format")
+        wait_until(
+            lambda: cluster.command("snapshot", "create", "fill", "--name", "all", check=False).returncode == 0,
+            "the cluster has its format",
+        )
         fill_from_outside(cluster.data(1))
         for key in stored:
             wait_until(lambda: code(s3.delete_object, Bucket="fill", Key=key) is None, "a deletion succeeds")

@@ -106,7 +106,11 @@ def test_keys_are_created_granted_revoked_and_deleted(fresh_cluster, checks_limi
     commands.run("key", "delete", key, code=2)
     commands.one("key", "delete", key, "--yes")
     for s3 in (second, third):
-        wait_until(lambda: not allowed(s3.head_bucket, Bucket=OWN), "a deleted key still works", within=30 if checks_limits else 120)
+        wait_until(
+            lambda: not allowed(s3.head_bucket, Bucket=OWN),
+            "a deleted key still works",
+            within=30 if checks_limits else 120,
+        )
         assert code(s3.get_object, Bucket=OWN, Key="b") == ("InvalidAccessKeyId", 403)
     assert fresh.get_object(Bucket=OWN, Key="b")["Body"].read() == b"of alice"
 

@@ -1,8 +1,8 @@
 """A node is killed while clients write and copy."""
 
-import pytest
 import threading
 
+import pytest
 from botocore.exceptions import BotoCoreError, ClientError
 from lib.cluster import content, digest, wait_until
 
@@ -46,9 +46,7 @@ class Worker(threading.Thread):
                 turn + 1,
                 target,
                 self.acknowledged[key],
-                lambda s3, source=source, target=target: s3.copy_object(
-                    Bucket=BUCKET, Key=target, CopySource=source
-                ),
+                lambda s3, source=source, target=target: s3.copy_object(Bucket=BUCKET, Key=target, CopySource=source),
             )
 
     def act(self, turn, key, hash, operation):
@@ -79,7 +77,9 @@ def test_no_acknowledged_object_is_lost_or_wrong(fresh_cluster):
 
     def wait_for_operations():
         goals = {worker: worker.operations + OPERATIONS for worker in workers}
-        wait_until(lambda: all(worker.operations >= goal for worker, goal in goals.items()), "a client makes no progress")
+        wait_until(
+            lambda: all(worker.operations >= goal for worker, goal in goals.items()), "a client makes no progress"
+        )
 
     try:
         wait_for_operations()

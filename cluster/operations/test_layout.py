@@ -1,9 +1,9 @@
 """Replacement of a node while the cluster serves."""
 
-import pytest
 import json
 import shutil
 
+import pytest
 from lib.cluster import content, digest, wait_until
 
 BUCKET = "ring"
@@ -64,7 +64,10 @@ def test_an_emptied_node_is_replaced(fresh_cluster):
     empty(cluster, 2)
     before = wait_until(lambda: len((report := shown(cluster))["nodes"]) == 4 and report, "the new node is not listed")
     assert states(before) == [
-        ("n1", "member"), ("n2", "member"), ("n2", "waiting"), ("n3", "member"),
+        ("n1", "member"),
+        ("n2", "member"),
+        ("n2", "waiting"),
+        ("n3", "member"),
     ]
     assert [node["up"] for node in before["nodes"] if node["name"] == "n2"] == [False, True]
 
@@ -78,9 +81,7 @@ def test_an_emptied_node_is_replaced(fresh_cluster):
     after = json.loads(layout(cluster, "replace", "n2").stdout)
     assert after["state"] == "stable" and after["epoch"] == before["epoch"] + 2
     assert states(after) == [("n1", "member"), ("n2", "left"), ("n2", "member"), ("n3", "member")]
-    assert all(
-        node["partitions"] == 256 for node in after["nodes"] if node["state"] == "member"
-    )
+    assert all(node["partitions"] == 256 for node in after["nodes"] if node["state"] == "member")
     wait_until(lambda: cluster.readiness(2) == "ready", "the new node does not serve")
     # The layout change completed only after the new node had all chunks: no need to wait for repair.
     stored = [cluster.node_total(node, "triolet_chunks_stored") for node in (1, 2, 3)]

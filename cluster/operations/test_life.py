@@ -106,9 +106,7 @@ def test_a_wrong_key_is_refused(cluster):
 
 
 def test_one_data_directory_serves_one_node(cluster):
-    second = cluster.run(
-        "serve", "--config", str(cluster.directory / "n1" / "triolet.yaml"), check=False
-    )
+    second = cluster.run("serve", "--config", str(cluster.directory / "n1" / "triolet.yaml"), check=False)
     assert second.returncode == 1
     assert "is in use by another node" in second.stderr
 

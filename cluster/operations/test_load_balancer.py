@@ -9,7 +9,6 @@ import struct
 import subprocess
 
 import pytest
-
 from lib.cluster import content, started, wait_until
 from lib.faults import paused
 from test_tls import make_certificate
@@ -18,10 +17,15 @@ PROXY, CLIENT, STRANGER = "127.0.0.9", "127.0.0.5", "127.0.0.6"
 CLAIMS = {"X-Forwarded-For": CLIENT, "Forwarded": f"for={CLIENT}"}
 POLICY = {
     "Version": "2012-10-17",
-    "Statement": [{
-        "Effect": "Allow", "Principal": "*", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::office/*",
-        "Condition": {"IpAddress": {"aws:SourceIp": CLIENT}},
-    }],
+    "Statement": [
+        {
+            "Effect": "Allow",
+            "Principal": "*",
+            "Action": "s3:GetObject",
+            "Resource": "arn:aws:s3:::office/*",
+            "Condition": {"IpAddress": {"aws:SourceIp": CLIENT}},
+        }
+    ],
 }
 # The setting `s3.proxy_header`, HAProxy's lines and options of the server, and whether the node has TLS.
 WAYS = {

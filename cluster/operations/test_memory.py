@@ -1,8 +1,8 @@
 """Backpressure bounds the memory of concurrent uploads."""
 
-import pytest
 import threading
 
+import pytest
 from lib.cluster import content, digest
 
 CLIENTS = 16
@@ -19,9 +19,7 @@ def test_many_large_uploads_at_once(fresh_cluster):
 
     def put(number):
         try:
-            cluster.s3(1 + number % cluster.nodes).put_object(
-                Bucket="memory", Key=f"object-{number}", Body=data
-            )
+            cluster.s3(1 + number % cluster.nodes).put_object(Bucket="memory", Key=f"object-{number}", Body=data)
         except Exception as error:  # noqa: BLE001
             errors.append(error)
 

@@ -6,7 +6,6 @@ import subprocess
 
 import pytest
 from botocore.exceptions import ClientError
-
 from lib.cluster import REPOSITORY, content, wait_until
 
 FOLDER = REPOSITORY / "deploy/monitoring"
@@ -14,7 +13,9 @@ FOLDER = REPOSITORY / "deploy/monitoring"
 PROMTOOL = REPOSITORY / ".build-clients/promtool"
 # Series that a healthy node without TLS does not have in its first minutes.
 CONDITIONAL = {
-    "triolet_disk_full_in_seconds", "triolet_task_blocked", "triolet_task_progress_ratio",
+    "triolet_disk_full_in_seconds",
+    "triolet_task_blocked",
+    "triolet_task_progress_ratio",
     "triolet_tls_certificate_expiry_seconds",
 }
 
@@ -33,7 +34,9 @@ def test_each_alert_fires_in_a_test_and_is_explained():
     promtool("check", "rules", "alerts.yml")
     promtool("test", "rules", "alerts.test.yml")
     alerts = re.findall(r"alert: Triolet(\w+)", (FOLDER / "alerts.yml").read_text())
-    assert alerts == re.findall(r"- alertname: Triolet(\w+)\n.*\n +exp_alerts", (FOLDER / "alerts.test.yml").read_text())
+    assert alerts == re.findall(
+        r"- alertname: Triolet(\w+)\n.*\n +exp_alerts", (FOLDER / "alerts.test.yml").read_text()
+    )
     assert alerts == re.findall(r"^\| `(\w+)`", (REPOSITORY / "docs/operate/alerts.md").read_text(), re.MULTILINE)
 
 

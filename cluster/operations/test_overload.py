@@ -27,9 +27,7 @@ def cluster(tmp_path):
         s3 = cluster.s3(1)
         s3.create_bucket(Bucket=BUCKET)
         # Each stored upload is visible as a version.
-        s3.put_bucket_versioning(
-            Bucket=BUCKET, VersioningConfiguration={"Status": "Enabled"}
-        )
+        s3.put_bucket_versioning(Bucket=BUCKET, VersioningConfiguration={"Status": "Enabled"})
         yield cluster
 
 
@@ -38,7 +36,8 @@ def held(pid):
     """Limits a process to a tenth of a core."""
     limiter = subprocess.Popen(
         ["cpulimit", "--pid", str(pid), "--limit", "10"],
-        stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
+        stdout=subprocess.DEVNULL,
+        stderr=subprocess.DEVNULL,
     )
     try:
         yield

@@ -9,8 +9,8 @@ import socket
 import struct
 import subprocess
 
-from lib.ports import PortBlock
 from lib.cluster import BINARY, content, digest, wait_until
+from lib.ports import PortBlock
 
 
 def refusals(cluster, node):
@@ -121,9 +121,7 @@ def test_invalid_frames_after_the_handshake(cluster, checks_limits):
 
 
 def test_many_silent_connections(cluster, checks_limits):
-    peers = [
-        socket.create_connection(("127.0.0.1", cluster.peer_port(2))) for _ in range(200)
-    ]
+    peers = [socket.create_connection(("127.0.0.1", cluster.peer_port(2))) for _ in range(200)]
     try:
         assert_serves(cluster, 2)
         assert all(is_closed(peer, checks_limits) for peer in peers)
@@ -142,11 +140,26 @@ def test_a_node_with_another_secret(cluster, tmp_path):
     seeds = ",".join(f"127.0.0.1:{cluster.peer_port(node)}" for node in (1, 2, 3))
     stranger = subprocess.Popen(
         [
-            BINARY, "serve", "--node-data", str(tmp_path / "data"), "--node-name", "stranger",
-            "--s3-listen", f"127.0.0.1:{base}", "--admin-listen", f"127.0.0.1:{base + 1}",
-            "--peer-listen", f"127.0.0.1:{base + 2}", "--peer-seeds", seeds,
-            "--peer-secret-file", str(secret),
-            "--root-access-key", "stranger", "--root-secret-key", "of-no-importance",
+            BINARY,
+            "serve",
+            "--node-data",
+            str(tmp_path / "data"),
+            "--node-name",
+            "stranger",
+            "--s3-listen",
+            f"127.0.0.1:{base}",
+            "--admin-listen",
+            f"127.0.0.1:{base + 1}",
+            "--peer-listen",
+            f"127.0.0.1:{base + 2}",
+            "--peer-seeds",
+            seeds,
+            "--peer-secret-file",
+            str(secret),
+            "--root-access-key",
+            "stranger",
+            "--root-secret-key",
+            "of-no-importance",
         ],
         stderr=subprocess.DEVNULL,
     )

@@ -3,9 +3,7 @@
 import os
 
 import pytest
-
 from lib.cluster import wait_until
-
 from lib.relay import Recording, relayed
 
 
@@ -40,4 +38,8 @@ def test_tls_is_switched_on_node_by_node_and_then_hides_everything(fresh_cluster
             wait_until(lambda: cluster.readiness(node) == "ready", f"node {node} is ready with {mode}")
             cluster.s3(node).put_object(Bucket="wire", Key="during", Body=os.urandom(9 << 20))
     assert not is_readable(cluster, recording)
-    assert cluster.total("triolet_peer_connections_total", tls="true") > 0 == cluster.total("triolet_peer_connections_total", tls="false")
+    assert (
+        cluster.total("triolet_peer_connections_total", tls="true")
+        > 0
+        == cluster.total("triolet_peer_connections_total", tls="false")
+    )

@@ -7,11 +7,12 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from botocore.exceptions import ClientError
-
 from lib.cluster import QUICK, code, content, started, wait_until
 
 MIB = 1 << 20
-NOTHING = dict.fromkeys(["objects", "bytes", "old_versions", "old_bytes", "uploads", "upload_bytes", "delete_markers"], 0)
+NOTHING = dict.fromkeys(
+    ["objects", "bytes", "old_versions", "old_bytes", "uploads", "upload_bytes", "delete_markers"], 0
+)
 
 
 def usage(cluster, bucket, node=1):
@@ -60,7 +61,15 @@ def test_sizes_count_versions_uploads_and_copies_also_after_a_crash(fresh_cluste
     upload = {"Bucket": "sizes", "Key": "parts"}
     upload["UploadId"] = s3.create_multipart_upload(**upload)["UploadId"]
     etag = s3.upload_part(**upload, PartNumber=1, Body=b"p" * 500)["ETag"]
-    expected = {"objects": 2, "bytes": MIB + 10, "old_versions": 99, "old_bytes": MIB + 980, "uploads": 1, "upload_bytes": 500, "delete_markers": 1}
+    expected = {
+        "objects": 2,
+        "bytes": MIB + 10,
+        "old_versions": 99,
+        "old_bytes": MIB + 980,
+        "uploads": 1,
+        "upload_bytes": 500,
+        "delete_markers": 1,
+    }
     wait_until(lambda: usage(cluster, "sizes", 2) == expected, "sizes")
     headers = s3.head_bucket(Bucket="sizes")["ResponseMetadata"]["HTTPHeaders"]
     assert (headers["x-rgw-object-count"], headers["x-rgw-bytes-used"]) == ("101", str(2 * MIB + 990))
@@ -70,10 +79,14 @@ def test_sizes_count_versions_uploads_and_copies_also_after_a_crash(fresh_cluste
         cluster.kill(node)
     cluster.up()
     wait_until(lambda: usage(cluster, "sizes", 3) == expected, "sizes after the crash")
-    wait_until(lambda: cluster.node_total(2, "triolet_usage_bytes", scope="user", name="root") == 2 * MIB + 1_490, "metrics")
+    wait_until(
+        lambda: cluster.node_total(2, "triolet_usage_bytes", scope="user", name="root") == 2 * MIB + 1_490, "metrics"
+    )
     s3.complete_multipart_upload(**upload, MultipartUpload={"Parts": [{"PartNumber": 1, "ETag": etag}]})
     expected |= {"objects": 3, "bytes": MIB + 510, "uploads": 0, "upload_bytes": 0}
-    wait_until(lambda: usage(cluster, "sizes") == expected, "parts count no longer", within=10 if checks_limits else 120)
+    wait_until(
+        lambda: usage(cluster, "sizes") == expected, "parts count no longer", within=10 if checks_limits else 120
+    )
 
 
 @pytest.mark.quick

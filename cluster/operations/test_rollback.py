@@ -9,6 +9,7 @@ from lib.faults import paused
 
 def wait_for_heartbeats(cluster, node):
     """Until the node has got heartbeats that were sent after this call."""
+
     def count():
         return cluster.node_total(node, "triolet_node_messages_total", kind="heartbeat")
 
@@ -41,4 +42,7 @@ def test_a_snapshot_of_a_running_node_is_refused_also_after_its_peers_restart(fr
     assert "triolet layout replace" in (cluster.directory / "n2/log").read_text()
     assert cluster.s3(3).get_object(Bucket="bucket", Key="key")["Body"].read() == b"new"
     # The snapshot is still a backup.
-    assert "found: 1 buckets" in cluster.run("salvage", str(tmp_path / "snapshot"), "--to", str(tmp_path / "out"), check=False).stdout
+    assert (
+        "found: 1 buckets"
+        in cluster.run("salvage", str(tmp_path / "snapshot"), "--to", str(tmp_path / "out"), check=False).stdout
+    )

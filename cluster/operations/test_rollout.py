@@ -23,7 +23,11 @@ def check(cluster, node, name):
 
 
 def members(cluster):
-    return {node["layout"]["name"]: node["layout"]["id"] for node in cluster.status()["nodes"] if node["layout"]["state"] == "member"}
+    return {
+        node["layout"]["name"]: node["layout"]["id"]
+        for node in cluster.status()["nodes"]
+        if node["layout"]["state"] == "member"
+    }
 
 
 def forward(listener, port):
@@ -51,8 +55,10 @@ def test_a_node_that_returns_under_another_ip_address_is_ready_only_once_the_oth
     cluster.kill(3)
     # Kubernetes sets the last two for a Service named triolet.
     cluster.environment = {
-        "TRIOLET_PEER_LISTEN": f"127.0.0.2:{port}", "TRIOLET_PEER_ADVERTISE": f"127.0.0.1:{port}",
-        "TRIOLET_SERVICE_HOST": "10.96.0.9", "TRIOLET_PORT_7330_TCP_ADDR": "10.96.0.9",
+        "TRIOLET_PEER_LISTEN": f"127.0.0.2:{port}",
+        "TRIOLET_PEER_ADVERTISE": f"127.0.0.1:{port}",
+        "TRIOLET_SERVICE_HOST": "10.96.0.9",
+        "TRIOLET_PORT_7330_TCP_ADDR": "10.96.0.9",
     }
     cluster.serve(3)
     wait_until(lambda: "both directions with n1, n2" in (cluster.readiness(3) or ""), "the node does not wait")
@@ -85,13 +91,21 @@ def test_nodes_that_ask_to_stop_take_turns_and_wait_for_one_that_is_down(fresh_c
     assert cluster.command("may-stop").stdout == "may stop\n"
     cluster.kill(3)
     refusal = cluster.command("may-stop", check=False)
-    assert refusal.returncode == 3 and "partitions would lose their quorum (down, not ready or stopping: n3)" in refusal.stdout
+    assert (
+        refusal.returncode == 3
+        and "partitions would lose their quorum (down, not ready or stopping: n3)" in refusal.stdout
+    )
     cluster.restart(3)
     cluster.wait_until_healthy()
 
     def allowed(*options):
         with ThreadPoolExecutor(3) as pool:
-            return [done.returncode for done in pool.map(lambda node: cluster.command("may-stop", "--wait", *options, node=node, check=False), (1, 2, 3))].count(0)
+            return [
+                done.returncode
+                for done in pool.map(
+                    lambda node: cluster.command("may-stop", "--wait", *options, node=node, check=False), (1, 2, 3)
+                )
+            ].count(0)
 
     assert allowed("--timeout", "20") == 1
     assert allowed("--timeout", "30", "--or-all") == 3
@@ -105,7 +119,10 @@ def test_a_node_without_a_quorum_keeps_serving_only_if_no_other_node_has_one(tmp
         node, last = {1, 2, 3, 4} - set(lost)
         for number in lost:
             cluster.kill(number)
-        assert (check(cluster, node, "ready"), check(cluster, node, "serving")) == ("not ready: no quorum of nodes answers\n", "ready\n")
+        assert (check(cluster, node, "ready"), check(cluster, node, "serving")) == (
+            "not ready: no quorum of nodes answers\n",
+            "ready\n",
+        )
         cluster.kill(last)
         assert check(cluster, node, "serving") == "not ready: no quorum of nodes answers\n"
 
@@ -121,7 +138,11 @@ def test_with_automatic_membership_new_and_emptied_nodes_join_and_a_removed_one_
         cluster.serve(3)
         cluster.configure(4)
         cluster.serve(4)
-        wait_until(lambda: len(members(cluster)) == 4 and members(cluster).get("n3") != old and not cluster.status()["tasks"], "no changes", 120)
+        wait_until(
+            lambda: len(members(cluster)) == 4 and members(cluster).get("n3") != old and not cluster.status()["tasks"],
+            "no changes",
+            120,
+        )
         cluster.command("layout", "remove", "n4", "--yes")
         cluster.kill(4)
         cluster.serve(4)
@@ -141,8 +162,15 @@ def test_within_a_memory_limit_stalled_downloads_and_uploads_get_503(tmp_path, c
         s3, data = cluster.s3(1, attempts=10, signature_version="s3v4"), content(1, 24 * MIB)
         s3.create_bucket(Bucket="large")
         with ThreadPoolExecutor(24) as pool:
-            list(pool.map(lambda pair: pair[1].put_object(Bucket="large", Key=str(pair[0]), Body=data), enumerate([cluster.s3(node, attempts=10) for node in (1, 2, 3)] * 8)))
-        target = s3.generate_presigned_url("get_object", {"Bucket": "large", "Key": "0"}).removeprefix(cluster.endpoint(1))
+            list(
+                pool.map(
+                    lambda pair: pair[1].put_object(Bucket="large", Key=str(pair[0]), Body=data),
+                    enumerate([cluster.s3(node, attempts=10) for node in (1, 2, 3)] * 8),
+                )
+            )
+        target = s3.generate_presigned_url("get_object", {"Bucket": "large", "Key": "0"}).removeprefix(
+            cluster.endpoint(1)
+        )
         stalled, statuses = [], set()
         for _ in range(200):
             stalled.append(socket.create_connection(("127.0.0.1", cluster.base_port)))

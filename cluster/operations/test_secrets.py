@@ -17,9 +17,20 @@ from lib.cluster import Cluster, wait_until
 from test_peer_port import Insider
 
 ADMIN_PATHS = (
-    "/health/live", "/health/ready", "/metrics", "/v1/cluster", "/v1/nodes", "/v1/layout", "/v1/copies",
-    "/v1/copies/nonsense", "/v1/repairs", "/v1/repairs/scrub", "/v1/keys", "/v1/buckets",
-    "/v1/buckets/secrets", "/v1/nonsense",
+    "/health/live",
+    "/health/ready",
+    "/metrics",
+    "/v1/cluster",
+    "/v1/nodes",
+    "/v1/layout",
+    "/v1/copies",
+    "/v1/copies/nonsense",
+    "/v1/repairs",
+    "/v1/repairs/scrub",
+    "/v1/keys",
+    "/v1/buckets",
+    "/v1/buckets/secrets",
+    "/v1/nonsense",
 )
 
 # The program is linked statically, and does not know where Swift is installed.
@@ -41,7 +52,9 @@ class Haystack:
         found = []
         for name, secret in needles.items():
             forms = {
-                secret, secret.encode().hex(), urllib.parse.quote(secret, safe=""),
+                secret,
+                secret.encode().hex(),
+                urllib.parse.quote(secret, safe=""),
                 # Base64 at each alignment, without the digits that depend on neighbouring bytes.
                 *(base64.b64encode(b"x" * shift + secret.encode()).decode()[4:-4] for shift in range(3)),
             }
@@ -100,16 +113,25 @@ def meet_s3(cluster, hay, keys):
     old = {
         "Authorization": f"AWS4-HMAC-SHA256 Credential={scope}, SignedHeaders=host;x-amz-content-sha256;"
         f"x-amz-date, Signature={'a' * 64}",
-        "x-amz-date": "20130524T000000Z", "x-amz-content-sha256": "UNSIGNED-PAYLOAD",
+        "x-amz-date": "20130524T000000Z",
+        "x-amz-content-sha256": "UNSIGNED-PAYLOAD",
     }
     boundary = "b0undary"
-    form = "".join(
-        f'--{boundary}\r\nContent-Disposition: form-data; name="{name}"\r\n\r\n{value}\r\n'
-        for name, value in {
-            "key": "k", "policy": "e30=", "x-amz-algorithm": "AWS4-HMAC-SHA256", "x-amz-credential": scope,
-            "x-amz-date": "20130524T000000Z", "x-amz-signature": "a" * 64, "file": "",
-        }.items()
-    ) + f"--{boundary}--\r\n"
+    form = (
+        "".join(
+            f'--{boundary}\r\nContent-Disposition: form-data; name="{name}"\r\n\r\n{value}\r\n'
+            for name, value in {
+                "key": "k",
+                "policy": "e30=",
+                "x-amz-algorithm": "AWS4-HMAC-SHA256",
+                "x-amz-credential": scope,
+                "x-amz-date": "20130524T000000Z",
+                "x-amz-signature": "a" * 64,
+                "file": "",
+            }.items()
+        )
+        + f"--{boundary}--\r\n"
+    )
     requests = {
         "wrong signature": ("GET", "/secrets/k", old, b""),
         "changed signature": ("GET", url.removeprefix(cluster.endpoint(1))[:-1] + "x", {}, b""),

@@ -9,8 +9,8 @@ import boto3
 import pytest
 import urllib3
 from botocore.config import Config
-from lib.ports import PortBlock
 from lib.cluster import BINARY, code, wait_until
+from lib.ports import PortBlock
 
 OBJECT = {"Bucket": "files", "Key": "a b+/ü"}
 send = urllib3.PoolManager(retries=False).request
@@ -22,8 +22,14 @@ def server(folder, line="server DATA", **variables):
     ports = PortBlock.reserve()
     port = ports.base
     (folder / "data/files").mkdir(parents=True)
-    variables |= {"PATH": os.defpath, "MINIO_ROOT_USER": "admin", "MINIO_ROOT_PASSWORD": "password", "MINIO_DOMAIN": "s3.test",
-                  "TRIOLET_ADMIN_LISTEN": f"127.0.0.1:{port + 1}", "TRIOLET_PEER_LISTEN": f"127.0.0.1:{port + 2}"}
+    variables |= {
+        "PATH": os.defpath,
+        "MINIO_ROOT_USER": "admin",
+        "MINIO_ROOT_PASSWORD": "password",
+        "MINIO_DOMAIN": "s3.test",
+        "TRIOLET_ADMIN_LISTEN": f"127.0.0.1:{port + 1}",
+        "TRIOLET_PEER_LISTEN": f"127.0.0.1:{port + 2}",
+    }
     words = [{"DATA": folder / "data", "FOLDER": folder}.get(word, word) for word in line.split()]
     process = subprocess.Popen([BINARY, *words, "--address", f"127.0.0.1:{port}"], env=variables)
 
@@ -50,7 +56,9 @@ def endpoint(tmp_path_factory):
 def client(endpoint, secret="password", style="path"):
     """boto3, which signs with version 2."""
     config = Config(signature_version="s3", s3={"addressing_style": style}, retries={"total_max_attempts": 1})
-    return boto3.client("s3", "us-east-1", endpoint_url=endpoint, aws_access_key_id="admin", aws_secret_access_key=secret, config=config)
+    return boto3.client(
+        "s3", "us-east-1", endpoint_url=endpoint, aws_access_key_id="admin", aws_secret_access_key=secret, config=config
+    )
 
 
 def allows(endpoint, origin):
@@ -58,9 +66,16 @@ def allows(endpoint, origin):
     return answer.headers.get("Access-Control-Allow-Origin") == origin
 
 
-@pytest.mark.parametrize("line, variables", [
-    ("--quiet -S FOLDER server DATA", {}),
-    ("server DATA --certs-dir FOLDER", {"MINIO_KMS_AUTO_ENCRYPTION": "off", "MINIO_KMS_SECRET_KEY": "", "MINIO_ADDRESS": ""})])
+@pytest.mark.parametrize(
+    "line, variables",
+    [
+        ("--quiet -S FOLDER server DATA", {}),
+        (
+            "server DATA --certs-dir FOLDER",
+            {"MINIO_KMS_AUTO_ENCRYPTION": "off", "MINIO_KMS_SECRET_KEY": "", "MINIO_ADDRESS": ""},
+        ),
+    ],
+)
 def test_it_starts_as_charts_and_compose_files_start_minio(tmp_path, line, variables):
     with server(tmp_path, line, **variables) as endpoint:
         assert allows(endpoint, "http://localhost:3000")
@@ -85,27 +100,56 @@ def test_version_2_signs_headers_links_and_forms(endpoint):
     s3 = client(endpoint)
     assert code(client(endpoint, "other secret").get_object, **OBJECT) == "SignatureDoesNotMatch"
     assert s3.list_objects(Bucket="files", Prefix="a ")["Contents"][0]["Key"] == OBJECT["Key"]
-    answer = send("GET", s3.generate_presigned_url("get_object", OBJECT | {"ResponseContentDisposition": 'attachment; filename="a b"'}))
+    answer = send(
+        "GET",
+        s3.generate_presigned_url("get_object", OBJECT | {"ResponseContentDisposition": 'attachment; filename="a b"'}),
+    )
     assert (answer.data, answer.headers["Content-Disposition"]) == (b"content", 'attachment; filename="a b"')
     assert b"expired" in send("GET", s3.generate_presigned_url("get_object", OBJECT, ExpiresIn=-10)).data
 
     hosted = urlsplit(client("http://s3.test", style="virtual").generate_presigned_url("get_object", OBJECT))
     assert send("GET", f"{endpoint}{hosted.path}?{hosted.query}", headers={"Host": hosted.netloc}).data == b"content"
 
-    part = {"Bucket": "files", "Key": "parts", "UploadId": s3.create_multipart_upload(Bucket="files", Key="parts")["UploadId"]}
+    part = {
+        "Bucket": "files",
+        "Key": "parts",
+        "UploadId": s3.create_multipart_upload(Bucket="files", Key="parts")["UploadId"],
+    }
     link = s3.generate_presigned_url("upload_part", part | {"PartNumber": 1})
-    assert [send("PUT", url, body=b"x").status for url in (link, link.replace("partNumber=1", "partNumber=2"))] == [200, 403]
+    assert [send("PUT", url, body=b"x").status for url in (link, link.replace("partNumber=1", "partNumber=2"))] == [
+        200,
+        403,
+    ]
 
     form = s3.generate_presigned_post("files", "form")
     for change, status in (({}, 204), ({"key": "other"}, 403), ({"signature": "A" * 27 + "="}, 403)):
         assert send("POST", form["url"], fields=form["fields"] | change | {"file": ("f", b"x")}).status == status
 
 
-@pytest.mark.parametrize("query, headers", [
-    *((query, {}) for query in (
-        "x-amz-copy-source=files/other", "X-Amz-Copy-Source=files/other", "x-amz-acl=public-read", "x-triolet-copy-mode=reference",
-        "renameObject", "acl", "tagging", "triolet-job", "uploadId=1&partNumber=1", "versionId=null")),
-    *(("", {name: "files/other"}) for name in ("x-amz-copy-source", "x-amz-rename-source", "x-amz-meta-a", "x-triolet-copy-mode"))])
+@pytest.mark.parametrize(
+    "query, headers",
+    [
+        *(
+            (query, {})
+            for query in (
+                "x-amz-copy-source=files/other",
+                "X-Amz-Copy-Source=files/other",
+                "x-amz-acl=public-read",
+                "x-triolet-copy-mode=reference",
+                "renameObject",
+                "acl",
+                "tagging",
+                "triolet-job",
+                "uploadId=1&partNumber=1",
+                "versionId=null",
+            )
+        ),
+        *(
+            ("", {name: "files/other"})
+            for name in ("x-amz-copy-source", "x-amz-rename-source", "x-amz-meta-a", "x-triolet-copy-mode")
+        ),
+    ],
+)
 def test_a_link_of_version_2_does_only_what_was_signed(endpoint, query, headers):
     link = client(endpoint).generate_presigned_url("put_object", {"Bucket": "files", "Key": "target"})
     assert send("PUT", f"{link}&{query}", headers=headers, body=b"").status == 403

@@ -7,7 +7,6 @@ import shutil
 import socket
 import subprocess
 
-
 from lib.cluster import Cluster, content, wait_until
 from lib.faults import paused
 
@@ -89,7 +88,12 @@ def test_a_member_is_added_changed_removed_and_forgotten(fresh_cluster):
     assert "does not respond at" in wrong.stderr
     cluster.kill(4)
     cluster.serve(4)
-    wait_until(lambda: any(line.get("hint") == "if they are right, run: triolet layout set n4 --zone n4" for line in cluster.log(4)), "hint")
+    wait_until(
+        lambda: any(
+            line.get("hint") == "if they are right, run: triolet layout set n4 --zone n4" for line in cluster.log(4)
+        ),
+        "hint",
+    )
 
     assert cluster.command("layout", "forget", "n4", check=False).returncode == 4
     cluster.command("layout", "remove", "n4", "--yes")
@@ -104,7 +108,15 @@ def test_a_blocked_change_says_what_it_waits_for_and_has_a_progress_bar(fresh_cl
     cluster.add_waiting(4)
     terminal, other_end = pty.openpty()
     with paused(cluster, 3):
-        arguments = ["layout", "add", f"127.0.0.1:{cluster.peer_port(4)}", "--wait", "1m", "--admin", f"127.0.0.1:{cluster.base_port + 1}"]
+        arguments = [
+            "layout",
+            "add",
+            f"127.0.0.1:{cluster.peer_port(4)}",
+            "--wait",
+            "1m",
+            "--admin",
+            f"127.0.0.1:{cluster.base_port + 1}",
+        ]
         command = subprocess.Popen([cluster.binary, *arguments], stdout=subprocess.DEVNULL, stderr=other_end)
         shown = b""
         while b"waits for nodes that are down: n3" not in shown:
@@ -149,7 +161,12 @@ def test_ports_of_other_programs_are_noticed_in_plain_words(tmp_path):
         refusal = cluster.cluster("up", "--base-port", str(cluster.base_port), check=False)
         assert f"another program listens on 127.0.0.1:{cluster.base_port + 1}" in refusal.stderr
         served = cluster.run(
-            "serve", "--node-data", str(tmp_path / "data"), "--peer-listen", f"127.0.0.1:{cluster.base_port + 1}", check=False
+            "serve",
+            "--node-data",
+            str(tmp_path / "data"),
+            "--peer-listen",
+            f"127.0.0.1:{cluster.base_port + 1}",
+            check=False,
         )
         assert "another program listens there" in served.stderr
     assert cluster.command("status", check=False).stderr.endswith("connection refused (is the server running?)\n")

@@ -17,9 +17,7 @@ MEBIBYTE = 1 << 20
 
 
 def make_certificate(directory):
-    subprocess.run(
-        [BINARY, "dev-cert", "--directory", str(directory)], check=True, capture_output=True
-    )
+    subprocess.run([BINARY, "dev-cert", "--directory", str(directory)], check=True, capture_output=True)
     return directory
 
 
@@ -77,8 +75,13 @@ def test_a_policy_sees_the_version_of_tls(secure):
     s3 = client(secure, 1)
     s3.create_bucket(Bucket="modern")
     s3.put_object(Bucket="modern", Key="k")
-    statement = {"Effect": "Allow", "Principal": "*", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::modern/*",
-                 "Condition": {"NumericGreaterThan": {"s3:TlsVersion": "1.2"}}}
+    statement = {
+        "Effect": "Allow",
+        "Principal": "*",
+        "Action": "s3:GetObject",
+        "Resource": "arn:aws:s3:::modern/*",
+        "Condition": {"NumericGreaterThan": {"s3:TlsVersion": "1.2"}},
+    }
     s3.put_bucket_policy(Bucket="modern", Policy=json.dumps({"Version": "2012-10-17", "Statement": [statement]}))
     for version, status in ((ssl.TLSVersion.TLSv1_2, 403), (ssl.TLSVersion.TLSv1_3, 200)):
         context = ssl.create_default_context(cafile=str(secure.files / "ca.pem"))

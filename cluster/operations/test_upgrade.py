@@ -46,9 +46,7 @@ def complete(s3, bucket, upload):
     parts = s3.list_parts(**name, UploadId=upload["UploadId"])["Parts"]
     kept = ("PartNumber", "ETag", "ChecksumSHA256")
     parts = [{field: part[field] for field in kept if field in part} for part in parts]
-    s3.complete_multipart_upload(
-        **name, UploadId=upload["UploadId"], MultipartUpload={"Parts": parts}
-    )
+    s3.complete_multipart_upload(**name, UploadId=upload["UploadId"], MultipartUpload={"Parts": parts})
     found = s3.get_object(**name)
     body = found["Body"].read()
     assert fingerprint(len(body), lambda a, b: body[a:b]) == found["Metadata"]["fingerprint"]
@@ -59,9 +57,7 @@ def change(clients):
     first, second, third = clients
 
     def copy(s3, bucket, source, target, **options):
-        s3.copy_object(
-            Bucket=bucket, Key=target, CopySource={"Bucket": bucket, "Key": source}, **options
-        )
+        s3.copy_object(Bucket=bucket, Key=target, CopySource={"Bucket": bucket, "Key": source}, **options)
 
     for upload in second.list_multipart_uploads(Bucket="uploads")["Uploads"]:
         complete(third, "uploads", upload)
@@ -73,9 +69,12 @@ def change(clients):
     second.rename_object(Bucket="objects", Key="noise-200", RenameSource="objects/text")
     copy(third, "versions", "key", "hidden")
     return {
-        "copies/new-copy": "copies/source", "copies/source": None,
-        "copies/copy-000": "copies/survivor", "uploads/source": "uploads/many-parts",
-        "objects/noise-200": "objects/text", "objects/text": None,
+        "copies/new-copy": "copies/source",
+        "copies/source": None,
+        "copies/copy-000": "copies/survivor",
+        "uploads/source": "uploads/many-parts",
+        "objects/noise-200": "objects/text",
+        "objects/text": None,
         "versions/hidden": "versions/key",
     }
 
@@ -83,17 +82,14 @@ def change(clients):
 def delete_everything(s3):
     for bucket in [bucket["Name"] for bucket in s3.list_buckets()["Buckets"]]:
         pages = s3.get_paginator("list_object_versions").paginate(Bucket=bucket)
-        found = [
-            entry for page in pages
-            for entry in page.get("Versions", []) + page.get("DeleteMarkers", [])
-        ]
+        found = [entry for page in pages for entry in page.get("Versions", []) + page.get("DeleteMarkers", [])]
         with ThreadPoolExecutor(8) as threads:
-            list(threads.map(
-                lambda entry: s3.delete_object(
-                    Bucket=bucket, Key=entry["Key"], VersionId=entry["VersionId"]
-                ),
-                found,
-            ))
+            list(
+                threads.map(
+                    lambda entry: s3.delete_object(Bucket=bucket, Key=entry["Key"], VersionId=entry["VersionId"]),
+                    found,
+                )
+            )
         s3.delete_bucket(Bucket=bucket)
 
 
@@ -108,7 +104,10 @@ def test_data_of_a_release_is_read_and_changed(upgraded, version):
 
     clients = [upgraded.s3(node, attempts=4) for node in (1, 2, 3)]
     # The layout of the release gets a code; its content stays replicated.
-    wait_until(lambda: upgraded.command("code", "enable", "4+2", "--default", check=False).returncode == 0, "the code is enabled")
+    wait_until(
+        lambda: upgraded.command("code", "enable", "4+2", "--default", check=False).returncode == 0,
+        "the code is enabled",
+    )
     clients[0].create_bucket(Bucket="coded")
     clients[0].put_object(Bucket="coded", Key="new", Body=content(1, 1 << 20))
     changed = change(clients)
@@ -116,22 +115,17 @@ def test_data_of_a_release_is_read_and_changed(upgraded, version):
     upgraded.up()
     lines = inventory(upgraded)
     before, after = digests(expected), digests(lines)
-    assert {key: after.get(key) for key in changed} == {
-        key: before.get(source) for key, source in changed.items()
-    }
+    assert {key: after.get(key) for key in changed} == {key: before.get(source) for key, source in changed.items()}
     missing = set(expected) - set(lines)
     untouched = [
-        entry for entry in map(json.loads, missing)
-        if "upload" not in entry and entry.get("key") not in changed
+        entry for entry in map(json.loads, missing) if "upload" not in entry and entry.get("key") not in changed
     ]
     assert untouched == []
     assert clients[1].get_object(Bucket="coded", Key="new")["Body"].read() == content(1, 1 << 20)
 
     # Chunks are deleted with their last reference: all references of the release were read correctly.
     delete_everything(clients[0])
-    wait_until(
-        lambda: upgraded.total("triolet_chunks_stored") == 0, "chunks without an object", within=120
-    )
+    wait_until(lambda: upgraded.total("triolet_chunks_stored") == 0, "chunks without an object", within=120)
 
 
 def test_a_directory_from_before_the_first_release_is_refused_and_left_untouched(fresh_cluster):
@@ -141,12 +135,24 @@ def test_a_directory_from_before_the_first_release_is_refused_and_left_untouched
     def files():
         return {path: (path.stat().st_size, path.stat().st_mtime_ns) for path in data.rglob("*")}
 
-    for text, message in [(None, "before release 0.2.0"), ("5", "before release 0.2.0"), ("200", "has format 200"), ("?", "damaged")]:
+    for text, message in [
+        (None, "before release 0.2.0"),
+        ("5", "before release 0.2.0"),
+        ("200", "has format 200"),
+        ("?", "damaged"),
+    ]:
         (data / "format").write_text(text) if text else (data / "format").unlink()
         before = files()
-        for command in (["serve", "--config", cluster.directory / "n1/triolet.yaml"], ["salvage", data, "--to", cluster.directory / "out"]):
+        for command in (
+            ["serve", "--config", cluster.directory / "n1/triolet.yaml"],
+            ["salvage", data, "--to", cluster.directory / "out"],
+        ):
             result = cluster.run(*map(str, command), check=False)
-            assert result.returncode == 5 and message in result.stderr and "Nothing in the directory was changed" in result.stderr
+            assert (
+                result.returncode == 5
+                and message in result.stderr
+                and "Nothing in the directory was changed" in result.stderr
+            )
         assert files() == before
     (data / "format").write_text((cluster.data(2) / "format").read_text())
     cluster.up()

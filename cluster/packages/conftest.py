@@ -27,8 +27,11 @@ for name in ("AWS_CA_BUNDLE", "CURL_CA_BUNDLE", "REQUESTS_CA_BUNDLE"):
 def output(*command, **options):
     """The output of a command that must succeed; both streams are in the error otherwise."""
     done = subprocess.run(
-        [str(word) for word in command], text=True, stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT, **options,
+        [str(word) for word in command],
+        text=True,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        **options,
     )
     assert done.returncode == 0, f"{command} ended with {done.returncode}:\n{done.stdout}"
     return done.stdout
@@ -54,8 +57,11 @@ def status(url):
 
 def client(port, access_key, secret_key):
     return boto3.client(
-        "s3", endpoint_url=f"http://127.0.0.1:{port}", region_name="local",
-        aws_access_key_id=access_key, aws_secret_access_key=secret_key,
+        "s3",
+        endpoint_url=f"http://127.0.0.1:{port}",
+        region_name="local",
+        aws_access_key_id=access_key,
+        aws_secret_access_key=secret_key,
         config=Config(retries={"total_max_attempts": 3, "mode": "standard"}),
     )
 
@@ -80,16 +86,15 @@ class Container:
         return pattern.search(self.logs()).groups()
 
     def remove(self):
-        subprocess.run(
-            ["podman", "rm", "--force", "--time", "0", "--volumes", self.id], capture_output=True
-        )
+        subprocess.run(["podman", "rm", "--force", "--time", "0", "--volumes", self.id], capture_output=True)
 
 
 def take_down(project, **options):
     """Removes the containers, volumes and the network of a compose file."""
     subprocess.run(
         ["podman-compose", "--project-name", project, "down", "--volumes", "--timeout", "1"],
-        capture_output=True, **options,
+        capture_output=True,
+        **options,
     )
     subprocess.run(["podman", "network", "rm", "--force", f"{project}_default"], capture_output=True)
 

@@ -15,8 +15,19 @@ def test_checksums_of_arm64(tmp_path, processor):
     for file in [sources / "crc64nvme.c", Path(__file__).with_name("checksums.c")]:
         objects.append(tmp_path / (file.name + ".o"))
         output(
-            clang, "--target=aarch64-linux-gnu", "-isystem", "/usr/aarch64-linux-gnu/include", "-O2",
-            "-Wall", "-Werror", "-I", sources / "include", "-c", file, "-o", objects[-1],
+            clang,
+            "--target=aarch64-linux-gnu",
+            "-isystem",
+            "/usr/aarch64-linux-gnu/include",
+            "-O2",
+            "-Wall",
+            "-Werror",
+            "-I",
+            sources / "include",
+            "-c",
+            file,
+            "-o",
+            objects[-1],
         )
     program = tmp_path / "checksums"
     output("aarch64-linux-gnu-gcc", "-static", *objects, "-o", program)

@@ -12,13 +12,17 @@ from conftest import REPOSITORY, client, output, status, take_down, wait_until
 PORT = 16600
 # Not the default ports, which a local cluster may use, and an early first scrape.
 REPLACEMENTS = {
-    '"7330:7330"': f'"127.0.0.1:{PORT}:7330"', ":9090:9090": f":{PORT + 1}:9090",
+    '"7330:7330"': f'"127.0.0.1:{PORT}:7330"',
+    ":9090:9090": f":{PORT + 1}:9090",
     "scrape_interval: 15s": "scrape_interval: 3s",
 }
 SECRETS = {
-    "PEER_SECRET": "peer-secret-of-the-test", "ROOT_SECRET_KEY": "root-secret-of-the-test",
-    "ADMIN_TOKEN": "admin-token-of-the-test", "TRIOLET_IMAGE": "localhost/triolet",
-    "HAPROXY_IMAGE": "localhost/haproxy", "PROMETHEUS_IMAGE": "localhost/prometheus",
+    "PEER_SECRET": "peer-secret-of-the-test",
+    "ROOT_SECRET_KEY": "root-secret-of-the-test",
+    "ADMIN_TOKEN": "admin-token-of-the-test",
+    "TRIOLET_IMAGE": "localhost/triolet",
+    "HAPROXY_IMAGE": "localhost/haproxy",
+    "PROMETHEUS_IMAGE": "localhost/prometheus",
 }
 
 
@@ -64,7 +68,8 @@ def test_clients_are_served_while_a_node_is_down(compose):
     wait_until(lambda: len(nodes_up()) == 3, "three nodes in Prometheus")
 
     name = next(
-        name for name in output("podman", "ps", "--format", "{{.Names}}").split()
+        name
+        for name in output("podman", "ps", "--format", "{{.Names}}").split()
         if name.startswith("triolettest") and name.replace("-", "_").endswith("_n2_1")
     )
     for node in ("n1", "n2", "n3"):

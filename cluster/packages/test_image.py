@@ -17,10 +17,14 @@ def test_size():
 
 
 def test_default_user_with_keys_and_buckets_from_the_environment(run):
-    container = run(options=[
-        "--env=TRIOLET_ROOT_ACCESS_KEY=admin", "--env=TRIOLET_ROOT_SECRET_KEY=secret-of-the-test",
-        "--env=TRIOLET_BUCKETS=photos,backups", f"--publish=127.0.0.1:{PORT + 1}:7330",
-    ])
+    container = run(
+        options=[
+            "--env=TRIOLET_ROOT_ACCESS_KEY=admin",
+            "--env=TRIOLET_ROOT_SECRET_KEY=secret-of-the-test",
+            "--env=TRIOLET_BUCKETS=photos,backups",
+            f"--publish=127.0.0.1:{PORT + 1}:7330",
+        ]
+    )
     wait_until(lambda: status(f"http://127.0.0.1:{PORT + 1}/minio/health/ready") == 200, "the node")
     s3 = client(PORT + 1, "admin", "secret-of-the-test")
     buckets = s3.list_buckets()["Buckets"]
@@ -30,20 +34,19 @@ def test_default_user_with_keys_and_buckets_from_the_environment(run):
 
 
 def test_any_user_with_a_read_only_root(run, tmp_path):
-    container = run(
-        options=["--user", "12345:54321", "--read-only", "--publish", f"127.0.0.1:{PORT}:7330"]
-    )
+    container = run(options=["--user", "12345:54321", "--read-only", "--publish", f"127.0.0.1:{PORT}:7330"])
     access_key, secret_key = container.keys()
     environment = {
-        **os.environ, "AWS_ACCESS_KEY_ID": access_key, "AWS_SECRET_ACCESS_KEY": secret_key,
-        "AWS_DEFAULT_REGION": "local", "AWS_ENDPOINT_URL": f"http://127.0.0.1:{PORT}",
+        **os.environ,
+        "AWS_ACCESS_KEY_ID": access_key,
+        "AWS_SECRET_ACCESS_KEY": secret_key,
+        "AWS_DEFAULT_REGION": "local",
+        "AWS_ENDPOINT_URL": f"http://127.0.0.1:{PORT}",
     }
     wait_until(lambda: status(f"http://127.0.0.1:{PORT}/minio/health/ready") == 200, "the node")
 
     def aws(*arguments):
-        return output(
-            Path(sys.executable).with_name("aws"), "s3", *arguments, env=environment, cwd=tmp_path
-        )
+        return output(Path(sys.executable).with_name("aws"), "s3", *arguments, env=environment, cwd=tmp_path)
 
     (tmp_path / "a").write_bytes(os.urandom(100_000))
     aws("mb", "s3://photos")
@@ -63,7 +66,9 @@ def test_a_volume_of_another_user_is_an_error_with_its_solution(tmp_path):
     tmp_path.chmod(0o700)
     done = subprocess.run(
         ["podman", "run", "--rm", "--user", "12345", "--volume", f"{tmp_path}:/data", IMAGE],
-        capture_output=True, text=True, timeout=120,
+        capture_output=True,
+        text=True,
+        timeout=120,
     )
     assert done.returncode == 1
     assert "it belongs to user 0, this process runs as user 12345" in done.stderr
@@ -85,6 +90,8 @@ def test_three_nodes_in_one_container(run):
 def test_wrong_options_of_minio_are_named(command):
     done = subprocess.run(
         ["podman", "run", "--rm", "--env", "MINIO_KMS_SECRET_KEY=key:secret", IMAGE, *command],
-        capture_output=True, text=True, timeout=120,
+        capture_output=True,
+        text=True,
+        timeout=120,
     )
     assert done.returncode == 2 and "MINIO_KMS_SECRET_KEY is not supported" in done.stderr

@@ -61,20 +61,41 @@ def test_compose_file(tmp_path):
 STYLES = {
     "table format": (
         {"command": ["server", "/data", "--console-address", ":9001"], "environment": {"MINIO_DOMAIN": "store"}},
-        ["mb s/files", "rm -r --force s/files", "mb --ignore-existing s/files", "anonymous set public s/files"], [], 200),
-    "backend": (
-        {"command": 'server --console-address ":9001" /data'},
-        ["mb s/files"], [], 403),
+        ["mb s/files", "rm -r --force s/files", "mb --ignore-existing s/files", "anonymous set public s/files"],
+        [],
+        200,
+    ),
+    "backend": ({"command": 'server --console-address ":9001" /data'}, ["mb s/files"], [], 403),
     "web application": (
-        {"entrypoint": ["/bin/sh", "-c", "minio server /data --address ':9000' --console-address ':9001' & wait"],
-         "environment": {"MINIO_API_CORS_ALLOW_ORIGIN": "*"}},
-        ["mb s/files", "anonymous set download s/files"], ["admin user svcacct add s admin"], 200),
+        {
+            "entrypoint": ["/bin/sh", "-c", "minio server /data --address ':9000' --console-address ':9001' & wait"],
+            "environment": {"MINIO_API_CORS_ALLOW_ORIGIN": "*"},
+        },
+        ["mb s/files", "anonymous set download s/files"],
+        ["admin user svcacct add s admin"],
+        200,
+    ),
     "chart": (
-        {"entrypoint": ["/bin/sh", "-ce", "/usr/bin/docker-entrypoint.sh minio server /data -S /etc/minio/certs/ --address :9000"],
-         "environment": {"MINIO_PROMETHEUS_AUTH_TYPE": "public"}},
-        ["mb s/files", "version enable s/files", "version suspend s/files", "anonymous set upload s/files", "anonymous set none s/files",
-         "mb --with-lock s/locked", "retention set --default compliance 30d s/locked"],
-        ["admin user add s console console123", "admin policy attach s readwrite --user=console"], 403),
+        {
+            "entrypoint": [
+                "/bin/sh",
+                "-ce",
+                "/usr/bin/docker-entrypoint.sh minio server /data -S /etc/minio/certs/ --address :9000",
+            ],
+            "environment": {"MINIO_PROMETHEUS_AUTH_TYPE": "public"},
+        },
+        [
+            "mb s/files",
+            "version enable s/files",
+            "version suspend s/files",
+            "anonymous set upload s/files",
+            "anonymous set none s/files",
+            "mb --with-lock s/locked",
+            "retention set --default compliance 30d s/locked",
+        ],
+        ["admin user add s console console123", "admin policy attach s readwrite --user=console"],
+        403,
+    ),
 }
 
 

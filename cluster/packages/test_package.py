@@ -13,15 +13,18 @@ SETTINGS = "/etc/triolet/triolet.yaml"
 def root(run):
     """Debian's base system, booted in a container."""
     # Without SYS_ADMIN systemd silently skips the file system sandbox of a service.
-    root = run(image="localhost/systemd", options=[
-        "--systemd=always", "--cap-add=SYS_ADMIN", "--network=host",
-        "--env=DEBIAN_FRONTEND=noninteractive",
-    ])
+    root = run(
+        image="localhost/systemd",
+        options=[
+            "--systemd=always",
+            "--cap-add=SYS_ADMIN",
+            "--network=host",
+            "--env=DEBIAN_FRONTEND=noninteractive",
+        ],
+    )
     mirror = re.findall(r"^Acquire::(?:Check|http|Retries).*\n", output("apt-config", "dump"), re.M)
     output("podman", "exec", "-i", root.id, "tee", "/etc/apt/apt.conf.d/99mirror", input="".join(mirror))
-    wait_until(
-        lambda: root.run("systemctl is-active multi-user.target || true") == "active\n", "systemd"
-    )
+    wait_until(lambda: root.run("systemctl is-active multi-user.target || true") == "active\n", "systemd")
     return root
 
 
@@ -43,6 +46,7 @@ def packages():
 
 def wait_for_service(root, previous=None):
     """Waits until a process other than `previous` is ready; returns its id."""
+
     def process():
         return root.run("systemctl show --property MainPID --value triolet").strip()
 

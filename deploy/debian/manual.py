@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Writes the man page triolet(1) from the help of the program.
 
-    manual.py PROGRAM > triolet.1
+manual.py PROGRAM > triolet.1
 """
 
 import json
@@ -21,9 +21,7 @@ def label(argument):
     value = argument.get("valueName", "").upper()
     if argument["kind"] == "positional":
         return value
-    names = ", ".join(
-        ("--" if name["kind"] == "long" else "-") + name["name"] for name in argument["names"]
-    )
+    names = ", ".join(("--" if name["kind"] == "long" else "-") + name["name"] for name in argument["names"])
     return names if argument["kind"] == "flag" else f"{names} {value}"
 
 
@@ -32,7 +30,8 @@ def commands(command, parents=()):
     names = (*parents, command["commandName"])
     shown = [part for part in command.get("subcommands", []) if part.get("shouldDisplay", True)]
     arguments = [
-        argument for argument in command.get("arguments", [])
+        argument
+        for argument in command.get("arguments", [])
         if argument.get("shouldDisplay", True) and argument.get("valueName") not in ("help", "version")
     ]
     if parents and (not shown or arguments):
@@ -70,10 +69,12 @@ def main(program):
     print(".SH COMMANDS")
     print("\n".join(commands(root)))
     print(".SH SETTINGS")
-    print(escaped(
-        "Settings of a node: keys of the YAML file, here with a dot between section and name;"
-        " flags (--peer-seeds); or environment variables (TRIOLET_PEER_SEEDS)."
-    ))
+    print(
+        escaped(
+            "Settings of a node: keys of the YAML file, here with a dot between section and name;"
+            " flags (--peer-seeds); or environment variables (TRIOLET_PEER_SEEDS)."
+        )
+    )
     print("\n".join(settings(program)))
     print(".SH EXIT STATUS\n0: done. 1: failed. 2: invalid arguments or settings.")
     print("3: the node or cluster is not ready, or replicas are missing. 4: no such object.")

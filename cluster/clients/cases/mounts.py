@@ -16,9 +16,18 @@ class S3fs:
         password.write_text("AKIAALICE:alices-secret")
         subprocess.run(
             [
-                "s3fs", bucket, str(self.path), "-o", f"passwd_file={password}", "-o",
-                f"url={world.cluster.endpoint(node)}", "-o", "use_path_request_style", "-o",
-                "sigv4", *options,
+                "s3fs",
+                bucket,
+                str(self.path),
+                "-o",
+                f"passwd_file={password}",
+                "-o",
+                f"url={world.cluster.endpoint(node)}",
+                "-o",
+                "use_path_request_style",
+                "-o",
+                "sigv4",
+                *options,
             ],
             check=True,
             timeout=30,

@@ -30,10 +30,7 @@ class Answer:
 
     def texts(self, name):
         """Contents of all elements with this name, in any namespace."""
-        return [
-            element.text or "" for element in self.root.iter()
-            if element.tag.removeprefix(NAMESPACE) == name
-        ]
+        return [element.text or "" for element in self.root.iter() if element.tag.removeprefix(NAMESPACE) == name]
 
     def text(self, name):
         texts = self.texts(name)
@@ -78,9 +75,7 @@ class Raw:
 
     def signed(self, method, target, headers, body, signer=S3SigV4Auth, **options):
         """The head of the request: target and headers. Anonymous requests are not signed."""
-        request = AWSRequest(
-            method, f"http://{self.host}{target}", headers={"Host": self.host} | headers, data=body
-        )
+        request = AWSRequest(method, f"http://{self.host}{target}", headers={"Host": self.host} | headers, data=body)
         if self.credentials:
             signer(self.credentials, "s3", self.region, **options).add_auth(request)
         return request.url.removeprefix(f"http://{self.host}"), dict(request.headers)

@@ -7,8 +7,8 @@ from concurrent.futures import ThreadPoolExecutor
 from email.utils import parsedate_to_datetime
 
 from lib.cluster import content
-from world import CONTENT, MD5
 from raw import NAMESPACE
+from world import CONTENT, MD5
 
 EMPTY_MD5 = '"d41d8cd98f00b204e9800998ecf8427e"'
 # Stored in chunks, not inline.
@@ -174,9 +174,7 @@ def test_015_concurrent_copies_to_one_key_leave_one_of_them(world):
         sources[etag] = data
     copiers = [world.alice(1 + number % 3) for number in range(20)]
     with ThreadPoolExecutor(20) as pool:
-        answers = list(pool.map(
-            lambda number: copiers[number].copy(f"{world.S}/s{number}", world.D, "c"), range(20)
-        ))
+        answers = list(pool.map(lambda number: copiers[number].copy(f"{world.S}/s{number}", world.D, "c"), range(20)))
     for answer in answers:
         answer.copied()
     for node in (1, 2, 3):

@@ -14,8 +14,20 @@ from raw import NAMESPACE
 OLD, NEW = content(107, 90_000), content(108, 70_000)
 # Keys of cases 16 to 27.
 KEYS = [
-    "a b", "a+b", "a%2Bb", "ü/é", "a👍🏽b", "a?b", "a?versionId=x", "?versionId", "a&b=c;d",
-    "x//y", "tail/", "tail//", "/lead", "file%2Fname",
+    "a b",
+    "a+b",
+    "a%2Bb",
+    "ü/é",
+    "a👍🏽b",
+    "a?b",
+    "a?versionId=x",
+    "?versionId",
+    "a&b=c;d",
+    "x//y",
+    "tail/",
+    "tail//",
+    "/lead",
+    "file%2Fname",
 ]
 # Keys that some clients normalize as paths.
 PATHS = [key for key in KEYS if "//" not in key and not key.startswith("/") and key[-1] != "/"]
@@ -70,7 +82,12 @@ def random_headers(world, draw):
     """Headers of a copy, most of them invalid."""
     choices = {
         "x-amz-copy-source": [
-            world.o, f"{world.S}/%zz", "x", "", f"{world.S}/none", f"/{world.S}/o?versionId=x",
+            world.o,
+            f"{world.S}/%zz",
+            "x",
+            "",
+            f"{world.S}/none",
+            f"/{world.S}/o?versionId=x",
             f"{world.D}/c",
         ],
         "x-amz-metadata-directive": ["REPLACE", "COPY", "x", ""],
@@ -89,9 +106,7 @@ def random_headers(world, draw):
         "x-amz-website-redirect-location": ["/x", "x"],
         "x-triolet-copy-mode": ["independent", "x"],
     }
-    headers = {
-        name: draw.choice(values) for name, values in choices.items() if draw.random() < 0.15
-    }
+    headers = {name: draw.choice(values) for name, values in choices.items() if draw.random() < 0.15}
     source = draw.choice(choices["x-amz-copy-source"] + 6 * [world.o])
     return headers | {"x-amz-copy-source": source}
 
@@ -101,15 +116,16 @@ def test_109_no_answer_is_empty(world):
     draw = random.Random(109)
     upload = world.writer.create_upload(world.D, "m")
     queries = 8 * [""] + [
-        f"?partNumber=1&uploadId={upload}", f"?partNumber=x&uploadId={upload}",
-        "?partNumber=1&uploadId=x", "?tagging", "?versionId=x",
+        f"?partNumber=1&uploadId={upload}",
+        f"?partNumber=x&uploadId={upload}",
+        "?partNumber=1&uploadId=x",
+        "?tagging",
+        "?versionId=x",
     ]
     results = {"CopyObjectResult": 0, "CopyPartResult": 0, "Error": 0}
     for _ in range(300):
         target = draw.choice([f"/{world.D}/c", f"/{world.D}/m", f"/{world.S}/o", "/none/c"])
-        answer = world.copier.request(
-            "PUT", target + draw.choice(queries), random_headers(world, draw)
-        )
+        answer = world.copier.request("PUT", target + draw.choice(queries), random_headers(world, draw))
         root = answer.root.tag.removeprefix(NAMESPACE)
         results[root] += 1
         assert (answer.status == 200) == (root != "Error"), answer
@@ -145,7 +161,8 @@ def emptied(world, bucket):
 def of_alice(driver, world, directory):
     client = driver(world.cluster, directory / "home")
     client.extra = {
-        "AWS_ACCESS_KEY_ID": "AKIAALICE", "AWS_SECRET_ACCESS_KEY": "alices-secret",
+        "AWS_ACCESS_KEY_ID": "AKIAALICE",
+        "AWS_SECRET_ACCESS_KEY": "alices-secret",
         "RCLONE_CONFIG_TRIOLET_ACCESS_KEY_ID": "AKIAALICE",
         "RCLONE_CONFIG_TRIOLET_SECRET_ACCESS_KEY": "alices-secret",
     }
@@ -172,8 +189,11 @@ def test_110_boto3(world, filled):
     has(world, world.D, filled)
     for key in KEYS:
         s3.copy_object(
-            Bucket=world.D, Key=key, CopySource={"Bucket": world.D, "Key": key},
-            MetadataDirective="REPLACE", Metadata={"touched": "yes"},
+            Bucket=world.D,
+            Key=key,
+            CopySource={"Bucket": world.D, "Key": key},
+            MetadataDirective="REPLACE",
+            Metadata={"touched": "yes"},
         )
         assert s3.head_object(Bucket=world.D, Key=key)["Metadata"] == {"touched": "yes"}
     has(world, world.D, filled)
@@ -187,9 +207,7 @@ def test_110_s3cmd(world, filled, tmp_path):
     source, target = f"s3://{world.S}/", f"s3://{world.D}/"
     client.s3cmd(1, *keys, "cp", "--recursive", source, target)
     has(world, world.D, filled)
-    client.s3cmd(
-        2, *keys, "modify", "--recursive", "--add-header=x-amz-meta-touched:yes", target
-    )
+    client.s3cmd(2, *keys, "modify", "--recursive", "--add-header=x-amz-meta-touched:yes", target)
     for key in KEYS:
         assert world.head(world.D, key)["x-amz-meta-touched"] == "yes"
     emptied(world, world.S)
@@ -237,20 +255,25 @@ def test_110_s3fs(world, filled, tmp_path):
 def test_110_minio_py(world, filled):
     """`copy_object` and `compose_object` of minio-py with keys with special characters"""
     client = Minio(
-        world.cluster.host(2), access_key="AKIAALICE", secret_key="alices-secret", secure=False,
+        world.cluster.host(2),
+        access_key="AKIAALICE",
+        secret_key="alices-secret",
+        secure=False,
         region="local",
     )
     keys = [key for key in KEYS if not key.startswith("/")]
     for key in keys:
         client.copy_object(
-            bucket_name=world.D, object_name=key,
+            bucket_name=world.D,
+            object_name=key,
             source=CopySource(bucket_name=world.S, object_name=key),
         )
     has(world, world.D, {key: filled[key] for key in keys})
     large = content(110, 6 << 20)
     world.writer.put(world.S, "large+1", large).succeeds()
     client.compose_object(
-        bucket_name=world.D, object_name="composed",
+        bucket_name=world.D,
+        object_name="composed",
         sources=[
             ComposeSource(bucket_name=world.S, object_name="large+1"),
             ComposeSource(bucket_name=world.S, object_name="a?versionId=x"),

@@ -70,7 +70,9 @@ def test_063_match_beats_unmodified_since(world):
 def test_064_none_match_does_not_beat_unmodified_since(world):
     """A true If-None-Match does not override a false If-Unmodified-Since"""
     refuses(
-        world, "If-Unmodified-Since", none_match=OTHER,
+        world,
+        "If-Unmodified-Since",
+        none_match=OTHER,
         unmodified_since=source_time(world, days=-1),
     )
 
@@ -78,12 +80,16 @@ def test_064_none_match_does_not_beat_unmodified_since(world):
 def test_065_first_condition_that_fails_is_named(world):
     """Conditions are evaluated in the order of RFC 9110; the error names the first false one"""
     all_false = {
-        "match": OTHER, "unmodified_since": source_time(world, days=-1), "none_match": MD5,
+        "match": OTHER,
+        "unmodified_since": source_time(world, days=-1),
+        "none_match": MD5,
         "modified_since": source_time(world),
     }
     for name, condition in (
-        ("match", "If-Match"), ("unmodified_since", "If-Unmodified-Since"),
-        ("none_match", "If-None-Match"), ("modified_since", "If-Modified-Since"),
+        ("match", "If-Match"),
+        ("unmodified_since", "If-Unmodified-Since"),
+        ("none_match", "If-None-Match"),
+        ("modified_since", "If-Modified-Since"),
     ):
         refuses(world, condition, **all_false)
         del all_false[name]
@@ -135,9 +141,7 @@ def test_070_one_of_many_creates(world):
     """Of 32 concurrent copies with If-None-Match `*` to one key exactly one succeeds"""
     copiers = [world.alice(1 + number % 3) for number in range(32)]
     with ThreadPoolExecutor(32) as pool:
-        answers = list(pool.map(
-            lambda copier: copier.copy(world.o, world.D, "c", If_None_Match="*"), copiers
-        ))
+        answers = list(pool.map(lambda copier: copier.copy(world.o, world.D, "c", If_None_Match="*"), copiers))
     statuses = sorted(answer.status for answer in answers)
     assert statuses[0] == 200 and set(statuses[1:]) <= {409, 412}, statuses
     assert world.bytes_of(world.D, "c") == CONTENT

@@ -49,7 +49,8 @@ def world(request):
 def begun(world, key="c"):
     """Sends an independent copy to node 1; returns the connection with the unread response."""
     return world.alice(1).send(
-        "PUT", f"/{world.D}/{key}",
+        "PUT",
+        f"/{world.D}/{key}",
         {"x-amz-copy-source": f"{world.S}/large", "x-amz-storage-class": "REDUCED_REDUNDANCY"},
     )
 
@@ -68,7 +69,10 @@ def test_101_slow_copy_is_kept_alive(world, gated, checks_limits):
     s3 = world.s3(1, read_timeout=8 if checks_limits else 60)
     with ThreadPoolExecutor(1) as pool, gated.gate.closed():
         by_boto3 = pool.submit(
-            s3.copy_object, Bucket=world.D, Key="boto3", StorageClass="REDUCED_REDUNDANCY",
+            s3.copy_object,
+            Bucket=world.D,
+            Key="boto3",
+            StorageClass="REDUCED_REDUNDANCY",
             CopySource={"Bucket": world.S, "Key": "large"},
         )
         wait_until(lambda: gated.node_total(1, "triolet_copy_in_progress") == 1, "the copy of boto3 does not begin")
@@ -103,7 +107,8 @@ def test_102_failure_behind_the_beginning_of_an_answer(world, gated, tmp_path, m
     world.writer.put(world.D, "old", b"old").succeeds()
     aws = AwsCli(world.cluster, tmp_path / "aws")
     aws.extra = {
-        "AWS_MAX_ATTEMPTS": "1", "AWS_ACCESS_KEY_ID": "AKIAALICE",
+        "AWS_MAX_ATTEMPTS": "1",
+        "AWS_ACCESS_KEY_ID": "AKIAALICE",
         "AWS_SECRET_ACCESS_KEY": "alices-secret",
     }
     aws.configure(multipart_threshold="4GB")
@@ -113,20 +118,24 @@ def test_102_failure_behind_the_beginning_of_an_answer(world, gated, tmp_path, m
     def moved_by_aws():
         with pytest.raises(AssertionError):
             aws.aws(
-                1, "mv", "--storage-class", "REDUCED_REDUNDANCY", f"s3://{world.S}/aws",
+                1,
+                "mv",
+                "--storage-class",
+                "REDUCED_REDUNDANCY",
+                f"s3://{world.S}/aws",
                 f"s3://{world.D}/aws",
             )
 
     def moved_by_s3fs():
-        result = subprocess.run(
-            ["mv", mount.path / "s3fs", mount.path / "moved"], capture_output=True, timeout=120
-        )
+        result = subprocess.run(["mv", mount.path / "s3fs", mount.path / "moved"], capture_output=True, timeout=120)
         assert result.returncode != 0
 
     def copied_by_boto3():
         with pytest.raises(ConnectionClosedError):
             world.s3(1).copy_object(
-                Bucket=world.D, Key="boto3", StorageClass="REDUCED_REDUNDANCY",
+                Bucket=world.D,
+                Key="boto3",
+                StorageClass="REDUCED_REDUNDANCY",
                 CopySource={"Bucket": world.S, "Key": "large"},
             )
 
@@ -186,9 +195,7 @@ def test_104_node_away_during_a_copy(world):
     cluster.kill(3)
     data = content(104, 9 * MIB)
     world.writer.put(world.S, "s", data).succeeds()
-    answer = world.copier.copy(
-        f"{world.S}/s", world.D, "c", x_triolet_copy_mode="independent"
-    ).copied()
+    answer = world.copier.copy(f"{world.S}/s", world.D, "c", x_triolet_copy_mode="independent").copied()
     assert answer.headers["x-triolet-copy-mode"] == "independent"
     world.copier.copy(f"{world.S}/s", world.D, "d").copied()
     cluster.restart(3)
@@ -227,7 +234,8 @@ def test_105_no_majority(world):
     world.wait_until_freed(before)
     world.writer.delete(world.S, "large").succeeds(204)
     wait_until(
-        lambda: world.stored() <= before - 3 * len(LARGE) // 2, "the references are gone",
+        lambda: world.stored() <= before - 3 * len(LARGE) // 2,
+        "the references are gone",
     )
 
 
@@ -240,13 +248,12 @@ def test_106_client_goes_away_during_a_copy(world, gated):
         connection.sock.shutdown(socket.SHUT_RDWR)
         connection.close()
     world.cluster.wait_until_writable(world.S)
-    wait_until(
-        lambda: world.cluster.total("triolet_copy_in_progress") == 0, "the copy is given up"
-    )
+    wait_until(lambda: world.cluster.total("triolet_copy_in_progress") == 0, "the copy is given up")
     is_old_or_whole(world)
     world.writer.delete(world.D, "c").succeeds(204)
     world.wait_until_freed(before)
     world.writer.delete(world.S, "large").succeeds(204)
     wait_until(
-        lambda: world.stored() <= before - 3 * len(LARGE) // 2, "the references are gone",
+        lambda: world.stored() <= before - 3 * len(LARGE) // 2,
+        "the references are gone",
     )

@@ -26,7 +26,9 @@ def test_034_metadata_without_directive_is_ignored(world):
 def test_035_directive_copy_ignores_headers(world):
     """With COPY, metadata in the request is ignored"""
     world.copy(
-        x_amz_metadata_directive="COPY", Content_Type="x/y", Cache_Control="no-store",
+        x_amz_metadata_directive="COPY",
+        Content_Type="x/y",
+        Cache_Control="no-store",
         Content_Disposition="attachment",
     ).copied()
     head = world.head(world.D, "c")
@@ -36,9 +38,7 @@ def test_035_directive_copy_ignores_headers(world):
 
 def test_036_directive_replace_replaces_all(world):
     """REPLACE takes all metadata from the request and none from the source"""
-    world.copy(
-        x_amz_metadata_directive="REPLACE", x_amz_meta_k2="v2", Content_Type="image/jpg"
-    ).copied()
+    world.copy(x_amz_metadata_directive="REPLACE", x_amz_meta_k2="v2", Content_Type="image/jpg").copied()
     head = world.head(world.D, "c")
     assert user_metadata(head) == {"x-amz-meta-k2": "v2"}
     assert head["content-type"] == "image/jpg"
@@ -57,9 +57,7 @@ def test_037_directive_replace_without_headers(world):
 def test_038_unknown_metadata_directive(world):
     """An unknown metadata directive gets InvalidArgument"""
     for directive in ("invalid", "replace"):
-        world.copy(x_amz_metadata_directive=directive).fails(
-            400, "InvalidArgument", "Unknown metadata directive."
-        )
+        world.copy(x_amz_metadata_directive=directive).fails(400, "InvalidArgument", "Unknown metadata directive.")
     world.is_untouched()
 
 
@@ -83,12 +81,11 @@ def test_040_tags_are_replaced(world):
 
 def test_041_unknown_tagging_directive_and_bad_tags(world):
     """An unknown tagging directive and duplicate tags get InvalidArgument"""
-    world.copy(x_amz_tagging_directive="x").fails(
-        400, "InvalidArgument", "Unknown tagging directive."
-    )
+    world.copy(x_amz_tagging_directive="x").fails(400, "InvalidArgument", "Unknown tagging directive.")
     for tags in ("k=1&k=2", "k1=v1,k2=v2", "k=%ZZ"):
         world.copy(x_amz_tagging_directive="REPLACE", x_amz_tagging=tags).fails(
-            400, "InvalidArgument",
+            400,
+            "InvalidArgument",
             "The header 'x-amz-tagging' shall be encoded as UTF-8 then URLEncoded URL query "
             "parameters without tag name duplicates.",
             ArgumentName="x-amz-tagging",
@@ -133,7 +130,9 @@ def test_043_storage_class_of_the_request(world):
 def test_044_unknown_storage_class(world):
     """An unknown storage class gets InvalidStorageClass"""
     world.copy(x_amz_storage_class="FOO").fails(
-        400, "InvalidStorageClass", "The storage class you specified is not valid",
+        400,
+        "InvalidStorageClass",
+        "The storage class you specified is not valid",
         StorageClassRequested="FOO",
     )
     world.is_untouched()
@@ -182,9 +181,7 @@ def test_048_metadata_of_2_kib_at_most(world):
     name = "x_amz_meta_" + "n" * 48
     fits, too_large = ({name: "v" * (size - 48)} for size in (2048, 2049))
     world.copy("c", x_amz_metadata_directive="REPLACE", **fits).copied()
-    world.copy("d", x_amz_metadata_directive="REPLACE", **too_large).fails(
-        400, "MetadataTooLarge"
-    )
+    world.copy("d", x_amz_metadata_directive="REPLACE", **too_large).fails(400, "MetadataTooLarge")
     world.copy("d", **too_large).copied()
     assert user_metadata(world.head(world.D, "d")) == {"x-amz-meta-k1": "v1"}
 
@@ -211,9 +208,12 @@ def test_050_encryption_is_refused_not_ignored(world):
     """Encryption is refused without TLS or cluster keys, and nothing is written"""
     digest = base64.b64encode(hashlib.md5(b"k" * 32).digest()).decode()
     for prefix in ("x_amz_server_side_encryption", "x_amz_copy_source_server_side_encryption"):
-        world.copy(**{
-            f"{prefix}_customer_algorithm": "AES256", f"{prefix}_customer_key": CUSTOMER_KEY,
-            f"{prefix}_customer_key_md5": digest,
-        }).fails(400, "InvalidArgument")
+        world.copy(
+            **{
+                f"{prefix}_customer_algorithm": "AES256",
+                f"{prefix}_customer_key": CUSTOMER_KEY,
+                f"{prefix}_customer_key_md5": digest,
+            }
+        ).fails(400, "InvalidArgument")
     world.copy(x_amz_server_side_encryption="AES256").fails(501, "NotImplemented")
     world.is_untouched()

@@ -44,9 +44,7 @@ class Upload:
 
     def try_copy(self, number, source=None, key="m", client=None, **headers):
         client = client or self.world.copier
-        return client.copy_part(
-            source or self.world.o, self.world.D, key, self.id, number, **headers
-        )
+        return client.copy_part(source or self.world.o, self.world.D, key, self.id, number, **headers)
 
     def copy(self, number, source=None, first=None, last=None, **headers):
         if first is not None:
@@ -92,12 +90,25 @@ def test_084_malformed_ranges(world):
     """A range not of the form `bytes=first-last` gets InvalidArgument with its value"""
     source, upload = put(world, "ten", TEN), Upload(world)
     for value in (
-        "0-8", "bytes=1-", "bytes=-2", "bytes=-15", "bytes=-0", "bytes=-", "bytes=-1-",
-        "bytes=0--1", "bytes=1-0", "bytes=0-1,3-4,7-9", "byte=0-8", "bytes=aa-12",
+        "0-8",
+        "bytes=1-",
+        "bytes=-2",
+        "bytes=-15",
+        "bytes=-0",
+        "bytes=-",
+        "bytes=-1-",
+        "bytes=0--1",
+        "bytes=1-0",
+        "bytes=0-1,3-4,7-9",
+        "byte=0-8",
+        "bytes=aa-12",
         "bytes=hello-world",
     ):
         upload.try_copy(1, source, x_amz_copy_source_range=value).fails(
-            400, "InvalidArgument", FORM, ArgumentName="x-amz-copy-source-range",
+            400,
+            "InvalidArgument",
+            FORM,
+            ArgumentName="x-amz-copy-source-range",
             ArgumentValue=value,
         )
     assert upload.parts() == {}
@@ -112,7 +123,8 @@ def test_085_ranges_beyond_the_source(world):
         )
     for value in ("bytes=100-200", "bytes=10-10"):
         upload.try_copy(1, source, x_amz_copy_source_range=value).fails(
-            400, "InvalidRequest",
+            400,
+            "InvalidRequest",
             "The specified copy range is invalid for the source object size",
         )
     assert upload.parts() == {}
@@ -171,9 +183,7 @@ def test_090_part_numbers(world):
     upload = Upload(world)
     message = "Part number must be an integer between 1 and 10000, inclusive"
     for number in (0, -1, 10001, "x"):
-        upload.try_copy(number).fails(
-            400, "InvalidArgument", message, ArgumentName="partNumber"
-        )
+        upload.try_copy(number).fails(400, "InvalidArgument", message, ArgumentName="partNumber")
     upload.copy(10000)
     assert upload.parts() == {10000: 11}
 
@@ -201,9 +211,12 @@ def test_092_parts_uploaded_and_copied(world):
     upload.copy(1)
     upload.copy(2, source)
     upload.complete().fails(
-        400, "EntityTooSmall",
+        400,
+        "EntityTooSmall",
         "Your proposed upload is smaller than the minimum allowed size",
-        ProposedSize="11", MinSizeAllowed="5242880", PartNumber="1",
+        ProposedSize="11",
+        MinSizeAllowed="5242880",
+        PartNumber="1",
     )
 
 

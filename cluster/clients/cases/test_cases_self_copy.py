@@ -77,8 +77,10 @@ def test_055_website_redirect_onto_itself(world):
 def test_056_touch_of_rclone(world):
     """`rclone touch` sets the modification time and keeps the content"""
     world.copy_onto_itself(
-        x_amz_metadata_directive="REPLACE", Content_Type="text/plain",
-        x_amz_meta_mtime="1700000000.5", x_amz_acl="private",
+        x_amz_metadata_directive="REPLACE",
+        Content_Type="text/plain",
+        x_amz_meta_mtime="1700000000.5",
+        x_amz_acl="private",
     ).copied()
     found = world.reader.get(world.S, "o").succeeds()
     assert (found.body, found.headers["x-amz-meta-mtime"]) == (CONTENT, "1700000000.5")
@@ -112,10 +114,15 @@ def test_057_readers_during_copies_onto_itself(world):
     def copy(worker):
         client = world.alice(1 + worker % 3)
         for number in range(COPIES // 2):
-            answer = retried(lambda: client.copy(
-                f"{world.S}/busy", world.S, "busy", x_amz_metadata_directive="REPLACE",
-                x_amz_meta_number=f"{worker}-{number}",
-            ))
+            answer = retried(
+                lambda: client.copy(
+                    f"{world.S}/busy",
+                    world.S,
+                    "busy",
+                    x_amz_metadata_directive="REPLACE",
+                    x_amz_meta_number=f"{worker}-{number}",
+                )
+            )
             answer.copied()
 
     with ThreadPoolExecutor(5) as pool:

@@ -97,7 +97,10 @@ def test_028_source_without_a_key(world):
     """A source without a key gets InvalidArgument"""
     for source in ("wrongformat", f"{world.S}/", f"/{world.S}/", f"/{world.S}"):
         world.copy(source=source).fails(
-            400, "InvalidArgument", INVALID_KEY, ArgumentName="x-amz-copy-source",
+            400,
+            "InvalidArgument",
+            INVALID_KEY,
+            ArgumentName="x-amz-copy-source",
             ArgumentValue="x-amz-copy-source",
         )
     world.is_untouched()
@@ -121,9 +124,9 @@ def test_031_source_of_what_is_no_copy(world):
     """Only PUT accepts a copy source"""
     message = "You can only specify a copy source header for copy requests."
     for method in ("GET", "DELETE"):
-        world.copier.request(
-            method, f"/{world.S}/o", {"x-amz-copy-source": world.o}
-        ).fails(400, "InvalidArgument", message)
+        world.copier.request(method, f"/{world.S}/o", {"x-amz-copy-source": world.o}).fails(
+            400, "InvalidArgument", message
+        )
     answer = world.copier.request("HEAD", f"/{world.S}/o", {"x-amz-copy-source": world.o})
     assert (answer.status, answer.body) == (400, b"")
     assert world.bytes_of(world.S, "o") == CONTENT
@@ -133,9 +136,7 @@ def test_032_what_is_missing_is_named(world):
     """A missing source bucket, source key or target bucket gets 404 with its name"""
     missing = f"{world.S}-missing"
     world.copy(source=f"/{missing}/o").fails(404, "NoSuchBucket", BucketName=missing)
-    world.copy(source=f"/{world.S}/missing").fails(
-        404, "NoSuchKey", "The specified key does not exist.", Key="missing"
-    )
+    world.copy(source=f"/{world.S}/missing").fails(404, "NoSuchKey", "The specified key does not exist.", Key="missing")
     world.copier.copy(world.o, missing, "c").fails(
         404, "NoSuchBucket", "The specified bucket does not exist", BucketName=missing
     )
@@ -148,6 +149,4 @@ def test_033_target_key_of_1024_bytes_at_most(world, letter):
     longest = letter * (1024 // len(letter.encode()))
     world.copy(longest).copied()
     assert world.bytes_of(world.D, longest) == CONTENT
-    world.copy(longest + "x").fails(
-        400, "KeyTooLongError", "Your key is too long", Size="1025", MaxSizeAllowed="1024"
-    )
+    world.copy(longest + "x").fails(400, "KeyTooLongError", "Your key is too long", Size="1025", MaxSizeAllowed="1024")

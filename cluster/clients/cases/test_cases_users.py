@@ -14,10 +14,14 @@ def test_098_read_on_the_source_and_write_on_the_target(world):
     world.is_untouched()
     policy = {
         "Version": "2012-10-17",
-        "Statement": [{
-            "Effect": "Allow", "Principal": {"AWS": "arn:aws:iam::222222222222:root"},
-            "Action": "s3:PutObject", "Resource": f"arn:aws:s3:::{world.D}/*",
-        }],
+        "Statement": [
+            {
+                "Effect": "Allow",
+                "Principal": {"AWS": "arn:aws:iam::222222222222:root"},
+                "Action": "s3:PutObject",
+                "Resource": f"arn:aws:s3:::{world.D}/*",
+            }
+        ],
     }
     world.writer.put(world.D, "", json.dumps(policy).encode(), "policy").succeeds(204)
     world.bob.copy(world.o, world.D, "c").copied()
@@ -33,11 +37,11 @@ def test_098_read_on_the_source_and_write_on_the_target(world):
 
 def test_099_the_source_is_signed(world):
     """The copy source must be signed; anonymous copies are refused"""
-    answer = world.copier.request(
-        "PUT", f"/{world.D}/c", unsigned={"x-amz-copy-source": world.o}
-    )
+    answer = world.copier.request("PUT", f"/{world.D}/c", unsigned={"x-amz-copy-source": world.o})
     answer.fails(
-        403, "AccessDenied", "There were headers present in the request which were not signed",
+        403,
+        "AccessDenied",
+        "There were headers present in the request which were not signed",
         HeadersNotSigned="x-amz-copy-source",
     )
     world.is_untouched()

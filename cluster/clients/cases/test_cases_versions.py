@@ -88,9 +88,7 @@ def test_076_versions_that_share_content_part(world, deleted):
     """Deleting one of two versions with shared content keeps the other"""
     world.keep_versions(world.S)
     old = world.put_o_as(CHUNKED)
-    new = world.copy_onto_itself(x_amz_metadata_directive="REPLACE").copied().headers[
-        "x-amz-version-id"
-    ]
+    new = world.copy_onto_itself(x_amz_metadata_directive="REPLACE").copied().headers["x-amz-version-id"]
     assert new != old
     gone, kept = (old, new) if deleted == "old" else (new, old)
     world.writer.delete(world.S, "o", f"versionId={gone}").succeeds(204)
@@ -131,10 +129,7 @@ def test_079_source_made_of_parts(world):
     """A copy of a multipart object keeps its ETag and its parts"""
     parts = {1: content(79, 5 * MIB), 2: b"the rest"}
     upload = world.writer.create_upload(world.S, "m")
-    etags = {
-        number: world.writer.part(world.S, "m", upload, number, data).etag
-        for number, data in parts.items()
-    }
+    etags = {number: world.writer.part(world.S, "m", upload, number, data).etag for number, data in parts.items()}
     etag = world.writer.complete(world.S, "m", upload, etags).succeeds().text("ETag")
     digests = b"".join(hashlib.md5(data).digest() for data in parts.values())
     assert etag == f'"{hashlib.md5(digests).hexdigest()}-2"'
@@ -152,7 +147,8 @@ def grown(world, key, source, times, tail=b""):
     upload = world.writer.create_upload(world.S, key)
     etags = {
         number: world.copier.copy_part(f"{world.S}/{source}", world.S, key, upload, number)
-        .copied("CopyPartResult").text("ETag")
+        .copied("CopyPartResult")
+        .text("ETag")
         for number in range(1, times + 1)
     }
     if tail:

@@ -39,9 +39,13 @@ def test_s06_version_that_is_judged_is_the_one_that_is_copied(world):
 def test_s08_headers_of_other_stores_mean_nothing(world):
     """Internal headers of other stores are ignored"""
     headers = {
-        "x-minio-source-etag": "0" * 32, "x-minio-source-replication-request": "true",
-        "x-amz-replication-status": "REPLICA", "x-internal-size": "1", "x-triolet-etag": "x",
-        "x-amz-meta-x-amz-acl": "public-read", "x-rgw-object-type": "Appendable",
+        "x-minio-source-etag": "0" * 32,
+        "x-minio-source-replication-request": "true",
+        "x-amz-replication-status": "REPLICA",
+        "x-internal-size": "1",
+        "x-triolet-etag": "x",
+        "x-amz-meta-x-amz-acl": "public-read",
+        "x-rgw-object-type": "Appendable",
     }
     world.writer.request("PUT", f"/{world.D}/h", headers, CONTENT).succeeds()
     found = world.reader.get(world.D, "h").succeeds()
@@ -74,9 +78,14 @@ def test_s13_one_request_is_never_two(world):
     head = f"PUT /{world.D}/smuggled HTTP/1.1\r\nHost: x\r\n"
     inner = f"GET /{world.S}/o HTTP/1.1\r\nHost: x\r\n\r\n"
     for lengths in (
-        "Content-Length: 4\r\nTransfer-Encoding: chunked\r\n", "Content-Length: 0\r\nContent-Length: 9\r\n",
-        "Content-Length: +4\r\n", "Content-Length: 4, 4\r\n", "Transfer-Encoding: gzip, chunked\r\n",
-        "Content-Length : 4\r\n", "Content-Length: 4\r\n X: y\r\n", "",
+        "Content-Length: 4\r\nTransfer-Encoding: chunked\r\n",
+        "Content-Length: 0\r\nContent-Length: 9\r\n",
+        "Content-Length: +4\r\n",
+        "Content-Length: 4, 4\r\n",
+        "Transfer-Encoding: gzip, chunked\r\n",
+        "Content-Length : 4\r\n",
+        "Content-Length: 4\r\n X: y\r\n",
+        "",
     ):
         answer = exchange(world, f"{head}{lengths}\r\n0\r\n\r\n{inner}".encode())
         assert answer.count(b"HTTP/1.1 ") <= 1, (lengths, answer)
@@ -116,8 +125,11 @@ def test_s20_no_connection_to_named_addresses(world):
             answer = world.writer.copy(source, world.D, "c")
             assert 400 <= answer.status < 500, (source, answer)
         for headers in (
-            {"host": host}, {"x-forwarded-host": host}, {"origin": f"http://{host}", "referer": url},
-            {"x-amz-website-redirect-location": url}, {"x-amz-grant-read": f'uri="http://{host}/group"'},
+            {"host": host},
+            {"x-forwarded-host": host},
+            {"origin": f"http://{host}", "referer": url},
+            {"x-amz-website-redirect-location": url},
+            {"x-amz-grant-read": f'uri="http://{host}/group"'},
         ):
             world.writer.request("PUT", f"/{world.D}/h", headers, b"x")
         # The absolute form of a target, as for a proxy.

@@ -26,9 +26,7 @@ def cases_cluster(directory):
     users = directory / "users.yaml"
     users.touch(mode=0o600)
     users.write_text(USERS)
-    yield from started(
-        directory / "cluster", environment=QUICK | {"TRIOLET_USERS_FILE": str(users)}
-    )
+    yield from started(directory / "cluster", environment=QUICK | {"TRIOLET_USERS_FILE": str(users)})
 
 
 class World:
@@ -57,8 +55,11 @@ class World:
 
     def put_o(self, **headers):
         described = {
-            "Content-Type": "text/plain", "Cache-Control": "max-age=60", "Content-Language": "en-US",
-            "x-amz-meta-k1": "v1", "x-amz-tagging": "key1=value1",
+            "Content-Type": "text/plain",
+            "Cache-Control": "max-age=60",
+            "Content-Language": "en-US",
+            "x-amz-meta-k1": "v1",
+            "x-amz-tagging": "key1=value1",
         }
         return self.writer.put(self.S, "o", CONTENT, **(described | headers)).succeeds()
 
@@ -96,9 +97,7 @@ class World:
 
     def s3(self, node=2, attempts=1, **config):
         """A boto3 client of alice."""
-        return self.cluster.s3(
-            node, attempts, access_key="AKIAALICE", secret_key="alices-secret", **config
-        )
+        return self.cluster.s3(node, attempts, access_key="AKIAALICE", secret_key="alices-secret", **config)
 
     def stored(self):
         """Bytes of chunks on all nodes."""

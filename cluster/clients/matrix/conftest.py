@@ -8,7 +8,6 @@ import sys
 from pathlib import Path
 
 import pytest
-
 from lib.cluster import BINARY, new_key, started, wait_until
 from store import Store
 
@@ -20,12 +19,16 @@ def secure_cluster(tmp_path_factory):
     command = [BINARY, "dev-cert", "--directory", str(files)]
     subprocess.run(command, check=True, capture_output=True)
     environment = {
-        "TRIOLET_TLS_CERT": str(files / "cert.pem"), "TRIOLET_TLS_KEY": str(files / "key.pem"),
+        "TRIOLET_TLS_CERT": str(files / "cert.pem"),
+        "TRIOLET_TLS_KEY": str(files / "key.pem"),
         "TRIOLET_ENCRYPTION_KEY_FILE": new_key(files / "keys"),
     }
     for cluster in started(tmp_path_factory.mktemp("secure"), environment=environment):
         cluster.authority = files / "ca.pem"
-        wait_until(lambda: [key["state"] for key in cluster.status().get("encryption_keys") or []] == ["current"], "the key is active")
+        wait_until(
+            lambda: [key["state"] for key in cluster.status().get("encryption_keys") or []] == ["current"],
+            "the key is active",
+        )
         yield cluster
 
 

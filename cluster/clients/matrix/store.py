@@ -11,9 +11,18 @@ MEBIBYTE = 1 << 20
 # Above the multipart threshold of clients, which is set to 5 MiB.
 LARGE = 12 * MEBIBYTE + 1
 NAMES = [
-    "plain.txt", "empty", "with blank & plus+", "ümläut/日本語.bin", "percent%25/a%2Fb", "👍🏽/a=b;c",
-    "deep/er/and/deeper/file.tar.gz", "deep/er/x~y!z(1)'", "data/2026/01.csv", "data/2026/02.csv",
-    "data/2027/01.csv", "large.bin",
+    "plain.txt",
+    "empty",
+    "with blank & plus+",
+    "ümläut/日本語.bin",
+    "percent%25/a%2Fb",
+    "👍🏽/a=b;c",
+    "deep/er/and/deeper/file.tar.gz",
+    "deep/er/x~y!z(1)'",
+    "data/2026/01.csv",
+    "data/2026/02.csv",
+    "data/2027/01.csv",
+    "large.bin",
 ]
 
 

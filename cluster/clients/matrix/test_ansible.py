@@ -27,15 +27,21 @@ class Ansible(Program):
     def play(self, *tasks):
         """Runs tasks (module, arguments) and returns how many changed something."""
         book = self.home / "book.yml"
-        book.write_text(json.dumps([{
-            "hosts": "localhost",
-            "gather_facts": False,
-            "vars": {"ansible_connection": "local", "ansible_python_interpreter": sys.executable},
-            "tasks": [
-                {f"amazon.aws.{module}": arguments | {"endpoint_url": self.store.endpoint()}}
-                for module, arguments in tasks
-            ],
-        }]))
+        book.write_text(
+            json.dumps(
+                [
+                    {
+                        "hosts": "localhost",
+                        "gather_facts": False,
+                        "vars": {"ansible_connection": "local", "ansible_python_interpreter": sys.executable},
+                        "tasks": [
+                            {f"amazon.aws.{module}": arguments | {"endpoint_url": self.store.endpoint()}}
+                            for module, arguments in tasks
+                        ],
+                    }
+                ]
+            )
+        )
         return int(re.search(r"changed=(\d+)", self(book))[1])
 
 
@@ -61,11 +67,14 @@ def test_ansible(store, program, tmp_path):
     assert {tag["Key"]: tag["Value"] for tag in kept} == tags
 
     source = {"bucket": bucket, "object": "a/large"}
-    assert ansible.play(
-        ("s3_object", {"mode": "copy", "bucket": bucket, "object": "ü/copied", "copy_src": source}),
-        ("s3_object", {"mode": "get", "bucket": bucket, "object": "ü/copied", "dest": str(tmp_path / "down")}),
-        ("s3_object", {"mode": "delobj", "bucket": bucket, "object": "a/large"}),
-    ) == 3
+    assert (
+        ansible.play(
+            ("s3_object", {"mode": "copy", "bucket": bucket, "object": "ü/copied", "copy_src": source}),
+            ("s3_object", {"mode": "get", "bucket": bucket, "object": "ü/copied", "dest": str(tmp_path / "down")}),
+            ("s3_object", {"mode": "delobj", "bucket": bucket, "object": "a/large"}),
+        )
+        == 3
+    )
     assert (tmp_path / "down").read_bytes() == data
     assert store.contents(bucket) == {"text": "zwölf".encode(), "ü/copied": data}
     ansible.play(("s3_bucket", {"name": bucket, "state": "absent", "force": True}))

@@ -20,18 +20,29 @@ def test_pyarrow(store, tmp_path):
     def client():
         own = {"tls_ca_file_path": str(store.authority)} if store.authority else {}
         return fs.S3FileSystem(
-            access_key=store.access_key, secret_key=store.secret_key, region=store.region,
-            endpoint_override=store.host(), scheme=store.scheme, **own,
+            access_key=store.access_key,
+            secret_key=store.secret_key,
+            region=store.region,
+            endpoint_override=store.host(),
+            scheme=store.scheme,
+            **own,
         )
 
     count = 200_000
-    table = pyarrow.table({
-        "number": list(range(count)), "year": [2020 + n % 3 for n in range(count)],
-        "text": [f"{n * 2654435761 % 2**32:x} ü" for n in range(count)],
-    })
+    table = pyarrow.table(
+        {
+            "number": list(range(count)),
+            "year": [2020 + n % 3 for n in range(count)],
+            "text": [f"{n * 2654435761 % 2**32:x} ü" for n in range(count)],
+        }
+    )
     dataset.write_dataset(
-        table, f"{bucket}/years", format="parquet", partitioning=["year"],
-        partitioning_flavor="hive", filesystem=client(),
+        table,
+        f"{bucket}/years",
+        format="parquet",
+        partitioning=["year"],
+        partitioning_flavor="hive",
+        filesystem=client(),
     )
     years = dataset.dataset(f"{bucket}/years", partitioning="hive", filesystem=client())
     found = years.to_table(filter=dataset.field("year") == 2021).sort_by("number")
@@ -43,7 +54,9 @@ def test_pyarrow(store, tmp_path):
     tree = make_tree(tmp_path / "tree")
     local = fs.LocalFileSystem()
     fs.copy_files(
-        str(tmp_path / "tree"), f"{bucket}/t", source_filesystem=local,
+        str(tmp_path / "tree"),
+        f"{bucket}/t",
+        source_filesystem=local,
         destination_filesystem=client(),
     )
     files = {k: v for k, v in store.contents(bucket, "t/").items() if k and not k.endswith("/")}

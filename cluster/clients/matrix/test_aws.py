@@ -73,9 +73,11 @@ def test_boto3(store, tmp_path):
     store.s3().download_file(bucket, "large.bin", str(tmp_path / "back"), Config=IN_PARTS)
     assert (tmp_path / "back").read_bytes() == tree["large.bin"]
 
-    pages = list(store.s3().get_paginator("list_objects_v2").paginate(
-        Bucket=bucket, Prefix="data/", Delimiter="/", PaginationConfig={"PageSize": 1}
-    ))
+    pages = list(
+        store.s3()
+        .get_paginator("list_objects_v2")
+        .paginate(Bucket=bucket, Prefix="data/", Delimiter="/", PaginationConfig={"PageSize": 1})
+    )
     prefixes = [entry["Prefix"] for page in pages for entry in page.get("CommonPrefixes", [])]
     assert prefixes == ["data/2026/", "data/2027/"] and len(pages) == 2
 

@@ -10,7 +10,6 @@ import tempfile
 from importlib.metadata import version
 
 import pytest
-
 from lib.cluster import QUIET, started
 from lib.pages import REPOSITORY, Section
 from store import MEBIBYTE, Program, Store
@@ -47,6 +46,7 @@ def aws(path, *options):
         run = Program(store, home, path, "--endpoint-url", store.endpoint())
         run("s3", "cp", url(source), url(target), *options)
         return run("--version").split()[0].split("/")[1]
+
     return copy
 
 
@@ -64,6 +64,7 @@ def boto3_copy(store, home, source, target):
 @tool("cloudpathlib")
 def cloudpathlib_copy(store, home, source, target):
     from cloudpathlib import S3Client
+
     client = S3Client(store.access_key, store.secret_key, endpoint_url=store.endpoint())
     client.CloudPath(url(source)).copy(client.CloudPath(url(target)))
     return version("cloudpathlib")
@@ -99,39 +100,65 @@ def s5cmd_copy(store, home, source, target):
 @tool("minio-py")
 def minio_copy(store, home, source, target):
     from minio import Minio, commonconfig
+
     client = Minio(store.host(), access_key=store.access_key, secret_key=store.secret_key, secure=False)
-    client.copy_object(bucket_name=BUCKET, object_name=target, source=commonconfig.CopySource(bucket_name=BUCKET, object_name=source))
+    client.copy_object(
+        bucket_name=BUCKET, object_name=target, source=commonconfig.CopySource(bucket_name=BUCKET, object_name=source)
+    )
     return version("minio")
 
 
 @tool("OpenDAL")
 def opendal_copy(store, home, source, target):
     import opendal
-    opendal.Operator("s3", bucket=BUCKET, endpoint=store.endpoint(), region=store.region, access_key_id=store.access_key,
-                     secret_access_key=store.secret_key).copy(source, target)
+
+    opendal.Operator(
+        "s3",
+        bucket=BUCKET,
+        endpoint=store.endpoint(),
+        region=store.region,
+        access_key_id=store.access_key,
+        secret_access_key=store.secret_key,
+    ).copy(source, target)
     return version("opendal")
 
 
 @tool("s3fs (Python)")
 def fsspec_copy(store, home, source, target):
     import s3fs
-    s3fs.S3FileSystem(key=store.access_key, secret=store.secret_key, endpoint_url=store.endpoint()).cp(url(source), url(target))
+
+    s3fs.S3FileSystem(key=store.access_key, secret=store.secret_key, endpoint_url=store.endpoint()).cp(
+        url(source), url(target)
+    )
     return version("s3fs")
 
 
 @tool("obstore")
 def obstore_copy(store, home, source, target):
     from obstore.store import S3Store
-    S3Store(BUCKET, endpoint=store.endpoint(), access_key_id=store.access_key, secret_access_key=store.secret_key,
-            region=store.region, client_options={"allow_http": True}).copy(source, target)
+
+    S3Store(
+        BUCKET,
+        endpoint=store.endpoint(),
+        access_key_id=store.access_key,
+        secret_access_key=store.secret_key,
+        region=store.region,
+        client_options={"allow_http": True},
+    ).copy(source, target)
     return version("obstore")
 
 
 @tool("pyarrow")
 def pyarrow_copy(store, home, source, target):
     from pyarrow import fs
-    fs.S3FileSystem(access_key=store.access_key, secret_key=store.secret_key, region=store.region, endpoint_override=store.host(),
-                    scheme="http").copy_file(f"{BUCKET}/{source}", f"{BUCKET}/{target}")
+
+    fs.S3FileSystem(
+        access_key=store.access_key,
+        secret_key=store.secret_key,
+        region=store.region,
+        endpoint_override=store.host(),
+        scheme="http",
+    ).copy_file(f"{BUCKET}/{source}", f"{BUCKET}/{target}")
     return version("pyarrow")
 
 
@@ -144,14 +171,18 @@ def gdal_move(store, home, source, target):
             gdal.SetConfigOption(name, value)
         print(gdal.__version__)
         sys.exit(gdal.Rename(*sys.argv[2:]) and gdal.VSIGetLastErrorMsg() + gdal.GetLastErrorMsg())"""
-    return Program(store, home, "/usr/bin/python3", "-c", script)(store.host(), f"/vsis3/{BUCKET}/{source}", f"/vsis3/{BUCKET}/{target}").strip()
+    return Program(store, home, "/usr/bin/python3", "-c", script)(
+        store.host(), f"/vsis3/{BUCKET}/{source}", f"/vsis3/{BUCKET}/{target}"
+    ).strip()
 
 
 @tool("s3fs-fuse (Debian), `mv`", ["1KB", "20MiB", "200MiB"])
 def fuse_move(store, home, source, target):
     with mounted(store, "/usr/bin/s3fs", home, BUCKET) as path:
         (path / source).rename(path / target)
-    return subprocess.run(["/usr/bin/s3fs", "--version"], capture_output=True, text=True).stdout.split("V")[1].split()[0]
+    return (
+        subprocess.run(["/usr/bin/s3fs", "--version"], capture_output=True, text=True).stdout.split("V")[1].split()[0]
+    )
 
 
 @tool("DVC, `import-url --to-remote`", ["1KB", "20MiB"])
@@ -188,9 +219,19 @@ def sources(tmp_path_factory):
                 s3.upload_fileobj(file, BUCKET, key)
         name = {"Bucket": BUCKET, "Key": "6400MiB"}
         upload = name | {"UploadId": s3.create_multipart_upload(**name, ChecksumAlgorithm="CRC32")["UploadId"]}
-        parts = [s3.upload_part_copy(**upload, PartNumber=number, CopySource=name)["CopyPartResult"] for number in range(1, 1_281)]
-        s3.complete_multipart_upload(**upload, MultipartUpload={"Parts": [
-            {"PartNumber": number, "ETag": part["ETag"], "ChecksumCRC32": part["ChecksumCRC32"]} for number, part in enumerate(parts, 1)]})
+        parts = [
+            s3.upload_part_copy(**upload, PartNumber=number, CopySource=name)["CopyPartResult"]
+            for number in range(1, 1_281)
+        ]
+        s3.complete_multipart_upload(
+            **upload,
+            MultipartUpload={
+                "Parts": [
+                    {"PartNumber": number, "ETag": part["ETag"], "ChecksumCRC32": part["ChecksumCRC32"]}
+                    for number, part in enumerate(parts, 1)
+                ]
+            },
+        )
         yield store
 
 
@@ -206,8 +247,10 @@ def rows():
 
 def moved(cluster):
     """MiB that nodes have read for clients or checksums, and MiB of new content."""
-    return (cluster.total("triolet_coordinator_chunk_bytes_total", direction="read") / MEBIBYTE,
-            cluster.total("triolet_chunks_stored_bytes") / 3 / MEBIBYTE)
+    return (
+        cluster.total("triolet_coordinator_chunk_bytes_total", direction="read") / MEBIBYTE,
+        cluster.total("triolet_chunks_stored_bytes") / 3 / MEBIBYTE,
+    )
 
 
 @pytest.mark.parametrize("name", TOOLS)
@@ -228,5 +271,7 @@ def test_a_default_copy_moves_no_content(name, sources, rows, tmp_path):
         read, written = (round(now - then) for now, then in zip(moved(sources.cluster), before))
         assert s3.head_object(Bucket=BUCKET, Key=target)["ContentLength"] == SOURCES[key]
         assert written == 0 and (read == 0 or "checksum" in name) or name.startswith("DVC")
-        cells[key] = ", ".join(f"{count} MiB {verb}" for count, verb in ((read, "read"), (written, "written")) if count) or "0"
+        cells[key] = (
+            ", ".join(f"{count} MiB {verb}" for count, verb in ((read, "read"), (written, "written")) if count) or "0"
+        )
     rows[name] = [name, shown, *cells.values()]

@@ -7,9 +7,9 @@ import subprocess
 
 import pytest
 from bench.systems import MINIO_VERSION, from_conda
-from lib.ports import PortBlock
 from lib.cluster import BINARY, code
 from lib.pages import REPOSITORY
+from lib.ports import PortBlock
 from store import make_tree
 
 
@@ -20,10 +20,34 @@ def minio(tmp_path):
         pytest.skip("micromamba is not installed")
     ports = PortBlock.reserve()
     address = f"127.0.0.1:{ports.base}"
-    variables = {"MINIO_ROOT_USER": "admin", "MINIO_ROOT_PASSWORD": "password", "MINIO_BROWSER": "off", "MINIO_UPDATE": "off"}
-    command = [from_conda(f"minio-server={MINIO_VERSION}", "minio"), "server", "--quiet", "--address", address, tmp_path / "drive"]
+    variables = {
+        "MINIO_ROOT_USER": "admin",
+        "MINIO_ROOT_PASSWORD": "password",
+        "MINIO_BROWSER": "off",
+        "MINIO_UPDATE": "off",
+    }
+    command = [
+        from_conda(f"minio-server={MINIO_VERSION}", "minio"),
+        "server",
+        "--quiet",
+        "--address",
+        address,
+        tmp_path / "drive",
+    ]
     process = subprocess.Popen(command, env=os.environ | variables | {"HOME": str(tmp_path)})
-    subprocess.run(["curl", "-sf", "--retry", "60", "--retry-delay", "1", "--retry-all-errors", f"http://{address}/minio/health/cluster"], check=True)
+    subprocess.run(
+        [
+            "curl",
+            "-sf",
+            "--retry",
+            "60",
+            "--retry-delay",
+            "1",
+            "--retry-all-errors",
+            f"http://{address}/minio/health/cluster",
+        ],
+        check=True,
+    )
     yield f"http://{address}"
     process.kill()
     process.wait()
@@ -40,7 +64,9 @@ def test_move_from_minio(store, program, minio, tmp_path):
 
     def run(script):
         variables = {"PATH": f"{tmp_path}/bin:{os.defpath}", "HOME": str(tmp_path)}
-        return subprocess.run(["bash", "-ec", script], cwd=tmp_path, env=variables, check=True, stdout=subprocess.PIPE, text=True).stdout
+        return subprocess.run(
+            ["bash", "-ec", script], cwd=tmp_path, env=variables, check=True, stdout=subprocess.PIPE, text=True
+        ).stdout
 
     tree = make_tree(tmp_path / "tree")
     run(f"""mc alias set old {minio} admin password; mc mb old/photos; mc mirror tree old/photos

@@ -18,10 +18,15 @@ def test_s3fs_of_python(store, tmp_path):
 
     def client():
         return s3fs.S3FileSystem(
-            key=store.access_key, secret=store.secret_key, endpoint_url=store.endpoint(),
-            client_kwargs={"region_name": store.region, "verify": str(store.authority or True)
-                           if store.authority else None},
-            use_listings_cache=False, skip_instance_cache=True,
+            key=store.access_key,
+            secret=store.secret_key,
+            endpoint_url=store.endpoint(),
+            client_kwargs={
+                "region_name": store.region,
+                "verify": str(store.authority or True) if store.authority else None,
+            },
+            use_listings_cache=False,
+            skip_instance_cache=True,
         )
 
     tree = make_tree(tmp_path / "tree")
@@ -31,16 +36,13 @@ def test_s3fs_of_python(store, tmp_path):
     assert store.contents(bucket, "c/") == tree
     client().mv(f"{bucket}/c/large.bin", f"{bucket}/moved/ü")
     assert store.contents(bucket, "moved/") == {"ü": tree["large.bin"]}
-    assert client().find(f"{bucket}/t/data/2026") == [
-        f"{bucket}/t/data/2026/01.csv", f"{bucket}/t/data/2026/02.csv"
-    ]
+    assert client().find(f"{bucket}/t/data/2026") == [f"{bucket}/t/data/2026/01.csv", f"{bucket}/t/data/2026/02.csv"]
     assert client().glob(f"{bucket}/t/data/*/01.csv") == [
-        f"{bucket}/t/data/2026/01.csv", f"{bucket}/t/data/2027/01.csv"
+        f"{bucket}/t/data/2026/01.csv",
+        f"{bucket}/t/data/2027/01.csv",
     ]
     paths = [f"{bucket}/t/large.bin"] * 2
-    assert client().cat_ranges(paths, [0, LARGE - 9], [9, LARGE]) == [
-        tree["large.bin"][:9], tree["large.bin"][-9:]
-    ]
+    assert client().cat_ranges(paths, [0, LARGE - 9], [9, LARGE]) == [tree["large.bin"][:9], tree["large.bin"][-9:]]
 
     with client().open(f"{bucket}/written", "wb", block_size=5 << 20) as file:
         for number in range(3):

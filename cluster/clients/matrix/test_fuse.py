@@ -21,9 +21,21 @@ def mounted(store, program, directory, bucket):
     password.write_text(f"{store.access_key}:{store.secret_key}")
     subprocess.run(
         [
-            program, bucket, str(path), "-o", f"passwd_file={password}", "-o",
-            f"url={store.endpoint()}", "-o", "use_path_request_style", "-o", "sigv4", "-o",
-            "multipart_size=5", "-o", "enable_content_md5",
+            program,
+            bucket,
+            str(path),
+            "-o",
+            f"passwd_file={password}",
+            "-o",
+            f"url={store.endpoint()}",
+            "-o",
+            "use_path_request_style",
+            "-o",
+            "sigv4",
+            "-o",
+            "multipart_size=5",
+            "-o",
+            "enable_content_md5",
         ],
         check=True,
         timeout=30,
@@ -60,7 +72,7 @@ def test_s3fs_mount(store, program, tmp_path):
         tree[name.replace("data", "moved")] = tree.pop(name)
     tree["ü.txt"] = tree.pop("plain.txt")
     large, middle = tree["large.bin"], 6 << 20
-    tree["large.bin"] = large[:middle] + b"changed" + large[middle + len(b"changed"):]
+    tree["large.bin"] = large[:middle] + b"changed" + large[middle + len(b"changed") :]
     files = {k: v for k, v in store.contents(bucket, "t/").items() if k and not k.endswith("/")}
     assert files == tree
     with mounted(store, s3fs, tmp_path, bucket) as root:

@@ -21,7 +21,9 @@ def test_minio_py(store, tmp_path):
     def client():
         own = {"cert_reqs": "CERT_REQUIRED", "ca_certs": str(store.authority)}
         return Minio(
-            store.host(), access_key=store.access_key, secret_key=store.secret_key,
+            store.host(),
+            access_key=store.access_key,
+            secret_key=store.secret_key,
             secure=store.scheme == "https",
             http_client=urllib3.PoolManager(**own) if store.authority else None,
         )
@@ -29,7 +31,9 @@ def test_minio_py(store, tmp_path):
     client().make_bucket(bucket_name=bucket)
     for key in tree:
         client().fput_object(
-            bucket_name=bucket, object_name=key, file_path=str(tmp_path / "tree" / key),
+            bucket_name=bucket,
+            object_name=key,
+            file_path=str(tmp_path / "tree" / key),
             part_size=5 << 20,
         )
     assert store.contents(bucket) == tree
@@ -46,7 +50,8 @@ def test_minio_py(store, tmp_path):
     assert store.contents(bucket, "copied/") == tree
     names = ["large.bin", "plain.txt"]
     client().compose_object(
-        bucket_name=bucket, object_name="composed",
+        bucket_name=bucket,
+        object_name="composed",
         sources=[ComposeSource(bucket_name=bucket, object_name=name) for name in names],
     )
     assert store.contents(bucket, "composed")[""] == b"".join(tree[name] for name in names)

@@ -44,13 +44,18 @@ def broken(tmp_path_factory):
 def rename_by_gdal(cluster, old, new):
     """A function that renames an object and returns whether GDAL reports success."""
     own = cluster.keys() | {
-        "AWS_S3_ENDPOINT": cluster.host(1), "AWS_HTTPS": "NO", "AWS_VIRTUAL_HOSTING": "FALSE",
+        "AWS_S3_ENDPOINT": cluster.host(1),
+        "AWS_HTTPS": "NO",
+        "AWS_VIRTUAL_HOSTING": "FALSE",
         "AWS_REGION": cluster.keys()["AWS_DEFAULT_REGION"],
     }
     paths = [f"/vsis3/{BUCKET}/{key}" for key in (old, new)]
     process = subprocess.Popen(
-        [PYTHON, "-c", RENAME, *paths], env=dict(os.environ) | own, text=True,
-        stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+        [PYTHON, "-c", RENAME, *paths],
+        env=dict(os.environ) | own,
+        text=True,
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
     )
     assert process.stdout.readline() == "ready\n"
 
@@ -66,8 +71,11 @@ def rename_by_pyarrow(cluster, old, new, checks_limits):
     fs = pytest.importorskip("pyarrow.fs")
     keys = cluster.keys()
     files = fs.S3FileSystem(
-        access_key=keys["AWS_ACCESS_KEY_ID"], secret_key=keys["AWS_SECRET_ACCESS_KEY"],
-        region=keys["AWS_DEFAULT_REGION"], endpoint_override=cluster.host(1), scheme="http",
+        access_key=keys["AWS_ACCESS_KEY_ID"],
+        secret_key=keys["AWS_SECRET_ACCESS_KEY"],
+        region=keys["AWS_DEFAULT_REGION"],
+        endpoint_override=cluster.host(1),
+        scheme="http",
         retry_strategy=fs.AwsStandardS3RetryStrategy(max_attempts=1),
     )
 

@@ -3,12 +3,12 @@
 import base64
 from importlib.metadata import version
 
+import obstore
 import pytest
 from lib.cluster import content
-from store import LARGE, make_tree
-import obstore
 from obstore.exceptions import AlreadyExistsError, BaseError
 from obstore.store import S3Store
+from store import LARGE, make_tree
 
 
 def client_of(store, bucket, **more):
@@ -77,7 +77,9 @@ def test_obstore_sse_c(store):
     """With SSE-C: `put` whole and in parts, `copy`, `rename`, `get`, a range"""
     store.note("obstore", version("obstore"))
     bucket, body = store.make_bucket("b"), content(1, LARGE)
-    encrypting = client_of(store, bucket, server_side_encryption="sse-c", sse_customer_key_base64=base64.b64encode(b"k" * 32).decode())
+    encrypting = client_of(
+        store, bucket, server_side_encryption="sse-c", sse_customer_key_base64=base64.b64encode(b"k" * 32).decode()
+    )
     for in_parts in (False, True):
         obstore.put(encrypting, "first", body, use_multipart=in_parts)
         obstore.copy(encrypting, "first", "second")

@@ -20,8 +20,11 @@ IN_PARTS = ["--s3-upload-cutoff=5Mi", "--s3-chunk-size=5Mi", "--s3-copy-cutoff=5
 class Rclone(Program):
     def variables(self):
         remote = {
-            "TYPE": "s3", "PROVIDER": "Other", "REGION": self.store.region,
-            "ENDPOINT": self.store.endpoint(), "ACCESS_KEY_ID": self.store.access_key,
+            "TYPE": "s3",
+            "PROVIDER": "Other",
+            "REGION": self.store.region,
+            "ENDPOINT": self.store.endpoint(),
+            "ACCESS_KEY_ID": self.store.access_key,
             "SECRET_ACCESS_KEY": self.store.secret_key,
         }
         config = self.home / "rclone.conf"

@@ -7,9 +7,14 @@ class S3cmd(Program):
     def __call__(self, *arguments, **more):
         store, host = self.store, self.store.host()
         options = [
-            f"--access_key={store.access_key}", f"--secret_key={store.secret_key}",
-            f"--host={host}", f"--host-bucket={host}", f"--region={store.region}",
-            "--multipart-chunk-size-mb=5", "--no-progress", "--no-ssl",
+            f"--access_key={store.access_key}",
+            f"--secret_key={store.secret_key}",
+            f"--host={host}",
+            f"--host-bucket={host}",
+            f"--region={store.region}",
+            "--multipart-chunk-size-mb=5",
+            "--no-progress",
+            "--no-ssl",
         ]
         return super().__call__(*options, *arguments, **more)
 

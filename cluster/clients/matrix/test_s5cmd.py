@@ -30,10 +30,7 @@ def test_s5cmd(store, program, tmp_path):
     lines = s5cmd("ls", f"s3://{bucket}/t/data/*/01.csv").splitlines()
     assert [line.split()[-1] for line in lines] == ["2026/01.csv", "2027/01.csv"]
 
-    commands = "".join(
-        f"cp s3://{bucket}/t/data/2026/0{number}.csv s3://{bucket}/run/{number}\n"
-        for number in (1, 2)
-    )
+    commands = "".join(f"cp s3://{bucket}/t/data/2026/0{number}.csv s3://{bucket}/run/{number}\n" for number in (1, 2))
     s5cmd("run", text=commands)
     both = {"1": tree["data/2026/01.csv"], "2": tree["data/2026/02.csv"]}
     assert store.contents(bucket, "run/") == both

@@ -57,11 +57,17 @@ def test_terraform_backend(store, tmp_path):
     assert "zwölf" in terraform("output", "-no-color")
 
     # A lock file of another Terraform run.
-    body = json.dumps({
-        "ID": "11111111-2222-3333-4444-555555555555", "Operation": "OperationTypeApply",
-        "Who": "alice@example.com", "Version": "1.0", "Created": "2026-01-01T00:00:00Z",
-        "Path": f"{bucket}/{state}", "Info": "",
-    })
+    body = json.dumps(
+        {
+            "ID": "11111111-2222-3333-4444-555555555555",
+            "Operation": "OperationTypeApply",
+            "Who": "alice@example.com",
+            "Version": "1.0",
+            "Created": "2026-01-01T00:00:00Z",
+            "Path": f"{bucket}/{state}",
+            "Info": "",
+        }
+    )
     store.s3().put_object(Bucket=bucket, Key=lock, Body=body, IfNoneMatch="*")
     said = terraform("apply", "-no-color", "-auto-approve", "-var=word=three", fails=True)
     assert "state lock" in said and "alice@example.com" in said and "PreconditionFailed" in said
