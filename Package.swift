@@ -185,7 +185,8 @@ let package = Package(
             name: "StorageNodeTests",
             dependencies: [
                 "ChunkStore", "Cryptography", "PeerProtocol", "Placement", "Register", "Runtime",
-                "SimulatedRuntime", "StorageNode", "StoreModel", "Wire", .nioCore, .logging,
+                "SimulatedRuntime", "StorageNode", "StoreModel", "TestSupport", "Wire", .nioCore,
+                .logging,
             ],
             path: "Tests/Storage/StorageNodeTests"
         ),

@@ -46,8 +46,10 @@ count_tests() {
 }
 
 # Swift Testing prints thousands of lines about tests that start, pass or are skipped. They are only in the log.
+# The arguments of a test case may have line breaks.
 hide_passed_tests() {
-    grep --line-buffered -avP '^\S+ +((Test|Suite) .*( started\.$| skipped)|Test (?!run with ).* passed after )'
+    sed --unbuffered -E -e '/^[^ ]+ +Test case passing .* started\.$/d' -e '/^◇ Test case passing /,/ started\.$/d' \
+        -e '/ Test run /b' -e '/^[^ ]+ +(Test|Suite) .*( started\.$| skipped| passed after )/d'
 }
 
 build_debug() {

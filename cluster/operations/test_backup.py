@@ -133,7 +133,6 @@ def test_a_plain_start_of_the_copies_is_refused_for_good(backup):
 
 
 @pytest.mark.parametrize("count", [3, 1], ids=["copies of one night", "a lost majority"])
-@pytest.mark.quick
 def test_recover_forms_a_new_cluster_with_all_that_clients_saw(backup, fresh_cluster, tmp_path, count):
     cluster, copies = fresh_cluster, backup["copies"][-count:]
     before = checksums(copies[0] / "rows")
@@ -168,6 +167,7 @@ def test_recover_forms_a_new_cluster_with_all_that_clients_saw(backup, fresh_clu
     assert checksums(copies[0] / "rows") == before
 
 
+@pytest.mark.quick
 def test_salvage_writes_files_and_lists_what_is_missing(backup, cluster, tmp_path):
     damaged = tmp_path / "damaged"
     subprocess.run(["cp", "-a", "--sparse=always", backup["copies"][2], damaged], check=True)

@@ -34,6 +34,7 @@ struct ChecksumTests {
 
     @Test(
         "It also does where the library computes several lanes at once",
+        .slow,
         arguments: [3_071, 3_072, 3_073, 6_143, 6_144, 6_161, 65_536, 131_072]
     )
     func lanes(length: Int) { self.table(length: length) }

@@ -71,6 +71,7 @@ struct StoredChunkTests {
 
     @Test(
         "Content of any kind and length comes back unchanged",
+        .slow,
         arguments: lengths,
         BlockCodec.allCases
     )

@@ -6,7 +6,7 @@ struct TierTests {
     /// The files of test targets whose code contains one of `words`.
     private func files(with words: [String]) throws -> [SourceFile] {
         let files = try SourceFile.all(in: "Tests").filter { file in
-            file.path.hasSuffix("Tests.swift")
+            file.path.hasSuffix("Tests.swift") && file.target != "HouseTests"
                 && file.code.contains { line in words.contains { line.text.contains($0) } }
         }
         try #require(!files.isEmpty)
@@ -22,10 +22,10 @@ struct TierTests {
         }
     }
 
-    @Test("Suites that assert durations have the name by which the tier soak selects them")
+    @Test("Suites that assert limits have the name by which the tier soak selects them")
     func soak() throws {
         for file in try self.files(with: [".soak"]) {
-            #expect(file.path.hasSuffix("TimingTests.swift"), "\(file.path)")
+            #expect(file.path.hasSuffix("SoakTests.swift"), "\(file.path)")
         }
     }
 

@@ -1,4 +1,5 @@
 import Simulation
+import TestSupport
 import Testing
 
 struct PlacementStudyTests {
@@ -14,7 +15,7 @@ struct PlacementStudyTests {
         #expect(study.repair.senders.least >= 8)
     }
 
-    @Test("With more nodes, each has fewer partitions and fewer take part in a repair")
+    @Test("With more nodes, each has fewer partitions and fewer take part in a repair", .slow)
     func forty() throws {
         let study = try PlacementStudy(nodes: 40, zones: 40)
         #expect(study.load.least == 19)

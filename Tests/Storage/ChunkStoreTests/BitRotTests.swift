@@ -2,6 +2,7 @@ import NIOCore
 import Runtime
 import SimulatedRuntime
 import StoreModel
+import TestSupport
 import Testing
 import Wire
 
@@ -41,6 +42,7 @@ struct BitRotTests {
 
     @Test(
         "Of 10,000 flipped bits none reaches a reader, the scrub finds all, and all are repaired",
+        .slow,
         arguments: UInt64(0)..<4
     )
     func flips(seed: UInt64) throws {

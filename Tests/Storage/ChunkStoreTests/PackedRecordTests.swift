@@ -3,6 +3,7 @@ import Runtime
 import SimulatedRuntime
 import StoreModel
 import Synchronization
+import TestSupport
 import Testing
 import Wire
 
@@ -110,7 +111,11 @@ struct PackedRecordTests {
         }
     }
 
-    @Test("An acknowledged chunk and its rows survive a crash at any point", arguments: 0..<100)
+    @Test(
+        "An acknowledged chunk and its rows survive a crash at any point",
+        .slow,
+        arguments: 0..<100
+    )
     func crash(seed: Int) throws {
         try Simulator.run(seed: UInt64(seed)) { simulator in
             let machine = simulator.machine("a")

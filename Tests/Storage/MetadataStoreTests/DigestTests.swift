@@ -2,6 +2,7 @@ import Register
 import Runtime
 import SimulatedRuntime
 import StoreModel
+import TestSupport
 import Testing
 
 @testable import MetadataStore
@@ -83,7 +84,7 @@ struct DigestTests {
             )
             let keys = try Self.keys(40)
             let partition = keys[0].partition
-            var random = SplitMix64(seed: seed)
+            var random = SimulatedRuntime.SplitMix64(seed: seed)
             try await withThrowingTaskGroup(of: Void.self) { group in
                 for (index, key) in keys.enumerated() {
                     let rounds = (0..<6).map { _ in UInt64(random.number(in: 1...1_000)) }
@@ -219,7 +220,8 @@ struct DigestTests {
     }
 
     @Test(
-        "A directory knows its own incarnations and no others; of old ones only the number counts"
+        "A directory knows its own incarnations and no others; of old ones only the number counts",
+        .slow
     )
     func ownStarts() async throws {
         try await RocksSubject.with { subject in

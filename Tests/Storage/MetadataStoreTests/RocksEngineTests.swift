@@ -63,7 +63,7 @@ struct RocksEngineTests {
         #expect(counts.allSatisfy { $0 > 0 })
     }
 
-    @Test("A truncated log gives a prefix of the batches, each complete")
+    @Test("A truncated log gives a prefix of the batches, each complete", .slow)
     func cutLog() async throws {
         let whole = try await Self.history()
         let log = try #require(try whole.files(".log").last)

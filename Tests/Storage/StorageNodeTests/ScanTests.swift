@@ -6,6 +6,7 @@ import Runtime
 import SimulatedRuntime
 import StorageNode
 import StoreModel
+import TestSupport
 import Testing
 
 struct ScanTests {
@@ -93,7 +94,7 @@ struct ScanTests {
     )
     func model(seed: UInt64) throws {
         try Simulator.run(seed: seed) { simulator in
-            var random = SplitMix64(seed: seed)
+            var random = SimulatedRuntime.SplitMix64(seed: seed)
             let node = try await TestNode.alone(on: simulator.machine("a"))
             var rows: [String: Bool] = [:]
             for _ in 0..<random.number(in: 0...60) {
@@ -270,7 +271,7 @@ struct ScanTests {
         }
     }
 
-    @Test("10,000 deleted keys of one group are reported in bounded pages")
+    @Test("10,000 deleted keys of one group are reported in bounded pages", .slow)
     func deadGroup() throws {
         try Simulator.run { simulator in
             let node = try await TestNode.alone(on: simulator.machine("a"))

@@ -6,9 +6,9 @@ extension Trait where Self == ConditionTrait {
     /// `cluster/test full` runs it in the optimized build of cluster/builds/simulation.swift.
     package static var slow: Self { .enabled(if: Thoroughness.isFull, "needs TEST_TIER=full") }
 
-    /// Marks a suite that asserts durations, or fails if the machine stalls.
+    /// Marks a suite that asserts durations or memory, or fails if the machine stalls.
     ///
-    /// `cluster/test soak` runs it if its name ends in `TimingTests`.
+    /// `cluster/test soak` runs it if its name ends in `SoakTests`.
     package static var soak: Self { .enabled(if: Thoroughness.isSoak, "needs TEST_TIER=soak") }
 }
 

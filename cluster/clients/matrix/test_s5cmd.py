@@ -11,7 +11,6 @@ class S5cmd(Program):
 
 
 @pytest.mark.parametrize("store", ["http", "https"], indirect=True)
-@pytest.mark.quick
 def test_s5cmd(store, program, tmp_path):
     """`mb`, `sync` both ways, from prefix to prefix and with `--delete`, files in parts, `mv`, `ls` with a
     wildcard, `run` of a list of commands, `rm` with a wildcard, `rb`"""

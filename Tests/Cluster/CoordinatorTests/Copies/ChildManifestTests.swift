@@ -8,6 +8,7 @@ import PeerProtocol
 import Register
 import SimulatedRuntime
 import StoreModel
+import TestSupport
 import Testing
 
 @testable import Coordinator
@@ -185,7 +186,7 @@ struct ChildManifestTests {
         }
     }
 
-    @Test("When a manifest and all its children are full, copies reference grandchildren")
+    @Test("When a manifest and all its children are full, copies reference grandchildren", .slow)
     func manyChildren() throws {
         try TestCluster.run(versionReferences: 1) { cluster in
             try await cluster[0].put(object("s"), content(20_000))

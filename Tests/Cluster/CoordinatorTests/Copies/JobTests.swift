@@ -5,6 +5,7 @@ import ObjectStore
 import Runtime
 import SimulatedRuntime
 import StoreModel
+import TestSupport
 import Testing
 
 /// Jobs on prefixes, with clients that write at chosen moments.
@@ -144,7 +145,7 @@ struct JobTests {
         }
     }
 
-    @Test("A move with versions keeps their order, also of delete markers and archived ones")
+    @Test("A move with versions keeps their order, also of delete markers and archived ones", .slow)
     func versions() throws {
         try Self.run { cluster in
             try await cluster[0].set(.versioning(.enabled), of: photos)
@@ -223,7 +224,7 @@ struct JobTests {
         }
     }
 
-    @Test("The copies of a job share syncs")
+    @Test("The copies of a job share syncs", .slow)
     func syncs() throws {
         try TestCluster.run { cluster in
             for node in cluster.nodes { await node.coordinator.membership.raiseFormat() }

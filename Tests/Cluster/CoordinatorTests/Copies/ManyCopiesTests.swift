@@ -7,16 +7,17 @@ import Runtime
 import SimulatedRuntime
 import StorageNode
 import StoreModel
+import TestSupport
 import Testing
 
 /// Many copies of one object, deleted in random order.
 struct ManyCopiesTests {
-    @Test("Of a thousand copies the last is intact, and its deletion frees all space")
+    @Test("Of a thousand copies the last is intact, and its deletion frees all space", .slow)
     func thousand() throws {
         try TestCluster.run { cluster in
             let body = content(100_000)
             try await cluster[0].put(object("0"), body)
-            var random = SplitMix64(seed: 7)
+            var random = SimulatedRuntime.SplitMix64(seed: 7)
             for number in 1...1_000 {
                 // A copy of any earlier one: the first, a copy, or a copy of a copy.
                 let source = Int(random.next() % UInt64(number))
@@ -46,6 +47,7 @@ struct ManyCopiesTests {
 
     @Test(
         "The same holds for fifty copies, deleted in random order while nodes crash",
+        .slow,
         arguments: UInt64(1)...3
     )
     func crashes(seed: UInt64) throws {
@@ -61,7 +63,7 @@ struct ManyCopiesTests {
 
     private static func crashing(_ start: TestCluster, _ seed: UInt64) async throws {
         var cluster = start
-        var random = SplitMix64(seed: seed)
+        var random = SimulatedRuntime.SplitMix64(seed: seed)
         let body = content(100_000)
         try await cluster[0].put(object("0"), body)
         func crashNow() async throws {

@@ -7,6 +7,7 @@ import Runtime
 import SimulatedRuntime
 import StorageNode
 import StoreModel
+import TestSupport
 import Testing
 
 /// The cost of listings, and their results when rows or nodes are missing.
@@ -51,7 +52,7 @@ struct ListingCostTests {
         }
     }
 
-    @Test("A page of a thousand keys takes one scan of each node")
+    @Test("A page of a thousand keys takes one scan of each node", .slow)
     func thousand() throws {
         try TestCluster.run { cluster in
             let keys = (0..<(Limit.listEntries + 1)).map(Self.key)

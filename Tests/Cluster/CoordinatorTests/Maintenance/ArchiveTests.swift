@@ -9,6 +9,7 @@ import SimulatedRuntime
 import StorageNode
 import StoreModel
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import Coordinator
@@ -65,6 +66,7 @@ struct ArchiveTests {
 
     @Test(
         "Archived versions are listed, read, edited, copied and deleted",
+        .slow,
         arguments: [false, true]
     )
     func operations(isOneDown: Bool) throws {
@@ -95,7 +97,7 @@ struct ArchiveTests {
         }
     }
 
-    @Test("A put sends the same messages with 10 and with 3,000 versions, each below 16 KB")
+    @Test("A put sends the same messages with 10 and with 3,000 versions, each below 16 KB", .slow)
     func cost() throws {
         try TestCluster.run(countsRoundTrips: true) { cluster in
             try await cluster[0].set(.versioning(.enabled), of: photos)
@@ -112,7 +114,7 @@ struct ArchiveTests {
         }
     }
 
-    @Test("More scattered deletions than a record has masks succeed in one request")
+    @Test("More scattered deletions than a record has masks succeed in one request", .slow)
     func masks() throws {
         try Self.run { cluster in
             let names = try await Self.put(2 * Limit.masks + 100, cluster)
@@ -143,6 +145,7 @@ struct ArchiveTests {
 
     @Test(
         "A lifecycle rule expires all archived versions that are due in one pass",
+        .slow,
         arguments: [0, 30]
     )
     func lifecycle(kept: Int) throws {
@@ -165,7 +168,10 @@ struct ArchiveTests {
         }
     }
 
-    @Test("If a node crashes at any await of a compaction, no version is lost and nothing leaks")
+    @Test(
+        "If a node crashes at any await of a compaction, no version is lost and nothing leaks",
+        .slow
+    )
     func everyAwait() throws {
         let isFinished = Mutex(false)
         for job in 1...1_000 where !isFinished.withLock({ $0 }) {

@@ -6,6 +6,7 @@ import ObjectStore
 import SimulatedRuntime
 import StorageNode
 import StoreModel
+import TestSupport
 import Testing
 
 /// Disks that are full, and disks that fail.
@@ -14,6 +15,7 @@ struct DiskTroubleTests {
 
     @Test(
         "With one full node writes succeed; it gets its copies when it has room",
+        .slow,
         arguments: 0..<3
     )
     func oneFull(full: Int) throws {

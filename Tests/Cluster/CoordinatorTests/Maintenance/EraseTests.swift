@@ -7,6 +7,7 @@ import Register
 import Runtime
 import SimulatedRuntime
 import StoreModel
+import TestSupport
 import Testing
 
 /// Tombstones are erased in the end, and deleted objects never return.
@@ -276,7 +277,7 @@ struct EraseTests {
         #expect(try Self.forgottenPromise(.eraseIgnoresPromise) == .accepted)
     }
 
-    @Test("Writes concurrent with an erasure are not lost", arguments: UInt64(0)..<20)
+    @Test("Writes concurrent with an erasure are not lost", .slow, arguments: UInt64(0)..<20)
     func races(seed: UInt64) throws {
         try TestCluster.run(seed: seed, settings: Self.settings()) { cluster in
             for round in 0..<4 {

@@ -6,6 +6,7 @@ import Runtime
 import SimulatedRuntime
 import StorageNode
 import StoreModel
+import TestSupport
 import Testing
 
 @testable import Coordinator
@@ -26,7 +27,10 @@ struct MaintenanceLogTests {
         }
     }
 
-    @Test("Fewer than 30 lines of one node tell how another is killed, replaced and repaired")
+    @Test(
+        "Fewer than 30 lines of one node tell how another is killed, replaced and repaired",
+        .slow
+    )
     func replacedNode() throws {
         let log = NodeLog()
         try TestCluster.run(log: log) { cluster in

@@ -8,6 +8,7 @@ import Runtime
 import SimulatedRuntime
 import StorageNode
 import StoreModel
+import TestSupport
 import Testing
 
 @testable import Coordinator
@@ -89,6 +90,7 @@ struct ReturnTests {
 
     @Test(
         "A node that was partitioned or paused gets all rows and chunks soon",
+        .slow,
         arguments: Absence.allCases
     )
     func withoutStart(absence: Absence) throws {

@@ -8,6 +8,7 @@ import Runtime
 import Salvage
 import SimulatedRuntime
 import StoreModel
+import TestSupport
 import Testing
 
 /// Recovery of a new cluster from directories of different times.
@@ -23,7 +24,7 @@ struct RecoveryTests {
     ///
     /// The directory of a stopped node is a copy of that time. Objects differ in their sizes.
     private static func write(_ cluster: TestCluster, seed: UInt64) async -> [ObjectName: [Write]] {
-        var random = SplitMix64(seed: seed)
+        var random = SimulatedRuntime.SplitMix64(seed: seed)
         var history: [ObjectName: [Write]] = [:]
         let time = cluster.nodes[4].machine.environment.time
         for step in 1...120 {
@@ -69,6 +70,7 @@ struct RecoveryTests {
 
     @Test(
         "A recovered key is no older than the stated time, or is reported; nothing leaks",
+        .slow,
         arguments: 1...12 as ClosedRange<UInt64>
     )
     func copiesOfDifferentTimes(seed: UInt64) throws {

@@ -6,6 +6,7 @@ import Placement
 import SimulatedRuntime
 import StorageNode
 import StoreModel
+import TestSupport
 import Testing
 
 /// One node of three is partitioned.
@@ -19,7 +20,11 @@ struct AvailabilityTests {
         }
     }
 
-    @Test("With one node partitioned, all operations succeed through the others", arguments: 0..<3)
+    @Test(
+        "With one node partitioned, all operations succeed through the others",
+        .slow,
+        arguments: 0..<3
+    )
     func oneDown(lost: Int) throws {
         try TestCluster.run { cluster in
             let large = content(Limit.chunkBytes + 5)

@@ -2,6 +2,7 @@ import Coordinator
 import NIOCore
 import ObjectStore
 import StoreModel
+import TestSupport
 import Testing
 
 /// Concurrent changes of one key through one node, which are proposed together.
@@ -64,7 +65,7 @@ struct CombiningTests {
         }
     }
 
-    @Test("Concurrent puts and deletes are linearizable")
+    @Test("Concurrent puts and deletes are linearizable", .slow)
     func mixed() throws {
         for seed in UInt64(1)...20 {
             try TestCluster.run(seed: seed) { cluster in

@@ -2,6 +2,7 @@ import Coordinator
 import ObjectStore
 import SimulatedRuntime
 import StoreModel
+import TestSupport
 import Testing
 
 struct BucketTests {
@@ -182,6 +183,7 @@ struct BucketTests {
 
     @Test(
         "A put concurrent with the deletion of its bucket keeps the bucket or is refused",
+        .slow,
         arguments: UInt64(0)..<12
     )
     func races(group: UInt64) throws {

@@ -12,6 +12,7 @@ import Runtime
 import SimulatedRuntime
 import StorageNode
 import StoreModel
+import TestSupport
 import Testing
 
 /// The cost of work on many keys: deletions, garbage collection, and lists during a layout change.
@@ -33,7 +34,7 @@ struct BulkTests {
         cluster.nodes.reduce(0) { $0 + $1.ledger.entries.count(where: \.isRemote) }
     }
 
-    @Test("The deletion of many keys shares messages and syncs")
+    @Test("The deletion of many keys shares messages and syncs", .slow)
     func deletes() throws {
         try TestCluster.run { cluster in
             let requests = await Self.fill(cluster, count: 1_000, bytes: 10)
@@ -61,7 +62,7 @@ struct BulkTests {
         }
     }
 
-    @Test("Garbage collection of many keys shares messages, and syncs of volumes")
+    @Test("Garbage collection of many keys shares messages, and syncs of volumes", .slow)
     func garbage() throws {
         try TestCluster.run { cluster in
             _ = await cluster[0].delete(await Self.fill(cluster, count: 256, bytes: 17_000))

@@ -13,6 +13,7 @@ import Salvage
 import SimulatedRuntime
 import StorageNode
 import StoreModel
+import TestSupport
 import Testing
 
 /// Buckets with the code 4+2 (rules E12 to E19 and E34 to E38).
@@ -56,6 +57,7 @@ struct CodedContentTests {
 
     @Test(
         "Bodies around the bounds have their chunks, and are read in ranges with a node down",
+        .slow,
         arguments: [
             (256 << 10, 3), (256 << 10 + 1, 5), (512 << 10, 6), (512 << 10 + 1, 5), (1 << 20, 6),
             (124 << 17, 6), (124 << 17 + 1, 12),
@@ -81,6 +83,7 @@ struct CodedContentTests {
 
     @Test(
         "A body of unknown length is coded from the same size on, and is not cut off",
+        .slow,
         arguments: [256 << 10, 256 << 10 + 1, 5 << 20]
     )
     func unknownLength(size: Int) throws {
@@ -99,7 +102,10 @@ struct CodedContentTests {
         }
     }
 
-    @Test("A PUT takes one message and one sync for each chunk; a copy what a replicated one takes")
+    @Test(
+        "A PUT takes one message and one sync for each chunk; a copy what a replicated one takes",
+        .slow
+    )
     func costs() throws {
         try Self.run(countsRoundTrips: true) { cluster in
             for (name, size, chunks) in [("a", Self.mebibyte, 6), ("b", 64 * Self.mebibyte, 30)] {
@@ -222,6 +228,7 @@ struct CodedContentTests {
 
     @Test(
         "Part copies of any range share the stripes of their source, or copy with a node down",
+        .slow,
         arguments: [CopyRequest.Mode.automatic, .independent]
     )
     func partCopies(mode: CopyRequest.Mode) throws {
@@ -249,7 +256,7 @@ struct CodedContentTests {
         }
     }
 
-    @Test("More uploads than have parity buffers take turns")
+    @Test("More uploads than have parity buffers take turns", .slow)
     func parityMemory() throws {
         let small: @Sendable (inout CoordinatorSettings) -> Void = {
             ($0.chunks.parityBytes, $0.chunks.uploadBytes) = (1 << 20, 1 << 20)
@@ -266,7 +273,7 @@ struct CodedContentTests {
         }
     }
 
-    @Test("Slow clients of one user leave parity memory to the others")
+    @Test("Slow clients of one user leave parity memory to the others", .slow)
     func parityShares() throws {
         /// A body that stalls for a minute after its first chunk.
         struct SlowBody: BodySource {
@@ -304,7 +311,10 @@ struct CodedContentTests {
         }
     }
 
-    @Test("Any two directories of three restore coded objects, as coded; one alone reports them")
+    @Test(
+        "Any two directories of three restore coded objects, as coded; one alone reports them",
+        .slow
+    )
     func recovery() throws {
         try Self.run { old in
             let body = content(5 * Self.mebibyte)

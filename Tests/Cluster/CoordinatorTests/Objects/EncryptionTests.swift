@@ -7,6 +7,7 @@ import ObjectStore
 import Runtime
 import SimulatedRuntime
 import StoreModel
+import TestSupport
 import Testing
 import Wire
 
@@ -58,6 +59,7 @@ struct EncryptionTests {
 
     @Test(
         "Parts from any ranges of encrypted content move no bytes, and give the right object",
+        .slow,
         arguments: [
             [0..<6_000_001, 6_000_001..<13_000_000],
             [7_000_000..<12_999_999, 100..<6_000_000, 100..<6_000_000],

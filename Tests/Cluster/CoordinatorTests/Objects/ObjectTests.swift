@@ -3,6 +3,7 @@ import NIOCore
 import ObjectStore
 import SimulatedRuntime
 import StoreModel
+import TestSupport
 import Testing
 
 struct ObjectTests {
@@ -12,7 +13,11 @@ struct ObjectTests {
         Limit.chunkBytes, Limit.chunkBytes + 1, 2 * Limit.chunkBytes + 77,
     ]
 
-    @Test("An object put through one node is read through any, byte for byte", arguments: lengths)
+    @Test(
+        "An object put through one node is read through any, byte for byte",
+        .slow,
+        arguments: lengths
+    )
     func roundTrip(length: Int) throws {
         try TestCluster.run { cluster in
             let body = content(length)
@@ -26,13 +31,13 @@ struct ObjectTests {
         }
     }
 
-    @Test("Any range of an object can be read", arguments: UInt64(0)..<2)
+    @Test("Any range of an object can be read", .slow, arguments: UInt64(0)..<2)
     func ranges(seed: UInt64) throws {
         try TestCluster.run(seed: seed) { cluster in
             let length = Limit.chunkBytes * 2 + 1_000
             let body = content(length)
             try await cluster[0].put(object("a"), body)
-            var random = SplitMix64(seed: seed)
+            var random = SimulatedRuntime.SplitMix64(seed: seed)
             let blocks = Limit.blockBytes
             var ranges = [0..<1, 0..<0, (length - 1)..<length, blocks..<(2 * blocks)]
             ranges.append((Limit.chunkBytes - 1)..<(Limit.chunkBytes + 1))
@@ -257,7 +262,7 @@ struct ObjectTests {
         }
     }
 
-    @Test("Clusters of one, two and five nodes behave the same", arguments: [1, 2, 5])
+    @Test("Clusters of one, two and five nodes behave the same", .slow, arguments: [1, 2, 5])
     func otherSizes(count: Int) throws {
         try TestCluster.run(count) { cluster in
             let body = content(Limit.chunkBytes + 5)

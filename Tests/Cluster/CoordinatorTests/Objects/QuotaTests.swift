@@ -9,6 +9,7 @@ import Runtime
 import SimulatedRuntime
 import StorageNode
 import StoreModel
+import TestSupport
 import Testing
 
 /// Sizes of buckets, and quotas.
@@ -144,7 +145,7 @@ struct QuotaTests {
         }
     }
 
-    @Test("A count of many pages is exact while rows change, and a clean stop keeps it")
+    @Test("A count of many pages is exact while rows change, and a clean stop keeps it", .slow)
     func recount() throws {
         try TestCluster.run(1) { formed in
             _ = await Self.put(through: Array(repeating: 0, count: 500), formed, "a")

@@ -8,12 +8,14 @@ import SimulatedRuntime
 import StorageNode
 import StoreModel
 import Synchronization
+import TestSupport
 import Testing
 
 /// Snapshots on whole clusters; among them the rules of docs/protocol/snapshots.md without a model.
 struct SnapshotTests {
     @Test(
         "A snapshot keeps what is overwritten and deleted, and its deletion frees all of it",
+        .slow,
         arguments: [Versioning.never, .enabled, .suspended]
     )
     func keeps(versioning: Versioning) throws {
@@ -49,7 +51,10 @@ struct SnapshotTests {
         }
     }
 
-    @Test("Messages, round trips and syncs of a snapshot do not depend on the number of keys")
+    @Test(
+        "Messages, round trips and syncs of a snapshot do not depend on the number of keys",
+        .slow
+    )
     func cost() throws {
         try TestCluster.runWithSnapshots(countsRoundTrips: true) { cluster in
             var costs: [[String: Int]] = []
@@ -116,7 +121,7 @@ struct SnapshotTests {
         }
     }
 
-    @Test("Writes to one key through all nodes succeed during many snapshots (B6, B7, S7)")
+    @Test("Writes to one key through all nodes succeed during many snapshots (B6, B7, S7)", .slow)
     func contention() throws {
         try TestCluster.runWithSnapshots { cluster in
             try await cluster.put(["hot": 1])
@@ -149,7 +154,10 @@ struct SnapshotTests {
         }
     }
 
-    @Test("If its coordinator crashes at any step, writes go on and no snapshot is half made")
+    @Test(
+        "If its coordinator crashes at any step, writes go on and no snapshot is half made",
+        .slow
+    )
     func crashes() throws {
         let count = Mutex(0)
         try TestCluster.runWithSnapshots { cluster in
@@ -234,7 +242,7 @@ struct SnapshotTests {
         }
     }
 
-    @Test("A key that changes between the most snapshots stays writable and readable (S10)")
+    @Test("A key that changes between the most snapshots stays writable and readable (S10)", .slow)
     func bounds() throws {
         try TestCluster.runWithSnapshots { cluster in
             var snapshots: [Snapshot] = []

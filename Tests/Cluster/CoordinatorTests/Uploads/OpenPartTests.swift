@@ -5,6 +5,7 @@ import ObjectStore
 import PeerProtocol
 import Runtime
 import StoreModel
+import TestSupport
 import Testing
 
 /// Reading the parts of uploads, and how long they exist.
@@ -58,7 +59,7 @@ struct OpenPartTests {
         }
     }
 
-    @Test("A part by reference is read like its source")
+    @Test("A part by reference is read like its source", .slow)
     func reference() throws {
         try TestCluster.run(settings: Self.smallParts) { cluster in
             let source = content(3 * Limit.chunkBytes)

@@ -9,6 +9,7 @@ import SimulatedRuntime
 import StorageNode
 import StoreModel
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import Coordinator
@@ -40,6 +41,7 @@ struct UploadRegisterTests {
 
     @Test(
         "Uploads are listed once each, in order",
+        .slow,
         arguments: [nil, "/", "p"],
         [1, 2, 3, 1_000]
     )

@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 
 @Suite(.sockets, .soak)
-struct BodyTimingTests {
+struct BodySoakTests {
     @Test("A body at the minimum rate is accepted")
     func patientBody() async throws {
         var settings = S3Settings()

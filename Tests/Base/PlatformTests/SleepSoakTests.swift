@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 @Suite(.timers, .soak)
-struct SleepTimingTests {
+struct SleepSoakTests {
     @Test("A sleep lasts at least its duration by the monotonic clock")
     func duration() async {
         let time = SystemTime()
