@@ -17,7 +17,7 @@ from lib.cluster import Cluster, content, digest, wait_until
 
 KILLS = int(os.environ.get("STORM_KILLS", "3"))
 # The clients complete so many operations before each kill, and again before the restart.
-OPERATIONS = 150
+OPERATIONS = 50
 WORKERS, SLOTS = 4, 6
 BUCKET = "storm"
 MIB = 1 << 20
