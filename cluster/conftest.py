@@ -4,7 +4,7 @@ import os
 import resource
 
 import pytest
-from lib.cluster import started
+from lib.cluster import HANG_SECONDS, started
 
 # Clients of localhost must not use a proxy's certificates.
 for name in ("AWS_CA_BUNDLE", "CURL_CA_BUNDLE", "REQUESTS_CA_BUNDLE"):
@@ -36,3 +36,9 @@ def fresh_cluster(tmp_path):
 def checks_limits(request):
     """Whether the test also asserts its limits on seconds or memory. It runs once without, and in `soak` with them."""
     return request.param
+
+
+@pytest.fixture
+def time_limit(checks_limits):
+    """A function that turns a limit in seconds into the timeout of a wait. The limit itself applies only in `soak`."""
+    return lambda seconds: seconds if checks_limits else HANG_SECONDS

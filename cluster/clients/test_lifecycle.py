@@ -30,7 +30,7 @@ def keys(s3, bucket):
     return [entry["Key"] for entry in s3.list_objects_v2(Bucket=bucket).get("Contents", [])]
 
 
-def test_objects(short):
+def test_objects(short, time_limit):
     """Days=1 deletes matching objects, shows their expiration date and frees the space."""
     nodes = [short.s3(node) for node in (1, 2, 3)]
     s3 = nodes[0]
@@ -56,7 +56,11 @@ def test_objects(short):
     s3.put_object(Bucket="logs", Key="later/a", Body=b"x")
     head = nodes[2].head_object(Bucket="logs", Key="later/a")
     assert 'rule-id="later"' in head["Expiration"]
-    wait_until(lambda: keys(nodes[1], "logs") == ["kept", "later/a"], "old objects are not deleted")
+    wait_until(
+        lambda: keys(nodes[1], "logs") == ["kept", "later/a"],
+        "old objects are not deleted",
+        within=time_limit(10 * DAY_SECONDS),
+    )
     wait_until(
         lambda: short.total("triolet_lifecycle_expired_total", what="object") == 41,
         "the metric does not count each object once",
@@ -73,7 +77,7 @@ def test_objects(short):
 
 
 @pytest.mark.quick
-def test_versions_and_uploads(short):
+def test_versions_and_uploads(short, time_limit):
     """Noncurrent versions are deleted by number and age, uploads by age."""
     s3, other = short.s3(1), short.s3(2)
     s3.create_bucket(Bucket="kept")
@@ -97,8 +101,14 @@ def test_versions_and_uploads(short):
         found = other.list_object_versions(Bucket="kept")
         return [version["VersionId"] for version in found.get("Versions", [])]
 
-    wait_until(lambda: versions() == made[:1:-1], "noncurrent versions are not deleted")
-    wait_until(lambda: not other.list_multipart_uploads(Bucket="kept").get("Uploads"), "the upload is not aborted")
+    wait_until(
+        lambda: versions() == made[:1:-1], "noncurrent versions are not deleted", within=time_limit(15 * DAY_SECONDS)
+    )
+    wait_until(
+        lambda: not other.list_multipart_uploads(Bucket="kept").get("Uploads"),
+        "the upload is not aborted",
+        within=time_limit(15 * DAY_SECONDS),
+    )
     set_rules(
         s3,
         "kept",
@@ -114,7 +124,7 @@ def test_versions_and_uploads(short):
         return not found.get("Versions") and not found.get("DeleteMarkers")
 
     # First a delete marker, then the versions expire, then the marker.
-    wait_until(is_empty, "versions are not deleted")
+    wait_until(is_empty, "versions are not deleted", within=time_limit(25 * DAY_SECONDS))
     short.restart(3)
     wait_until(lambda: short.readiness(3) == "ready", "node 3 is not ready")
     short.s3(3).delete_bucket(Bucket="kept")

@@ -23,6 +23,8 @@ REPOSITORY = Path(__file__).resolve().parents[2]
 BINARY = os.environ.get("TEST_BINARY", str(REPOSITORY / ".build/release/triolet"))
 SAMPLE = re.compile(r"^(\w+)(?:\{(.*)\})? (\S+)$")
 LABEL = re.compile(r'(\w+)="((?:[^"\\]|\\.)*)"')
+# A wait of so many seconds counts as a hang, however busy the machine is.
+HANG_SECONDS = 120
 
 # Short intervals, so that tests can check that deleted data is removed.
 QUICK = {
@@ -212,13 +214,13 @@ class Cluster:
     def node_total(self, node, name, /, **labels):
         return self.total(name, [node], **labels)
 
-    def wait_for_steps(self, worker, count, nodes=None):
-        """Waits until a background job of all nodes, or of some, has finished `count` further steps."""
+    def wait_for_steps(self, worker, count):
+        """Waits until a background job of every node has finished `count` further steps."""
 
         def steps(node):
             return self.node_total(node, "triolet_worker_steps_total", worker=worker)
 
-        goals = {node: steps(node) + count for node in nodes or range(1, self.nodes + 1)}
+        goals = {node: steps(node) + count for node in range(1, self.nodes + 1)}
         wait_until(lambda: all(steps(node) >= goal for node, goal in goals.items()), f"{worker} makes no progress")
 
     def wait_until_healthy(self):
@@ -235,9 +237,9 @@ class Cluster:
             "a node lacks chunks",
         )
 
-    def wait_until_writable(self, bucket, nodes=(1, 2, 3)):
+    def wait_until_writable(self, bucket):
         """Waits until each node stores the key `probe`, after nodes were paused or down."""
-        clients = [self.s3(node, attempts=1) for node in nodes]
+        clients = [self.s3(node, attempts=1) for node in range(1, self.nodes + 1)]
         wait_until(
             lambda: not any(code(s3.put_object, Bucket=bucket, Key="probe", Body=b"x") for s3 in clients),
             "the cluster does not recover",
@@ -327,7 +329,7 @@ def new_key(file, name="default"):
     return str(file)
 
 
-def wait_until(condition, what, within=120):
+def wait_until(condition, what, within=HANG_SECONDS):
     """Polls until `condition` is true, and returns its result. `within` seconds only end a test that would hang."""
     started = time.monotonic()
     while not (result := condition()):

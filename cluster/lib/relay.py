@@ -14,24 +14,33 @@ PULLS = (6, 36)
 
 
 @contextlib.contextmanager
-def relayed(cluster, nodes, relay):
-    """Restarts nodes behind `relay`, a `Recording` or a `PullGate`. `Cluster.serve` starts them there again."""
+def listening(port, relay):
+    """Passes the connections to a port of 127.0.0.1 through `relay` to the same port of `BEHIND_RELAY`."""
 
     class Server(socketserver.ThreadingTCPServer):
         allow_reuse_address = True
         daemon_threads = True
 
         def finish_request(self, dialer, _):
-            with contextlib.suppress(OSError), socket.create_connection((BEHIND_RELAY, self.server_address[1])) as node:
+            with contextlib.suppress(OSError), socket.create_connection((BEHIND_RELAY, port)) as node:
                 forward(relay, dialer, node)
 
+    with Server(("127.0.0.1", port), None) as server:
+        threading.Thread(target=server.serve_forever, args=[0.05], daemon=True).start()
+        try:
+            yield
+        finally:
+            server.shutdown()
+
+
+@contextlib.contextmanager
+def relayed(cluster, nodes, relay):
+    """Restarts nodes behind `relay`, a `Recording` or a `PullGate`. `Cluster.serve` starts them there again."""
     with contextlib.ExitStack() as stack:
         for node in nodes:
             port = cluster.peer_port(node)
             cluster.kill(node)
-            server = stack.enter_context(Server(("127.0.0.1", port), None))
-            threading.Thread(target=server.serve_forever, args=[0.05], daemon=True).start()
-            stack.callback(server.shutdown)
+            stack.enter_context(listening(port, relay))
             cluster.node_environment[node] = {
                 "TRIOLET_PEER_LISTEN": f"{BEHIND_RELAY}:{port}",
                 "TRIOLET_PEER_ADVERTISE": f"127.0.0.1:{port}",

@@ -53,14 +53,14 @@ def test_pipelining_without_reading(fresh_cluster):
         assert fresh_cluster.node_total(1, "triolet_s3_requests_total") < count / 2
 
 
-def test_crash(fresh_cluster, checks_limits):
+def test_crash(fresh_cluster, time_limit):
     """A trap ends a node immediately: its connections close, and no requests are sent to it"""
     cluster = fresh_cluster
     s3 = cluster.s3(1, **PATIENT)
     s3.create_bucket(Bucket="crash")
     with socket.create_connection(("127.0.0.1", cluster.base_port + 10)) as client:
         os.kill(cluster.pid(2), signal.SIGTRAP)
-        assert is_closed(client, checks_limits)
+        assert is_closed(client, within=time_limit(8))
     assert_serves(s3, "crash")
     log = (cluster.directory / "n2" / "log").read_text(errors="replace")
     assert "crashed" not in log and "Backtrace" not in log

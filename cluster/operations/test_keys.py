@@ -48,7 +48,7 @@ def allowed(operation, **parameters):
 
 
 @pytest.mark.quick
-def test_keys_are_created_granted_revoked_and_deleted(fresh_cluster, checks_limits):
+def test_keys_are_created_granted_revoked_and_deleted(fresh_cluster, time_limit):
     cluster = fresh_cluster
     commands = Commands(cluster)
     root = cluster.s3(1)
@@ -109,7 +109,7 @@ def test_keys_are_created_granted_revoked_and_deleted(fresh_cluster, checks_limi
         wait_until(
             lambda: not allowed(s3.head_bucket, Bucket=OWN),
             "a deleted key still works",
-            within=30 if checks_limits else 120,
+            within=time_limit(30),
         )
         assert code(s3.get_object, Bucket=OWN, Key="b") == ("InvalidAccessKeyId", 403)
     assert fresh.get_object(Bucket=OWN, Key="b")["Body"].read() == b"of alice"

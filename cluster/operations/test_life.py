@@ -32,11 +32,11 @@ def buckets(s3):
     return sorted(bucket["Name"] for bucket in s3.list_buckets()["Buckets"])
 
 
-def test_keys_and_buckets_from_the_environment(configured):
+def test_keys_and_buckets_from_the_environment(configured, time_limit):
     cluster = configured
     assert cluster.keys()["AWS_ACCESS_KEY_ID"] == "operator"
     s3 = cluster.s3(2)
-    wait_until(lambda: buckets(s3) == ["processed", "raw"], "the buckets are not created")
+    wait_until(lambda: buckets(s3) == ["processed", "raw"], "the buckets are not created", within=time_limit(20))
 
 
 def test_what_was_stored_survives_a_stop(fresh_cluster, checks_limits):

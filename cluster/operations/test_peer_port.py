@@ -9,7 +9,7 @@ import socket
 import struct
 import subprocess
 
-from lib.cluster import BINARY, content, digest, wait_until
+from lib.cluster import BINARY, HANG_SECONDS, content, digest, wait_until
 from lib.ports import PortBlock
 
 
@@ -17,9 +17,9 @@ def refusals(cluster, node):
     return [line for line in cluster.log(node) if line["msg"] == "peer connection refused"]
 
 
-def is_closed(peer, checks_limits, seconds=8):
-    """Whether the node closes the connection; with `checks_limits`, whether it does so within `seconds`."""
-    peer.settimeout(seconds if checks_limits else 120)
+def is_closed(peer, within):
+    """Whether the node closes the connection within so many seconds."""
+    peer.settimeout(within)
     try:
         while peer.recv(4_096):
             pass
@@ -40,7 +40,7 @@ def assert_serves(cluster, node):
     assert digest(found) == digest(data)
 
 
-def test_invalid_handshakes(cluster, checks_limits):
+def test_invalid_handshakes(cluster, time_limit):
     chance = random.Random(5)
     attacks = {
         "random bytes": chance.randbytes(100_000),
@@ -56,8 +56,8 @@ def test_invalid_handshakes(cluster, checks_limits):
                 peer.sendall(attack)
             except OSError:
                 pass  # The node may close the connection before it has everything.
-            assert is_closed(peer, checks_limits), name
-        wait_until(lambda: len(refusals(cluster, 1)) > known, f"no log line for {name}")
+            assert is_closed(peer, within=time_limit(8)), name
+        wait_until(lambda: len(refusals(cluster, 1)) > known, f"no log line for {name}", within=time_limit(5))
     assert_serves(cluster, 1)
 
 
@@ -68,7 +68,7 @@ class Insider:
         secret = secret or (cluster.directory / "peer_secret").read_text().strip().encode()
         key = hmac.digest(secret, b"triolet handshake 1", hashlib.sha256)
         self.peer = socket.create_connection(("127.0.0.1", cluster.peer_port(node)))
-        self.peer.settimeout(120)
+        self.peer.settimeout(HANG_SECONDS)
         own = b"TRIP\x02\x01\x04\x04" + os.urandom(16) + os.urandom(32)
         self.peer.sendall(own)
         other = self.receive(56)
@@ -101,7 +101,7 @@ BROKEN_FRAMES = {
 }
 
 
-def test_invalid_frames_after_the_handshake(cluster, checks_limits):
+def test_invalid_frames_after_the_handshake(cluster, time_limit):
     insider = Insider(cluster, 3)
     insider.peer.sendall(PING)
     assert insider.receive(24)[:6] == b"TRIO\x01\x07", "expected a pong"
@@ -110,27 +110,31 @@ def test_invalid_frames_after_the_handshake(cluster, checks_limits):
         insider = Insider(cluster, 3)
         known = len(cluster.log(3))
         insider.peer.sendall(attack)
-        assert is_closed(insider.peer, checks_limits), name
+        assert is_closed(insider.peer, within=time_limit(8)), name
         insider.peer.close()
-        wait_until(lambda: any("peer" in line["msg"] for line in cluster.log(3)[known:]), f"no log line for {name}")
+        wait_until(
+            lambda: any("peer" in line["msg"] for line in cluster.log(3)[known:]),
+            f"no log line for {name}",
+            within=time_limit(5),
+        )
     # The node closes the connection after the timeout of an incomplete frame.
     insider = Insider(cluster, 3)
     insider.peer.sendall(PING[:13])
-    assert is_closed(insider.peer, checks_limits, seconds=30), "half a frame"
+    assert is_closed(insider.peer, within=time_limit(30)), "half a frame"
     assert_serves(cluster, 3)
 
 
-def test_many_silent_connections(cluster, checks_limits):
+def test_many_silent_connections(cluster, time_limit):
     peers = [socket.create_connection(("127.0.0.1", cluster.peer_port(2))) for _ in range(200)]
     try:
         assert_serves(cluster, 2)
-        assert all(is_closed(peer, checks_limits) for peer in peers)
+        assert all(is_closed(peer, within=time_limit(8)) for peer in peers)
     finally:
         for peer in peers:
             peer.close()
 
 
-def test_a_node_with_another_secret(cluster, tmp_path):
+def test_a_node_with_another_secret(cluster, tmp_path, time_limit):
     secret = tmp_path / "secret"
     secret.write_text("another-secret-of-this-cluster\n")
     secret.chmod(0o600)
@@ -164,7 +168,11 @@ def test_a_node_with_another_secret(cluster, tmp_path):
         stderr=subprocess.DEVNULL,
     )
     try:
-        wait_until(lambda: all(len(refusals(cluster, node)) > known[node] for node in known), "no log line")
+        wait_until(
+            lambda: all(len(refusals(cluster, node)) > known[node] for node in known),
+            "no log line",
+            within=time_limit(20),
+        )
         assert stranger.poll() is None, "the node with the wrong secret ended"
     finally:
         stranger.terminate()
@@ -196,7 +204,7 @@ def request(kind, stream, head=b"", body_bytes=0):
 DESCRIBE, WRITE_CHUNK = 9, 4
 
 
-def test_s16_announced_lengths_take_no_memory(fresh_cluster, checks_limits):
+def test_s16_announced_lengths_take_no_memory(fresh_cluster, checks_limits, time_limit):
     """Row S16: announced bodies of the maximum length that never arrive"""
     cluster = fresh_cluster
     before = cluster.memory(1, "VmRSS")
@@ -216,12 +224,12 @@ def test_s16_announced_lengths_take_no_memory(fresh_cluster, checks_limits):
     for length in (8 << 20) + 1, 0xFFFFFFFF:
         insider = Insider(cluster, 1)
         insider.peer.sendall(frame(1, 1, struct.pack(">BQII", DESCRIBE, 0, length, 0)))
-        assert is_closed(insider.peer, checks_limits), length
+        assert is_closed(insider.peer, within=time_limit(8)), length
         insider.peer.close()
     assert_serves(cluster, 1)
 
 
-def test_s17_replayed_handshakes_are_refused(fresh_cluster, checks_limits):
+def test_s17_replayed_handshakes_are_refused(fresh_cluster, time_limit):
     """Row S17: a recorded handshake is refused, by the same process and after a restart"""
     cluster = fresh_cluster
     insider = Insider(cluster, 2)
@@ -232,14 +240,14 @@ def test_s17_replayed_handshakes_are_refused(fresh_cluster, checks_limits):
     for start in "the same process", "after a restart":
         known = len(refusals(cluster, 2))
         with socket.create_connection(("127.0.0.1", cluster.peer_port(2))) as peer:
-            peer.settimeout(120)
+            peer.settimeout(time_limit(8))
             peer.sendall(insider.recorded[:56])
             answer = b""
             while len(answer) < 56:
                 answer += peer.recv(56 - len(answer))
             peer.sendall(insider.recorded[56:] + describe)
-            assert is_closed(peer, checks_limits), start
-        wait_until(lambda: len(refusals(cluster, 2)) > known, f"no log line: {start}")
+            assert is_closed(peer, within=time_limit(8)), start
+        wait_until(lambda: len(refusals(cluster, 2)) > known, f"no log line: {start}", within=time_limit(10))
         if start == "the same process":
             cluster.restart(2)
             wait_until(lambda: cluster.readiness(2) == "ready", "n2 is not ready")

@@ -48,7 +48,7 @@ def wait_for_quota(s3, bucket):
     wait_until(refuses, "the body is refused before it is sent")
 
 
-def test_sizes_count_versions_uploads_and_copies_also_after_a_crash(fresh_cluster, checks_limits):
+def test_sizes_count_versions_uploads_and_copies_also_after_a_crash(fresh_cluster, time_limit):
     cluster = fresh_cluster
     s3 = cluster.s3(1)
     s3.create_bucket(Bucket="sizes")
@@ -84,9 +84,7 @@ def test_sizes_count_versions_uploads_and_copies_also_after_a_crash(fresh_cluste
     )
     s3.complete_multipart_upload(**upload, MultipartUpload={"Parts": [{"PartNumber": 1, "ETag": etag}]})
     expected |= {"objects": 3, "bytes": MIB + 510, "uploads": 0, "upload_bytes": 0}
-    wait_until(
-        lambda: usage(cluster, "sizes") == expected, "parts count no longer", within=10 if checks_limits else 120
-    )
+    wait_until(lambda: usage(cluster, "sizes") == expected, "parts count no longer", within=time_limit(10))
 
 
 @pytest.mark.quick

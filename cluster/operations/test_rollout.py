@@ -6,11 +6,11 @@ import os
 import shutil
 import signal
 import socket
-import threading
 import urllib.error
 from concurrent.futures import ThreadPoolExecutor
 
 from lib.cluster import content, started, wait_until
+from lib.relay import BEHIND_RELAY, Recording, listening
 
 MIB = 1 << 20
 
@@ -30,40 +30,19 @@ def members(cluster):
     }
 
 
-def forward(listener, port):
-    """Passes each connection of a listener on to a port, until the listener is closed."""
-
-    def pump(source, target):
-        try:
-            while data := source.recv(1 << 16):
-                target.sendall(data)
-        except OSError:
-            pass
-        target.close()
-
-    try:
-        while True:
-            ends = listener.accept()[0], socket.create_connection(("127.0.0.2", port))
-            for pair in (ends, ends[::-1]):
-                threading.Thread(target=pump, args=pair, daemon=True).start()
-    except OSError:
-        pass
-
-
 def test_a_node_that_returns_under_another_ip_address_is_ready_only_once_the_others_reach_it(fresh_cluster):
     cluster, port = fresh_cluster, fresh_cluster.peer_port(3)
     cluster.kill(3)
     # Kubernetes sets the last two for a Service named triolet.
     cluster.environment = {
-        "TRIOLET_PEER_LISTEN": f"127.0.0.2:{port}",
+        "TRIOLET_PEER_LISTEN": f"{BEHIND_RELAY}:{port}",
         "TRIOLET_PEER_ADVERTISE": f"127.0.0.1:{port}",
         "TRIOLET_SERVICE_HOST": "10.96.0.9",
         "TRIOLET_PORT_7330_TCP_ADDR": "10.96.0.9",
     }
     cluster.serve(3)
     wait_until(lambda: "both directions with n1, n2" in (cluster.readiness(3) or ""), "the node does not wait")
-    with socket.create_server(("127.0.0.1", port)) as listener:
-        threading.Thread(target=forward, args=(listener, port), daemon=True).start()
+    with listening(port, Recording()):
         wait_until(lambda: cluster.readiness(3) == "ready", "the node is not ready")
 
 
@@ -86,7 +65,7 @@ def test_a_draining_node_is_not_ready_serves_and_closes_each_connection(tmp_path
         cluster.kill(1)
 
 
-def test_nodes_that_ask_to_stop_take_turns_and_wait_for_one_that_is_down(fresh_cluster):
+def test_nodes_that_ask_to_stop_take_turns_and_wait_for_one_that_is_down(fresh_cluster, checks_limits):
     cluster = fresh_cluster
     assert cluster.command("may-stop").stdout == "may stop\n"
     cluster.kill(3)
@@ -107,7 +86,7 @@ def test_nodes_that_ask_to_stop_take_turns_and_wait_for_one_that_is_down(fresh_c
                 )
             ].count(0)
 
-    assert allowed("--timeout", "20") == 1
+    assert allowed("--timeout", "8" if checks_limits else "20") == 1
     assert allowed("--timeout", "30", "--or-all") == 3
 
 

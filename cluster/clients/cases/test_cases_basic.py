@@ -132,7 +132,7 @@ def test_012_copy_of_a_copy_back_onto_its_ancestor(world):
     assert world.bytes_of(world.D, "c2") == world.bytes_of(world.S, "a") == CHUNKED
 
 
-def test_013_last_of_fifty_copies_keeps_the_content_and_gives_it_back(world):
+def test_013_last_of_fifty_copies_keeps_the_content_and_gives_it_back(world, time_limit):
     """The last of 50 copies keeps the content; deleting it frees the space"""
     before = world.stored_bytes()
     world.writer.put(world.S, "a", CHUNKED).succeeds()
@@ -148,10 +148,10 @@ def test_013_last_of_fifty_copies_keeps_the_content_and_gives_it_back(world):
     assert world.stored_bytes() == stored
     assert world.bytes_of(world.D, keys[-1]) == CHUNKED
     world.writer.delete(world.D, keys[-1]).succeeds(204)
-    world.wait_until_freed(before)
+    world.wait_until_freed(before, within=time_limit(30))
 
 
-def test_014_copy_sent_twice_counts_once(world):
+def test_014_copy_sent_twice_counts_once(world, time_limit):
     """A repeated copy creates one object, and its deletion frees the space"""
     before = world.stored_bytes()
     world.writer.put(world.S, "a", CHUNKED).succeeds()
@@ -162,7 +162,7 @@ def test_014_copy_sent_twice_counts_once(world):
     world.stored_bytes()
     assert world.bytes_of(world.D, "c") == CHUNKED
     world.writer.delete(world.D, "c").succeeds(204)
-    world.wait_until_freed(before)
+    world.wait_until_freed(before, within=time_limit(30))
 
 
 def test_015_concurrent_copies_to_one_key_leave_one_of_them(world):

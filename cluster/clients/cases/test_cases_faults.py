@@ -189,7 +189,7 @@ def test_103_node_dies_behind_the_beginning_of_an_answer(world, gated):
     world.cluster.wait_until_writable(world.S)
 
 
-def test_104_node_away_during_a_copy(world):
+def test_104_node_away_during_a_copy(world, time_limit):
     """Copies succeed with a node down, which gets its replicas after its restart"""
     cluster = world.cluster
     cluster.kill(3)
@@ -206,7 +206,7 @@ def test_104_node_away_during_a_copy(world):
         stored = [cluster.node_total(node, "triolet_chunks_stored") for node in (1, 2, 3)]
         return stored[0] > 0 and len(set(stored)) == 1
 
-    wait_until(is_repaired, "repair brings back three replicas")
+    wait_until(is_repaired, "repair brings back three replicas", within=time_limit(30))
     cluster.kill(1)
     for key in "cd":
         wait_until(lambda: world.reader.head(world.D, key).status == 200, "node 3 answers")
@@ -215,7 +215,7 @@ def test_104_node_away_during_a_copy(world):
     world.cluster.wait_until_writable(world.S)
 
 
-def test_105_no_majority(world):
+def test_105_no_majority(world, time_limit):
     """Without a majority a copy fails, changes nothing and leaks nothing"""
     world.writer.put(world.D, "c", b"old").succeeds()
     before = world.stored_bytes()
@@ -231,15 +231,12 @@ def test_105_no_majority(world):
         world.cluster.restart(node)
     world.cluster.wait_until_writable(world.S)
     assert world.bytes_of(world.D, "c") == b"old"
-    world.wait_until_freed(before)
+    world.wait_until_freed(before, within=time_limit(30))
     world.writer.delete(world.S, "large").succeeds(204)
-    wait_until(
-        lambda: world.stored() <= before - 3 * len(LARGE) // 2,
-        "the references are gone",
-    )
+    world.wait_until_freed(before - 3 * len(LARGE) // 2, within=time_limit(30))
 
 
-def test_106_client_goes_away_during_a_copy(world, gated):
+def test_106_client_goes_away_during_a_copy(world, gated, time_limit):
     """A disconnected client leaves the old or the complete new object, and no references"""
     before = world.stored_bytes()
     with gated.gate.closed():
@@ -251,9 +248,6 @@ def test_106_client_goes_away_during_a_copy(world, gated):
     wait_until(lambda: world.cluster.total("triolet_copy_in_progress") == 0, "the copy is given up")
     is_old_or_whole(world)
     world.writer.delete(world.D, "c").succeeds(204)
-    world.wait_until_freed(before)
+    world.wait_until_freed(before, within=time_limit(30))
     world.writer.delete(world.S, "large").succeeds(204)
-    wait_until(
-        lambda: world.stored() <= before - 3 * len(LARGE) // 2,
-        "the references are gone",
-    )
+    world.wait_until_freed(before - 3 * len(LARGE) // 2, within=time_limit(30))

@@ -232,7 +232,7 @@ def test_093_source_deleted_before_the_upload_is_completed(world):
     assert world.bytes_of(world.D, "m") == LARGE + CONTENT
 
 
-def test_094_aborted_upload_leaves_the_source_and_nothing_else(world):
+def test_094_aborted_upload_leaves_the_source_and_nothing_else(world, time_limit):
     """Aborting an upload keeps its sources and releases its references to them"""
     before = world.stored_bytes()
     data = content(94, 12 * MIB)
@@ -242,10 +242,10 @@ def test_094_aborted_upload_leaves_the_source_and_nothing_else(world):
     upload.copy(1, source)
     upload.copy(2, source, 1, 9 * MIB)
     world.writer.delete(world.D, "m", f"uploadId={upload.id}").succeeds(204)
-    world.wait_until_freed(stored)
+    world.wait_until_freed(stored, within=time_limit(30))
     assert world.bytes_of(world.S, "a") == data
     world.writer.delete(world.S, "a").succeeds(204)
-    world.wait_until_freed(before)
+    world.wait_until_freed(before, within=time_limit(30))
 
 
 def crc32c(data):

@@ -138,7 +138,7 @@ def test_057_readers_during_copies_onto_itself(world):
     assert world.bytes_of(world.S, "busy") == data
 
 
-def test_058_space_of_what_was_copied_onto_itself(world):
+def test_058_space_of_what_was_copied_onto_itself(world, time_limit):
     """An object copied onto itself survives garbage collection; its deletion frees the space"""
     before = world.stored_bytes()
     data = content(58, 60_000)
@@ -149,4 +149,4 @@ def test_058_space_of_what_was_copied_onto_itself(world):
     assert world.stored_bytes() == stored
     assert world.bytes_of(world.S, "a") == data
     world.writer.delete(world.S, "a").succeeds(204)
-    world.wait_until_freed(before)
+    world.wait_until_freed(before, within=time_limit(30))

@@ -105,20 +105,21 @@ class World:
 
     def stored_bytes(self):
         """Stored bytes once garbage collection and replication have finished."""
-
-        def state():
-            waiting = ("triolet_garbage_waiting_rows", "triolet_chunk_repairs_waiting")
-            return self.stored(), sum(value for name, _, value in self.cluster.metrics() if name in waiting)
+        waiting = ("triolet_garbage_waiting_rows", "triolet_chunk_repairs_waiting")
+        stored = self.stored()
 
         def is_stable():
-            before, _ = state()
+            nonlocal stored
+            before = stored
             # The second step has begun after the measurement.
             self.cluster.wait_for_steps("collect-garbage", 2)
-            return state() == (before, 0)
+            samples = self.cluster.metrics()
+            stored = sum(value for name, _, value in samples if name == "triolet_chunks_stored_bytes")
+            return stored == before and not any(value for name, _, value in samples if name in waiting)
 
         wait_until(is_stable, "garbage collection and replication do not finish")
-        return self.stored()
+        return stored
 
-    def wait_until_freed(self, stored):
-        """Waits until at most `stored` bytes are stored: a result of `stored_bytes()`."""
-        wait_until(lambda: self.stored() <= stored, "the space is not freed")
+    def wait_until_freed(self, stored, within):
+        """Waits up to `within` seconds until at most `stored` bytes are stored: a result of `stored_bytes()`."""
+        wait_until(lambda: self.stored() <= stored, "the space is not freed", within)
