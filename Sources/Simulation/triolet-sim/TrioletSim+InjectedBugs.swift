@@ -15,7 +15,7 @@ extension TrioletSim {
     ///
     /// - Returns: True if none does.
     func detect(_ bug: InjectedBug) async -> Bool {
-        guard let found = await self.firstDetection(of: bug, within: self.seeds) else {
+        guard let found = await self.firstDetection(of: bug) else {
             print("\(bug.rawValue): not detected")
             return true
         }
@@ -29,47 +29,59 @@ extension TrioletSim {
     ///   the bug.
     func detectAll() async -> Bool {
         let start = ContinuousClock().now
-        var missed = 0
-        if self.markdown {
-            self.printNow("| injected bug | what it would do | detected after | replay |")
-            self.printNow("|---|---|---|---|")
-        }
-        for bug in InjectedBug.allCases where !self.quick || bug.isQuick {
-            let found = await self.firstDetection(of: bug, within: self.seeds ?? Self.defaultSeeds)
-            var scenario = Scenario(seed: found?.seed ?? 0)
-            scenario.inject(bug)
-            let other = found.flatMap { _ in
-                World.run(scenario.withoutInjectedBug).violations.first
+        let bugs = InjectedBug.allCases.filter { !self.quick || $0.isQuick }
+        let from = self.from ?? 1
+        let seeds = from..<(from + (self.seeds ?? Self.defaultSeeds))
+        let rows = Shared([String](repeating: "", count: bugs.count))
+        let missed = Shared(0)
+        // The first seed detects most bugs, so the jobs divide the bugs, not the seeds of one bug.
+        await SeedRunner(jobs: self.jobs, from: 0, seeds: UInt64(bugs.count)).run { index in
+            let bug = bugs[Int(index)]
+            var found: Detection?
+            for seed in seeds where found == nil { found = Self.detection(of: bug, seed: seed) }
+            let other = found.flatMap { found in
+                var scenario = Scenario(seed: found.seed)
+                scenario.inject(bug)
+                return World.run(scenario.withoutInjectedBug).violations.first
             }
-            if found == nil || other != nil { missed += 1 }
-            self.printNow(
-                self.markdown ? self.row(bug, found, other) : self.line(bug, found, other)
-            )
+            if found == nil || other != nil { missed.value.withLock { $0 += 1 } }
+            if self.markdown {
+                rows.value.withLock { $0[Int(index)] = self.row(bug, found, other) }
+            } else {
+                self.printNow(self.line(bug, found, other))
+            }
+            return true
         }
-        let seconds = (ContinuousClock().now - start).components.seconds
-        if !self.markdown { print("mutations: \(missed) bugs not detected, \(seconds) s") }
-        return missed > 0
+        if self.markdown {
+            print("| injected bug | what it would do | detected after | replay |")
+            print("|---|---|---|---|")
+            for row in rows.current { print(row) }
+        } else {
+            let seconds = (ContinuousClock().now - start).components.seconds
+            print("mutations: \(missed.current) bugs not detected, \(seconds) s")
+        }
+        return missed.current > 0
     }
 
-    private func firstDetection(
-        of bug: InjectedBug,
-        within seeds: UInt64?
-    ) async -> Detection? {
+    /// Runs one seed with a bug, and returns nil if the run has no violation.
+    private static func detection(of bug: InjectedBug, seed: UInt64) -> Detection? {
+        var scenario = Scenario(seed: seed)
+        scenario.inject(bug)
+        return World.run(scenario).violations.first.map { Detection(seed: seed, violation: $0) }
+    }
+
+    private func firstDetection(of bug: InjectedBug) async -> Detection? {
         let runner = SeedRunner(
             jobs: self.jobs,
             from: self.from ?? 1,
-            seeds: seeds,
+            seeds: self.seeds,
             minutes: self.minutes
         )
         let first = Shared<Detection?>(nil)
         await runner.run { seed in
-            var scenario = Scenario(seed: seed)
-            scenario.inject(bug)
-            guard let violation = World.run(scenario).violations.first else { return true }
+            guard let found = Self.detection(of: bug, seed: seed) else { return true }
             first.value.withLock { first in
-                if seed < first?.seed ?? .max {
-                    first = Detection(seed: seed, violation: violation)
-                }
+                if seed < first?.seed ?? .max { first = found }
             }
             return false
         }
