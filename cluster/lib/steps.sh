@@ -26,9 +26,9 @@ require_privileges() {
     done
 }
 
-# check NAME COMMAND...: runs a command that counts as one test.
+# check NAME COMMAND...: runs a command that counts as one test. If it is a function, `set -e` does not apply in it.
 check() {
-    "${@:2}"
+    "${@:2}" || return
     echo "passed: $1"
 }
 
