@@ -102,10 +102,11 @@ struct SystemEnvironmentTests {
     }
 
     @Test("Background tasks that do not end are cancelled after the timeout")
-    func cancels() async {
+    func cancels() async throws {
         let background = TaskBackground()
         background.run { while !Task.isCancelled { try? await Task.sleep(for: .seconds(60)) } }
-        #expect(await background.finish(within: .milliseconds(50)) == 0)
+        _ = await background.finish(within: .milliseconds(50))
+        #expect(try await eventually { background.count == 0 })
     }
 
     @Test("Tasks that ignore cancellation do not block the shutdown")

@@ -34,8 +34,8 @@ struct HostileBytesTests {
         #expect(pair.log.lines.first?.contains(text) == true, "\(pair.log.lines)")
         #expect(!calls.isSet)
         #expect(pair.server.budget.left == pair.server.budget.total)
-        // Other nodes are served.
-        #expect(try await pair.call(message("x")).kind == 1)
+        // Other nodes are served. A test's short timeouts may also end one of their handshakes.
+        #expect(try await eventually { (try? await pair.call(message("x")))?.kind == 1 })
         await pair.shutdown()
     }
 

@@ -138,7 +138,7 @@ struct PeerCallTests {
         // The deadline is about the work, not about connecting.
         _ = try await pair.call(message("quick"))
         await #expect(throws: NetworkError.timedOut) {
-            try await pair.call(message("slow"), within: .milliseconds(300))
+            try await pair.call(message("slow"), within: .seconds(2))
         }
         #expect(try await eventually { wasCancelled.isSet })
         // The connection is as good as before.

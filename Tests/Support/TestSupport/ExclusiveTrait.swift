@@ -9,7 +9,7 @@ package import Testing
 package struct ExclusiveTrait: SuiteTrait, TestTrait, TestScoping {
     private actor Turns {
         private var isTaken = false
-        private var hasBeenIdle = false
+        private var idlePeriods = 0
         /// Each test of the run waits here at most once.
         private var waiting: [CheckedContinuation<Void, Never>] = []
 
@@ -17,11 +17,12 @@ package struct ExclusiveTrait: SuiteTrait, TestTrait, TestScoping {
             if self.isTaken { await withCheckedContinuation { self.waiting.append($0) } }
             self.isTaken = true
             // Swift Testing does not report which tests run. They have finished when the process
-            // uses almost no processor time.
-            while !self.hasBeenIdle {
+            // uses almost no processor time, for several periods in a row: one may be a stall.
+            while self.idlePeriods < 4 {
                 let beforeMicroseconds = clock()
                 try? await Task.sleep(for: .milliseconds(250))
-                self.hasBeenIdle = clock() - beforeMicroseconds < 5_000
+                let isIdle = clock() - beforeMicroseconds < 5_000
+                self.idlePeriods = isIdle ? self.idlePeriods + 1 : 0
             }
         }
 
