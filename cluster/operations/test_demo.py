@@ -1,9 +1,15 @@
-"""The program's own demonstrations: `triolet demo`, and the workloads of `triolet bench`."""
+"""The program's own demonstrations: `triolet demo`, its local cluster, and the workloads of `triolet bench`."""
 
+import contextlib
+import fcntl
+import os
+import socket
 import subprocess
+from pathlib import Path
 
 import pytest
-from lib.cluster import BINARY, Cluster
+from lib.cluster import BINARY, HANG_SECONDS, Cluster, wait_until
+from lib.ports import are_free
 
 WORKLOADS = """
     put:1KiB:16 get:1KiB:64 head:1KiB:256 copy:1KiB:16 copy:1KiB:1 delete:1KiB:16 overwrite:1KiB:64
@@ -18,6 +24,41 @@ def test_the_demo_ends_with_equal_copies_of_a_real_file(tmp_path):
     cluster = Cluster(tmp_path)
     demo = cluster.run("demo", "--once", "--directory", str(tmp_path), "--base-port", str(cluster.base_port))
     assert "All 4 copies equal the original." in demo.stdout
+
+
+def test_after_a_taken_port_another_base_port_works(tmp_path):
+    blocked = Cluster(tmp_path, nodes=2)
+    other = Cluster(tmp_path, nodes=2)
+    with socket.create_server(("127.0.0.1", blocked.peer_port(2))):
+        try:
+            with pytest.raises(AssertionError, match="another program listens"):
+                blocked.up()
+            other.up()
+            assert other.readiness(1) == "ready"
+        finally:
+            other.down()
+
+
+def test_commands_that_start_one_cluster_at_once_take_turns(tmp_path):
+    cluster = Cluster(tmp_path)
+    up = [BINARY, "cluster", "up", "--directory", tmp_path, "--base-port", str(cluster.base_port)]
+
+    def is_at_the_lock(command):
+        assert command.poll() is None and not any(tmp_path.iterdir()), "a command has ignored the lock"
+        with contextlib.suppress(FileNotFoundError):
+            return any(file.readlink() == tmp_path for file in Path(f"/proc/{command.pid}/fd").iterdir())
+
+    lock = os.open(tmp_path, os.O_RDONLY)
+    fcntl.flock(lock, fcntl.LOCK_EX)
+    commands = [subprocess.Popen(up, env=cluster.variables()) for _ in range(4)]
+    try:
+        wait_until(lambda: all(map(is_at_the_lock, commands)), "a command does not open the directory")
+    finally:
+        os.close(lock)
+        statuses = [command.wait(HANG_SECONDS) for command in commands]
+        cluster.down()
+    assert statuses == [0] * 4
+    assert are_free(cluster.base_port, 30), "a node has outlived `cluster down`"
 
 
 def test_no_operation_of_any_workload_fails_or_gets_a_wrong_answer(fresh_cluster, checks_limits):

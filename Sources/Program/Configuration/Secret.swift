@@ -57,7 +57,11 @@ package enum SecretFile {
             contents: Data((text + "\n").utf8),
             attributes: [.posixPermissions: 0o600]
         )
-        guard created else { throw Refused(description: "cannot create \(path)") }
+        guard created else {
+            throw Refused(
+                description: "cannot create \(path) (is its folder writable, with space?)"
+            )
+        }
     }
 
     /// `count` letters and digits from the system's random number generator, 5.95 bits each.

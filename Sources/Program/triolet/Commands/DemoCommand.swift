@@ -25,22 +25,23 @@ struct DemoCommand: AsyncParsableCommand {
         let content = try self.content()
         let directory = ClusterDirectory(self.location.directory)
         let cluster = try self.shape.openOrCreate(directory, standardNodes: 4)
+        let program = CommandLine.arguments[0]
+        let place =
+            self.location.directory == ClusterDirectory.standard
+            ? "" : " --directory \(self.location.directory)"
         do {
             try await cluster.up()
             try await Demo(cluster: cluster, content: content, title: self.location.directory).run()
             if !self.once { try await cluster.up() }
         } catch {
             if self.once { await cluster.down() }
-            throw Failure("the demo failed: \(error)")
+            let hint = self.once ? "" : "\nStop its nodes with: \(program) cluster down\(place)"
+            throw Failure("the demo failed: \(error)\(hint)")
         }
         if self.once {
             await cluster.down()
         } else {
-            let program = CommandLine.arguments[0]
-            let place =
-                self.location.directory == ClusterDirectory.standard
-                ? "" : " --directory \(self.location.directory)"
-            Terminal.print("All nodes run.")
+            Terminal.print("All nodes run. Every user of this machine can administer them.")
             Terminal.print("  open the console:   \(try cluster.consoleLink())")
             Terminal.print("  configure clients:  eval \"$(\(program) env\(place))\"")
             Terminal.print("  stop the nodes:     \(program) cluster down\(place)")

@@ -15,6 +15,9 @@ struct LocalCluster: Sendable {
     /// Opens the cluster of a directory.
     static func open(_ directory: ClusterDirectory) throws -> LocalCluster {
         guard let data = FileManager.default.contents(atPath: directory.plan) else {
+            if unsafe access(directory.plan, R_OK) != 0, errno == EACCES {
+                throw Failure("cannot read \(directory.plan): \(SystemError(EACCES))")
+            }
             throw Failure("no cluster in \(directory.path) (create one with: triolet cluster up)")
         }
         let plan: ClusterPlan
@@ -40,12 +43,16 @@ struct LocalCluster: Sendable {
         environment: [String: String]
     ) throws -> LocalCluster {
         let files = FileManager.default
-        if files.fileExists(atPath: directory.plan) { return try self.open(directory) }
         try files.createDirectory(
             atPath: directory.path,
             withIntermediateDirectories: true,
             attributes: [.posixPermissions: 0o700]
         )
+        let lock = try self.lock(directory)
+        defer { extendLifetime(lock) }
+        if files.fileExists(atPath: directory.plan) { return try self.open(directory) }
+        // A stored plan keeps its ports, so it is stored only if they are free.
+        for number in plan.numbers { try self.checkPorts(of: number, in: plan) }
         let given = environment["TRIOLET_ROOT_ACCESS_KEY"]
         let accessKey = Secret(given ?? RootKeyFile.newAccessKey())
         var secretKey = SecretFile.random(40)
@@ -72,6 +79,18 @@ struct LocalCluster: Sendable {
         return try self.open(directory)
     }
 
+    /// Waits until no other command creates this cluster or starts one of its nodes.
+    ///
+    /// The lock lasts as long as the returned file.
+    private static func lock(_ directory: ClusterDirectory) throws -> PlainFile {
+        do {
+            let file = try PlainFile(directory.path, O_RDONLY | O_DIRECTORY)
+            // A file system without locks still serves one command at a time.
+            flock(file.descriptor, LOCK_EX)
+            return file
+        } catch { throw Failure("cannot open \(directory.path): \(error)") }
+    }
+
     // MARK: Nodes
 
     /// The running process of a node.
@@ -81,16 +100,10 @@ struct LocalCluster: Sendable {
 
     /// Starts a node unless it is running.
     func start(_ number: Int) throws {
+        let lock = try Self.lock(self.directory)
+        defer { extendLifetime(lock) }
         guard self.process(number) == nil else { return }
-        for address in [self.plan.s3, self.plan.admin, self.plan.peer, self.plan.console].map({
-            $0(number)
-        })
-        where Self.isTaken(address) {
-            throw Failure(
-                "cannot start node n\(number): another program listens on \(address) (find it with:"
-                    + " ss -ltnp; a new cluster takes other ports with --base-port)"
-            )
-        }
+        try Self.checkPorts(of: number, in: self.plan)
         try FileManager.default.createDirectory(
             atPath: self.directory.node(number),
             withIntermediateDirectories: true
@@ -154,6 +167,15 @@ struct LocalCluster: Sendable {
             }
             try await Task.sleep(for: .milliseconds(50))
         }
+    }
+
+    private static func checkPorts(of number: Int, in plan: ClusterPlan) throws {
+        let addresses = [plan.s3, plan.admin, plan.peer, plan.console].map { $0(number) }
+        guard let address = addresses.first(where: self.isTaken) else { return }
+        throw Failure(
+            "cannot start node n\(number): another program listens on \(address) (find it with:"
+                + " ss -ltnp; a new cluster takes other ports with --base-port)"
+        )
     }
 
     /// Whether a program listens at an address: it would answer for the node.
