@@ -103,6 +103,9 @@ class Cluster:
         """Starts a stopped node without waiting for it."""
         settings = self.directory / f"n{node}" / "triolet.yaml"
         variables = self.variables() | self.node_environment.get(node, {})
+        if self.binary == BINARY:
+            # The console would take its default port, which the demo needs. Release 0.2.0 has no console.
+            variables.setdefault("TRIOLET_CONSOLE_LISTEN", "none")
         if node in self.disks:
             variables["TRIOLET_NODE_DISKS"] = ",".join(map(str, self.disks[node]))
         with open(self.directory / f"n{node}" / "log", "ab") as log:

@@ -23,7 +23,7 @@ class Section:
     def update(self, text, is_writing):
         """Writes the section, or fails if it differs."""
         if text == self.text:
-            print(f"{self.page.name}: the section matches the results")
+            print(f"{self.page.parent.name}/{self.page.name}: the section matches the results")
         elif is_writing:
             self.page.write_text(self.before + self.begin + text + self.end + self.after)
             print(f"{self.page.name}: written")
