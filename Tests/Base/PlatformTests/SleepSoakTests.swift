@@ -26,6 +26,13 @@ struct SleepSoakTests {
         #expect(time.now < due)
     }
 
+    @Test("A shutdown waits for the sleeping tasks that it has cancelled")
+    func cancelledByShutdown() async {
+        let background = TaskBackground()
+        background.run { while !Task.isCancelled { try? await Task.sleep(for: .seconds(60)) } }
+        #expect(await background.finish(within: .milliseconds(50)) == 0)
+    }
+
     @Test("On an event loop, too, a sleep lasts its time, and ends early if cancelled")
     func sleepOnLoop() async throws {
         let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)

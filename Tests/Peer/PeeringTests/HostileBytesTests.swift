@@ -17,6 +17,7 @@ struct HostileBytesTests {
         authenticated: Bool = false,
         logged text: String,
         thenClose: Bool = false,
+        hasShortHandshakeTimeout: Bool = false,
         adjust: (inout PeeringSettings) -> Void = { _ in }
     ) async throws {
         let calls = Flag()
@@ -34,8 +35,12 @@ struct HostileBytesTests {
         #expect(pair.log.lines.first?.contains(text) == true, "\(pair.log.lines)")
         #expect(!calls.isSet)
         #expect(pair.server.budget.left == pair.server.budget.total)
-        // Other nodes are served. A test's short timeouts may also end one of their handshakes.
-        #expect(try await eventually { (try? await pair.call(message("x")))?.kind == 1 })
+        if hasShortHandshakeTimeout {
+            // On a busy machine that timeout may also end the handshake of another node.
+            #expect(try await eventually { (try? await pair.call(message("x"))) != nil })
+        }
+        // Other nodes are served.
+        #expect(try await pair.call(message("x")).kind == 1)
         await pair.shutdown()
     }
 
@@ -67,7 +72,8 @@ struct HostileBytesTests {
     func handshakeTimeout() async throws {
         try await self.expectRefusal(
             of: ByteBuffer(bytes: [0x54, 0x52]),
-            logged: "not finished in time"
+            logged: "not finished in time",
+            hasShortHandshakeTimeout: true
         ) {
             $0.handshakeTimeout = .seconds(1)
         }
