@@ -20,7 +20,10 @@ package struct SocketName: Hashable, Sendable, CustomStringConvertible {
         } else if host.contains(":") {
             return nil
         }
-        guard !host.isEmpty, !host.contains(where: \.isWhitespace) else { return nil }
+        // A name in the DNS has at most 253 bytes.
+        guard (1...253).contains(host.utf8.count), !host.contains(where: \.isWhitespace) else {
+            return nil
+        }
         self.init(host: String(host), port: port)
     }
 

@@ -83,13 +83,14 @@ package struct UsersFile: Hashable, Sendable {
         func check(_ isValid: Bool, _ error: String) throws(SecretFile.Refused) {
             if !isValid { throw .init(description: "\(path): user \(user.name): \(error)") }
         }
-        try check((1...64).contains(user.name.utf8.count), "invalid name (expected 1 to 64 bytes)")
+        try check(
+            KeyUser.isName(user.name),
+            "invalid name (expected 1 to 64 bytes without control characters)"
+        )
         let made = Self.identity(of: user.name)
         let id = user.id ?? made.id
         try check(
-            (1...AccessList.ownerBytes).contains(id.utf8.count)
-                && id.utf8.allSatisfy { (0x21...0x7E).contains($0) } && id != "anonymous"
-                && id != Grantee.logDeliveryID,
+            KeyUser.isID(id) && !KeyUser.reservedIDs.contains(id),
             "invalid id (expected 1 to 64 printable characters)"
         )
         let account = user.account ?? made.account

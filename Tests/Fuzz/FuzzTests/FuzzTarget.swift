@@ -23,6 +23,7 @@ struct FuzzTarget: Sendable {
         FuzzTarget("copy-source", CopySourceTarget.check),
         FuzzTarget("documents", DocumentTarget.check),
         FuzzTarget("headers", HeaderTarget.check),
+        FuzzTarget("records", bytesMax: 1_024, RecordTarget.check),
         FuzzTarget("object-reads", ObjectReadTarget.check),
         FuzzTarget("form", FormTarget.check),
         FuzzTarget("proxies", ProxyTarget.check),

@@ -287,7 +287,7 @@ final class AccessControl: StoreClient {
         switch name {
         case .id(let id):
             if id == users.root.id { return .user("") }
-            guard users.user(id: id) != nil else {
+            guard id.isASCII, users.user(id: id) != nil else {
                 throw .invalidArgument("Invalid id", "CanonicalUser/ID", id)
             }
             return .user(id)

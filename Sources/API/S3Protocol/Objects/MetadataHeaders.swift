@@ -113,17 +113,29 @@ package enum MetadataHeaders {
     }
 
     /// Removes `aws-chunked`, which describes the transfer, not the object.
+    ///
+    /// The other codings stay as they were sent, so the value never grows.
     private static func withoutChunking(_ value: String) -> String? {
-        let codings = value.split(separator: ",").map { $0.trimmed { $0 == " " || $0 == "\t" } }
-            .filter { !$0.isEmpty && $0 != "aws-chunked" }
-        return codings.isEmpty ? nil : codings.joined(separator: ", ")
+        func trimmed(_ bytes: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
+            var rest = bytes.drop { $0 == 0x20 || $0 == 0x09 }
+            while rest.last == 0x20 || rest.last == 0x09 { rest.removeLast() }
+            return rest
+        }
+        let codings = Array(value.utf8).split(separator: UInt8(ascii: ",")).filter {
+            let coding = trimmed($0)
+            return !coding.isEmpty && !coding.elementsEqual("aws-chunked".utf8)
+        }
+        let rest = trimmed(ArraySlice(codings.joined(separator: [UInt8(ascii: ",")])))
+        assert(rest.count <= value.utf8.count, "A value that was checked does not grow.")
+        return rest.isEmpty ? nil : String(decoding: rest, as: UTF8.self)
     }
 
     /// Parses the redirect location that a website returns for the object.
     package static func websiteRedirect(_ headers: [HeaderField]) throws(S3Error) -> String? {
         let name = "x-amz-website-redirect-location"
         guard let value = headers.first(name) else { return nil }
-        guard ["/", "http://", "https://"].contains(where: { value.hasPrefix($0) }) else {
+        guard ["/", "http://", "https://"].contains(where: { value.utf8.starts(with: $0.utf8) })
+        else {
             throw S3Error(.invalidRedirectLocation)
         }
         return try Self.checked(name, value, max: ObjectMetadata.headerBytes)

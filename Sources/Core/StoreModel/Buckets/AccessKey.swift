@@ -9,6 +9,9 @@ package struct KeyUser: Hashable, Sendable, BinaryRecord {
     package let name: String
     package let account: String
 
+    /// Records use these ids for requests without a signature and for a group, so no user gets one.
+    package static let reservedIDs = ["anonymous", Grantee.logDeliveryID]
+
     /// - Precondition: all three are valid.
     package init(id: String, name: String, account: String) {
         precondition(Self.isID(id), "The caller has checked the canonical id.")

@@ -26,10 +26,15 @@ package enum Grantee: Hashable, Sendable, BinaryRecord {
     /// The URI of the group LogDelivery.
     package static let logDeliveryID = "http://acs.amazonaws.com/groups/s3/LogDelivery"
 
+    /// Longest stored id, in bytes.
+    ///
+    /// Release 0.2.0 stored the spelling of the request, with up to three bytes for a character.
+    private static let storedIDBytes = 3 * AccessList.ownerBytes
+
     package init(from reader: inout ByteReader) throws(RecordError) {
         switch try reader.read(UInt8.self) {
         case 1:
-            let id = try reader.readString(limit: AccessList.ownerBytes)
+            let id = try reader.readString(limit: Self.storedIDBytes)
             self = id == Self.logDeliveryID ? .logDelivery : .user(id)
         case 2: self = .allUsers
         case 3: self = .authenticated
@@ -40,7 +45,7 @@ package enum Grantee: Hashable, Sendable, BinaryRecord {
     package func encode(into writer: inout ByteWriter) {
         switch self {
         case .user(let id):
-            assert(id.utf8.count <= AccessList.ownerBytes, "A canonical id is bounded.")
+            assert(id.utf8.count <= Self.storedIDBytes, "A canonical id is bounded.")
             assert(id != Self.logDeliveryID, "No user has the id of a group.")
             writer.write(UInt8(1))
             writer.writeString(id)

@@ -14,7 +14,10 @@ package struct LifecycleRules: Hashable, Sendable, BinaryRecord {
     /// - Precondition: at most ``Limit/lifecycleRules``, with distinct ids.
     package init(_ rules: [LifecycleRule], variesByStorageClass: Bool = false) {
         precondition(rules.count <= Limit.lifecycleRules, "Rules are bounded.")
-        precondition(Set(rules.map(\.id)).count == rules.count, "Rule ids are distinct.")
+        precondition(
+            Set(rules.map { ExactText($0.id) }).count == rules.count,
+            "Rule ids are distinct."
+        )
         self.rules = rules
         self.variesByStorageClass = variesByStorageClass
     }
@@ -24,7 +27,7 @@ package struct LifecycleRules: Hashable, Sendable, BinaryRecord {
         guard version == 1 else { throw .unsupportedVersion(version) }
         self.variesByStorageClass = try reader.readBool()
         self.rules = try reader.readList(limit: Limit.lifecycleRules, LifecycleRule.init(from:))
-        guard Set(self.rules.map(\.id)).count == self.rules.count else {
+        guard Set(self.rules.lazy.map(\.id).map(ExactText.init)).count == self.rules.count else {
             throw .invalid("ids of lifecycle rules")
         }
     }

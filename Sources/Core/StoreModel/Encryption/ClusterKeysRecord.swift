@@ -96,7 +96,7 @@ package struct ClusterKeysRecord: Hashable, Sendable, BinaryRecord {
 
     /// The version that wraps new content keys; nil if no version of that name is active.
     package func current(named name: String) -> KeyVersion? {
-        self.active.last { $0.name == name }
+        self.active.last { $0.name.hasSameBytes(as: name) }
     }
 
     /// Identifies the rotation in progress under a layout; nil if each name has one version.

@@ -1,7 +1,11 @@
 /// Metadata that the client sets with an object and gets back with it.
 package struct ObjectMetadata: Hashable, Sendable, BinaryRecord {
-    /// Longest stored header value, in bytes.
+    /// Longest header value that a request may set, in bytes.
     package static let headerBytes = 4 << 10
+    /// Longest stored header value, in bytes.
+    ///
+    /// Release 0.2.0 put a space behind each comma of `Content-Encoding` after its check.
+    static let storedHeaderBytes = headerBytes + headerBytes / 2
     /// Number of stored headers.
     static let headers = Header.allCases.count
 
@@ -13,7 +17,7 @@ package struct ObjectMetadata: Hashable, Sendable, BinaryRecord {
 
     private struct Field: Hashable {
         let header: Header
-        let value: String
+        let value: ExactText
     }
 
     /// The headers that have a value, in order: most objects have one, and versions are copied
@@ -24,11 +28,13 @@ package struct ObjectMetadata: Hashable, Sendable, BinaryRecord {
 
     package struct NamedValue: Hashable, Sendable {
         package let name: String
-        package let value: String
+        private let exactValue: ExactText
+
+        package var value: String { self.exactValue.text }
 
         package init(name: String, value: String) {
             self.name = name
-            self.value = value
+            self.exactValue = ExactText(value)
         }
     }
 
@@ -37,9 +43,9 @@ package struct ObjectMetadata: Hashable, Sendable, BinaryRecord {
     package init(from reader: inout ByteReader) throws(RecordError) {
         for header in Header.allCases {
             let value = try reader.readOptional { reader throws(RecordError) in
-                try reader.readString(limit: Self.headerBytes)
+                try reader.readString(limit: Self.storedHeaderBytes)
             }
-            if let value { self.fields.append(Field(header: header, value: value)) }
+            if let value { self.fields.append(Field(header: header, value: ExactText(value))) }
         }
         self.user = try reader.readList(limit: Limit.userMetadataBytes) {
             reader throws(RecordError) in
@@ -53,7 +59,7 @@ package struct ObjectMetadata: Hashable, Sendable, BinaryRecord {
     package func encode(into writer: inout ByteWriter) {
         for header in Header.allCases {
             let text = self[header]
-            assert((text?.utf8.count ?? 0) <= Self.headerBytes, "A header is bounded.")
+            assert((text?.utf8.count ?? 0) <= Self.storedHeaderBytes, "A header is bounded.")
             writer.writeOptional(text) { $0.writeString($1) }
         }
         assert(self.user.count <= Limit.userMetadataBytes, "Each name has a byte.")
@@ -103,15 +109,15 @@ package struct ObjectMetadata: Hashable, Sendable, BinaryRecord {
     private subscript(header: Header) -> String? {
         get {
             self.fields.indices.first { self.fields[$0].header == header }.map {
-                self.fields[$0].value
+                self.fields[$0].value.text
             }
         }
         set {
-            guard newValue != self[header] else { return }
+            guard newValue.map(ExactText.init) != self[header].map(ExactText.init) else { return }
             self.fields.removeAll { $0.header == header }
             guard let newValue else { return }
             let index = self.fields.count { $0.header < header }
-            self.fields.insert(Field(header: header, value: newValue), at: index)
+            self.fields.insert(Field(header: header, value: ExactText(newValue)), at: index)
         }
     }
 

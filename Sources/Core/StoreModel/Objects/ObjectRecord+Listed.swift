@@ -83,7 +83,9 @@ extension Version {
         _ = try StorageClass(from: &reader)
         _ = try HybridTime(from: &reader)
         for _ in 0..<ObjectMetadata.headers {
-            if try reader.readBool() { try reader.skipASCII(limit: ObjectMetadata.headerBytes) }
+            if try reader.readBool() {
+                try reader.skipASCII(limit: ObjectMetadata.storedHeaderBytes)
+            }
         }
         let user = Int(try reader.read(UInt32.self))
         guard user <= Limit.userMetadataBytes else { return false }

@@ -174,12 +174,12 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
         body.map { $0.count > 1 && $0[1] & Self.snapshotFlag != 0 } ?? false
     }
 
-    /// Whether an encoded record has revisions; false if it cannot be read.
+    /// Whether an encoded record has revisions, or may have some because it cannot be read.
     package static func hasRevisions(in body: [UInt8]?) -> Bool {
         guard let body, Self.hasGeneration(in: body) else { return false }
         var reader = ByteReader(body)
         // An empty list is its count alone.
-        return (try? Head(from: &reader).revisions?.count) ?? 0 > 4
+        return (try? Head(from: &reader).revisions?.count) ?? .max > 4
     }
 
     /// The pending rename of an encoded record, without decoding its versions.

@@ -10,17 +10,20 @@ package struct Tag: Hashable, Sendable, BinaryRecord {
     /// Longest value, in characters.
     package static let valueCharacters = 256
 
-    package let key: String
-    package let value: String
+    private let exactKey: ExactText
+    private let exactValue: ExactText
+
+    package var key: String { self.exactKey.text }
+    package var value: String { self.exactValue.text }
 
     package init(key: String, value: String) {
-        self.key = key
-        self.value = value
+        self.exactKey = ExactText(key)
+        self.exactValue = ExactText(value)
     }
 
     package init(from reader: inout ByteReader) throws(RecordError) {
-        self.key = try reader.readString(limit: 4 * Self.keyCharacters)
-        self.value = try reader.readString(limit: 4 * Self.valueCharacters)
+        self.exactKey = ExactText(try reader.readString(limit: 4 * Self.keyCharacters))
+        self.exactValue = ExactText(try reader.readString(limit: 4 * Self.valueCharacters))
     }
 
     package func encode(into writer: inout ByteWriter) {

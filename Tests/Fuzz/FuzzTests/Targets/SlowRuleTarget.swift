@@ -49,7 +49,7 @@ enum SlowRuleTarget {
         )
     }
 
-    private static func expand(_ text: String, upTo bytesMax: Int) -> [UInt8] {
+    static func expand(_ text: String, upTo bytesMax: Int) -> [UInt8] {
         var bytes: [UInt8] = []
         for piece in text.split(separator: "«") {
             let sides = piece.split(separator: "»", maxSplits: 1)
