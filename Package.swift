@@ -295,7 +295,8 @@ let package = Package(
         .target(
             name: "AdminAPI",
             dependencies: [
-                "HTTPServer", "Runtime", "S3Protocol", .nioCore, .nioHTTP1, .logging, .coreMetrics,
+                "HTTPServer", "Runtime", "S3Protocol", "StoreModel", .nioCore, .nioHTTP1, .logging,
+                .coreMetrics,
                 .lifecycle,
             ],
             path: "Sources/API/AdminAPI"

@@ -3,6 +3,7 @@ package import HTTPServer
 import NIOCore
 package import NIOHTTP1
 package import S3Protocol
+import StoreModel
 
 /// One request to the admin port.
 package struct AdminRequest: Sendable {
@@ -31,15 +32,25 @@ package struct AdminRequest: Sendable {
             throw AdminError(.invalid, "several Host headers (valid: one)")
         }
         do { self.target = try RequestTarget(parsing: head.uri) } catch {
-            throw AdminError(.invalid, "invalid request target \(head.uri)")
+            throw AdminError(.invalid, "invalid request target \(head.uri): \(error.message)")
         }
+        var budget = TextBudget(of: "the path", bytesMax: TextBudget.fieldBytes)
+        do throws(TextBudget.Exceeded) {
+            try budget.charge(
+                String(decoding: self.target.path, as: UTF8.self),
+                named: "the path",
+                upTo: .max
+            )
+        } catch { throw AdminError(.invalid, "\(error)") }
         self.method = head.method
         self.headers = HTTPHeaders(head.headers.map { ($0.name, $0.value.withoutEndSpace) })
         (self.client, self.scheme) = (exchange.client, exchange.scheme)
         // An encoded slash stays in its segment. The target has been decoded without an error.
-        let path = head.uri.hasPrefix("/") ? head.uri : self.target.canonicalPath
-        self.segments = path.prefix { $0 != "?" }.split(separator: "/").map {
-            Substring(decoding: PercentEncoding.decode($0.utf8) ?? [], as: UTF8.self)
+        let path = head.uri.utf8.first == UInt8(ascii: "/") ? head.uri : self.target.canonicalPath
+        self.segments = path.utf8.prefix { $0 != UInt8(ascii: "?") }.split(
+            separator: UInt8(ascii: "/")
+        ).map {
+            Substring(decoding: PercentEncoding.decode($0) ?? [], as: UTF8.self)
         }
         self.body = exchange.body
     }
@@ -64,6 +75,13 @@ package struct AdminRequest: Sendable {
                 let limit = bytesMax < 1 << 20 ? "\(bytesMax >> 10) KiB" : "\(bytesMax >> 20) MiB"
                 throw AdminError(.tooLarge, "the body is too large (valid: at most \(limit))")
             }
+        }
+        // An export of the settings can have names and labels for all access keys.
+        var budget = TextBudget(of: "the body", bytesMax: 256 << 10)
+        do throws(TextBudget.Exceeded) {
+            try budget.charge(json: Array(bytes), valuesUpTo: Limit.keyBytes)
+        } catch {
+            throw AdminError(.invalid, "\(error)")
         }
         do { return try AdminJSON.decode(type, from: bytes) } catch let error as DecodingError {
             throw AdminError(.invalid, Self.text(error))

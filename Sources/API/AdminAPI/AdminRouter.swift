@@ -4,6 +4,7 @@ package import Logging
 import NIOCore
 import NIOHTTP1
 import S3Protocol
+import StoreModel
 
 /// HTTP router of the admin port: method and path select the handler.
 ///
@@ -69,6 +70,7 @@ package struct AdminRouter: HTTPResponder {
         switch end {
         case .malformed: .error(AdminError(.invalid, "invalid HTTP request"))
         case .headerTooLarge: HTTPResponse(.requestHeaderFieldsTooLarge)
+        case .textTooLong(let excess): .error(AdminError(.invalid, "\(excess)"))
         case .headerTooSlow, .bodyTooSlow: HTTPResponse(.requestTimeout)
         case .closed, .idle, .responseNotRead, .stopping: nil
         }

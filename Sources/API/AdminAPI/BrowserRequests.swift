@@ -1,5 +1,6 @@
 import NIOCore
 import NIOHTTP1
+import StoreModel
 
 /// Protection against web pages: DNS rebinding and cross-site request forgery (CSRF).
 ///
@@ -57,8 +58,8 @@ struct BrowserRequests: Sendable {
     }
 
     private static func isJSON(_ headers: HTTPHeaders) -> Bool {
-        let type = headers.first(name: "content-type")?.prefix { $0 != ";" && $0 != " " }
-        return type?.lowercased() == "application/json"
+        guard let type = headers.first(name: "content-type"), type.isASCII else { return false }
+        return type.prefix { $0 != ";" && $0 != " " }.lowercased() == "application/json"
     }
 }
 

@@ -87,7 +87,9 @@ struct ConsoleEndpoints: Sendable {
 
     private func signIn(_ request: AdminRequest) async throws -> SessionReport {
         // A page of another site cannot send this type, and so cannot use up the attempts.
-        guard request.headers.first(name: "content-type")?.hasPrefix("application/json") == true
+        guard
+            request.headers.first(name: "content-type")?.utf8.starts(with: "application/json".utf8)
+                == true
         else { throw AdminError(.notJSON, "missing header (send Content-Type: application/json)") }
         let session = try await self.sessions.signIn(from: request.client) {
             try await request.decode(SignInRequest.self, bytesMax: 4 << 10)

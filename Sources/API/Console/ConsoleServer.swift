@@ -6,6 +6,7 @@ package import Runtime
 package import S3Gateway
 import S3Protocol
 import ServiceLifecycle
+import StoreModel
 
 /// HTTP server of the web console.
 ///
@@ -113,6 +114,9 @@ package struct ConsoleServer: Service, HTTPResponder {
     package func answer(_ exchange: HTTPExchange) async {
         guard let head = exchange.head else { return }
         do throws(AdminError) {
+            guard head.uri.isASCII else {
+                throw AdminError(.invalid, "invalid request target (valid: percent-encoded text)")
+            }
             if head.uri.hasPrefix("/s3/") {
                 let session = try await self.sessions.session(in: head.headers)
                 try await self.forward(exchange, to: head.uri.dropFirst("/s3".count), as: session)

@@ -55,7 +55,9 @@ package struct SessionToken: Sendable, CustomStringConvertible, CustomReflectabl
     init?(parsing text: Substring) {
         let texts = text.split(separator: ".", maxSplits: 3, omittingEmptySubsequences: false)
         let parts = texts.compactMap(Hexadecimal.bytes)
+        var budget = TextBudget(of: "the token", bytesMax: TextBudget.fieldBytes)
         guard parts.count == texts.count, (2...3).contains(parts.count),
+            (try? budget.charge(json: parts[0], valuesUpTo: TextBudget.fieldBytes)) != nil,
             let claims = try? JSONDecoder().decode(Claims.self, from: Data(parts[0]))
         else { return nil }
         (self.claims, self.payload, self.codes) = (claims, parts[0], Array(parts.dropFirst()))

@@ -120,9 +120,9 @@ extension String {
     /// Source: RFC 9112, section 5.1.
     package var withoutEndSpace: String {
         guard self.hasEndSpace else { return self }
-        var value = self[...]
-        while let last = value.utf8.last, last == 0x20 || last == 0x09 { value.removeLast() }
-        return String(value)
+        var value = self.utf8[...]
+        while let last = value.last, last == 0x20 || last == 0x09 { value.removeLast() }
+        return String(decoding: value, as: UTF8.self)
     }
 
     /// Whether ``withoutEndSpace`` differs.

@@ -2,6 +2,7 @@ package import NIOCore
 import NIOHTTP1
 package import Runtime
 import ServiceLifecycle
+import StoreModel
 import Synchronization
 
 /// Request handler of a port.
@@ -162,6 +163,9 @@ package struct HTTPChannel: Sendable {
         while true {
             switch await connection.read(head: true) {
             case .head(let head):
+                do throws(TextBudget.Exceeded) { try Self.checkText(of: head) } catch {
+                    return await self.refuse(.textTooLong(error), on: connection)
+                }
                 let entry = connection.origin.withLock { $0.entry }
                 entry.beginRequest()
                 let isOpen = await self.answer(head, on: connection)
@@ -176,6 +180,13 @@ package struct HTTPChannel: Sendable {
                 continue
             }
         }
+    }
+
+    /// Bounds the text beyond ASCII for all ports; the parser allows none in names of headers.
+    private static func checkText(of head: HTTPRequestHead) throws(TextBudget.Exceeded) {
+        var budget = TextBudget(of: "the head", bytesMax: TextBudget.headBytes)
+        try budget.charge(head.uri, named: "the target", upTo: TextBudget.headBytes)
+        for (name, value) in head.headers { try budget.charge(value, ofField: name) }
     }
 
     /// - Returns: whether the connection takes another request.

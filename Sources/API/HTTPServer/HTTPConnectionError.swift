@@ -1,5 +1,6 @@
 import NIOCore
 import NIOHTTP1
+package import StoreModel
 
 /// Why a connection delivers no more input.
 package enum HTTPConnectionError: Error, Hashable, Sendable {
@@ -9,6 +10,8 @@ package enum HTTPConnectionError: Error, Hashable, Sendable {
     case malformed(String)
     /// The head is larger than ``HTTPLimits/headerBytes`` or has too many fields.
     case headerTooLarge
+    /// The head has too much text beyond ASCII.
+    case textTooLong(TextBudget.Exceeded)
     /// The head did not arrive within ``HTTPLimits/headerTimeout``.
     case headerTooSlow
     /// No request began within ``HTTPLimits/idleTimeout``.

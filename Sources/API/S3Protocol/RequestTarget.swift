@@ -1,3 +1,5 @@
+import StoreModel
+
 /// Request target: path and query, parsed once.
 ///
 /// Signature, authorization and operation all use these bytes: gateways have been broken by two
@@ -47,8 +49,19 @@ package struct RequestTarget: Hashable, Sendable {
             let path = PercentEncoding.decode(text[..<end])
         else { throw S3Error(.invalidURI) }
         self.path = path
+        self.query = try Self.items(ofQuery: text[end...].dropFirst())
+        var names = TextBudget(of: "the names of parameters", bytesMax: Limit.keyBytes)
+        var values = TextBudget(of: "the query", bytesMax: TextBudget.headBytes)
+        for item in self.query {
+            try names.check { try $0.charge(item.name, named: "a name", upTo: Limit.keyBytes) }
+            try values.check { try $0.charge(item.value, ofField: item.name) }
+        }
+    }
+
+    /// Decodes `name=value&…`; the caller charges the result to a ``TextBudget``.
+    package static func items(ofQuery text: ArraySlice<UInt8>) throws(S3Error) -> [Item] {
         var items: [Item] = []
-        for part in text[end...].dropFirst().split(separator: 0x26) {
+        for part in text.split(separator: 0x26) {
             let equals = part.firstIndex(of: 0x3D) ?? part.endIndex
             items.append(
                 Item(
@@ -57,7 +70,7 @@ package struct RequestTarget: Hashable, Sendable {
                 )
             )
         }
-        self.query = items
+        return items
     }
 
     private static func text(_ part: ArraySlice<UInt8>) throws(S3Error) -> String {
@@ -69,7 +82,9 @@ package struct RequestTarget: Hashable, Sendable {
     }
 
     /// The first value of a parameter; empty if it has none.
-    package subscript(_ name: String) -> String? { self.query.first { $0.name == name }?.value }
+    package subscript(_ name: String) -> String? {
+        self.query.first { $0.name.hasSameBytes(as: name) }?.value
+    }
 
     package func contains(_ name: String) -> Bool { self[name] != nil }
 

@@ -13,16 +13,14 @@ struct HeaderBytesTests {
         #expect(Array(text.inLowerCase.utf8) == Array(text.lowercased().utf8))
     }
 
-    @Test("A header is found by an equal name, also of another length in bytes")
+    @Test("A header is found by its name in any case")
     func lookup() {
         let headers = [
             HeaderField("Date", "1"), HeaderField("Host", "2"), HeaderField("HOST", "3"),
-            HeaderField("e\u{301}", "4"),
         ]
         #expect(headers.first("host") == "2")
         #expect(headers.count(named: "host") == 2)
         #expect(headers.first("hos") == nil)
-        #expect(headers.first("\u{E9}") == "4")
     }
 
     @Test("Fields of an Authorization header may have any order, and spaces around them")

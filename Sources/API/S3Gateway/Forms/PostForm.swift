@@ -29,6 +29,11 @@ struct PostForm: Sendable {
                 HeaderField(field.name, try Self.expand(field.value, filename: filename))
             }
         }
+        // S3 allows 20 KB for all fields together.
+        var budget = TextBudget(of: "the form", bytesMax: FormDecoder.valueBytes)
+        for field in expanded {
+            try budget.check { try $0.charge(field.value, ofField: field.name) }
+        }
         guard let key = expanded.first("key") else { throw .missingField("key") }
         guard !key.isEmpty else {
             throw .invalidArgument(
@@ -43,15 +48,18 @@ struct PostForm: Sendable {
 
     /// Replaces the variable in one value.
     private static func expand(_ value: String, filename: String) throws(S3Error) -> String {
-        let variable = "${filename}"
-        let places = value.ranges(of: variable).count
+        let variable = Array("${filename}".utf8)
+        let places = Array(value.utf8).ranges(of: variable).count
         guard places > 0 else { return value }
         // Many variables and a long name could produce a value of any length.
-        let bytes = value.utf8.count + places * (filename.utf8.count - variable.utf8.count)
+        let bytes = value.utf8.count + places * (filename.utf8.count - variable.count)
         guard bytes <= FormDecoder.valueBytes else {
             throw S3Error(.maxPostPreDataLengthExceeded)
         }
-        return value.replacing(variable, with: filename)
+        return String(
+            decoding: Array(value.utf8).replacing(variable, with: filename.utf8),
+            as: UTF8.self
+        )
     }
 
     /// The response that `success_action_redirect` and `success_action_status` select.
@@ -72,11 +80,11 @@ struct PostForm: Sendable {
 
     private static func isURL(_ text: String) -> Bool {
         guard text.utf8.allSatisfy({ $0 >= 0x20 && $0 != 0x7F }) else { return false }
-        let start = text.prefix(8).lowercased()
+        let start = String(decoding: text.utf8.prefix(8), as: UTF8.self).lowercased()
         guard let scheme = ["http://", "https://"].first(where: { start.hasPrefix($0) }) else {
             return false
         }
-        let host = text.dropFirst(scheme.count).prefix { !"/?#".contains($0) }
+        let host = text.utf8.dropFirst(scheme.count).prefix { !"/?#".utf8.contains($0) }
         return !host.isEmpty
     }
 

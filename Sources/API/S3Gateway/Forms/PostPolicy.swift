@@ -21,6 +21,8 @@ struct PostPolicy: Sendable {
         guard let bytes = Base64.bytes(text) else {
             throw Self.invalid("Invalid Base64 encoding.")
         }
+        var budget = TextBudget(of: "the policy", bytesMax: FormDecoder.valueBytes)
+        try budget.check { try $0.charge(json: bytes, valuesUpTo: TextBudget.headBytes) }
         let document: PostPolicyDocument
         do { document = try JSONDecoder().decode(PostPolicyDocument.self, from: Data(bytes)) } catch
         {
@@ -96,8 +98,11 @@ struct PostPolicy: Sendable {
             case .prefix("content-type", let wanted):
                 // Each type of a comma-separated list must match.
                 name = "content-type"
-                holds = value(name).split(separator: ",", omittingEmptySubsequences: false)
-                    .allSatisfy { $0.drop { $0 == " " }.utf8.starts(with: wanted.utf8) }
+                holds = value(name).utf8.split(
+                    separator: UInt8(ascii: ","),
+                    omittingEmptySubsequences: false
+                )
+                .allSatisfy { $0.drop { $0 == 0x20 }.starts(with: wanted.utf8) }
             case .prefix(let field, let wanted):
                 name = field
                 holds = value(field).utf8.starts(with: wanted.utf8)
@@ -141,7 +146,9 @@ extension PostPolicy.Condition: CustomStringConvertible {
             }
             self = .equal(name: name.lowercased(), value: value)
         case .list(let items):
-            guard items.count == 3, case .text(let kind) = items[0] else { throw Self.wrong }
+            guard items.count == 3, case .text(let kind) = items[0], kind.isASCII else {
+                throw Self.wrong
+            }
             if kind.lowercased() == "content-length-range" {
                 guard let lower = items[1].size, let upper = items[2].size, lower <= upper else {
                     throw Self.wrong
@@ -150,6 +157,7 @@ extension PostPolicy.Condition: CustomStringConvertible {
                 return
             }
             guard case .text(let field) = items[1], case .text(let value) = items[2],
+                field.isASCII || field.utf8.count <= 2 * TextBudget.fieldBytes,
                 field.hasPrefix("$"), field.count > 1
             else { throw Self.wrong }
             let name = field.dropFirst().lowercased()

@@ -238,7 +238,7 @@ private struct BucketPage {
 
     func select(from buckets: [BucketSummary]) -> ([BucketSummary], next: String?) {
         let matching = buckets.filter { bucket in
-            bucket.name.text.hasPrefix(self.prefix)
+            bucket.name.text.utf8.starts(with: self.prefix.utf8)
                 && self.after.utf8.lexicographicallyPrecedes(bucket.name.text.utf8)
         }
         let shown = Array(matching.prefix(self.limit))

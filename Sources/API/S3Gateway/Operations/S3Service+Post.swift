@@ -60,8 +60,8 @@ extension S3Service {
             )
         }
         let type = request.headers.first("content-type") ?? ""
-        let kind = type.prefix { $0 != ";" }.filter { $0 != " " }
-        guard kind.lowercased() == "multipart/form-data" else {
+        let kind = type.lowercased().utf8.prefix { $0 != UInt8(ascii: ";") }.filter { $0 != 0x20 }
+        guard kind.elementsEqual("multipart/form-data".utf8) else {
             throw .preconditionFailed(
                 "Bucket POST must be of the enclosure-type multipart/form-data"
             )
@@ -131,12 +131,12 @@ extension S3Service {
 
     /// Adds to the query of a URL; characters that URLs cannot have are encoded.
     private static func url(_ url: String, adding query: String) -> String {
-        let parts = url.split(separator: "#", maxSplits: 1, omittingEmptySubsequences: false)
-        let base = parts[0].contains("?") ? "\(parts[0])&\(query)" : "\(parts[0])?\(query)"
-        let whole = parts.count == 2 ? "\(base)#\(parts[1])" : base
-        return whole.utf8.map { byte in
+        let encoded = url.utf8.map { byte in
             (0x21...0x7E).contains(byte)
                 ? String(UnicodeScalar(byte)) : PercentEncoding.encode([byte])
         }.joined()
+        let parts = encoded.split(separator: "#", maxSplits: 1, omittingEmptySubsequences: false)
+        let base = parts[0].contains("?") ? "\(parts[0])&\(query)" : "\(parts[0])?\(query)"
+        return parts.count == 2 ? "\(base)#\(parts[1])" : base
     }
 }

@@ -1,4 +1,5 @@
 import S3Protocol
+import StoreModel
 
 extension BucketPolicy {
     /// Longest policy, in bytes.
@@ -45,6 +46,12 @@ private struct PolicyDocument {
     let statements: [PolicyElements]
 
     init(parsing bytes: [UInt8]) throws(S3Error) {
+        var budget = TextBudget(of: "the policy", bytesMax: BucketPolicy.bytesMax)
+        do throws(TextBudget.Exceeded) {
+            try budget.charge(json: bytes, valuesUpTo: Limit.keyBytes)
+        } catch {
+            throw S3Error(error, code: .malformedPolicy)
+        }
         let value: JSONValue
         do throws(JSONReader.SyntaxError) { value = try JSONReader.value(of: bytes) } catch {
             throw .malformedPolicy(

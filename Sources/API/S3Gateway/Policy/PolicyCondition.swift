@@ -1,5 +1,6 @@
 import HTTPServer
 import S3Protocol
+import StoreModel
 
 /// One condition of a statement: an operator, a key and the values it is compared with.
 ///
@@ -80,10 +81,10 @@ struct PolicyCondition: Hashable, Sendable {
                 }
             }
         case .bool, .null:
-            let found = Bool(text.lowercased()).map(Value.bool)
+            let found = text.isASCII ? Bool(text.lowercased()).map(Value.bool) : nil
             return self.values.map { $0 == found }
         case .address:
-            let found = AddressRange(text)
+            let found = text.isASCII ? AddressRange(text) : nil
             return self.values.map {
                 if case .address(let range) = $0, let found { range.contains(found) } else { false }
             }
@@ -185,7 +186,8 @@ extension PolicyCondition {
 
     /// ISO 8601 in UTC, or seconds since 1970.
     fileprivate static func date(_ text: String) -> CalendarTime? {
-        CalendarTime(iso8601: text) ?? Int64(text).map(CalendarTime.init(seconds:))
+        guard text.isASCII else { return nil }
+        return CalendarTime(iso8601: text) ?? Int64(text).map(CalendarTime.init(seconds:))
     }
 }
 

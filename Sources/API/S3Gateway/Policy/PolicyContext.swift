@@ -3,7 +3,7 @@ import StoreModel
 /// Request context of a policy evaluation: the values of condition keys.
 struct PolicyContext: Hashable, Sendable {
     /// By names in lower case: condition keys are not case-sensitive.
-    private var values: [String: [String]] = [:]
+    private var values: [ExactText: [String]] = [:]
 
     /// What the new object inherits from a source that has not been read yet.
     var pending: Set<Inheritance> = []
@@ -29,8 +29,8 @@ struct PolicyContext: Hashable, Sendable {
 
     /// The values of a key; nil if the request has none.
     subscript(key: String) -> [String]? {
-        get { self.values[key.lowercased()] }
-        set { self.values[key.lowercased()] = newValue }
+        get { self.values[ExactText(key.lowercased())] }
+        set { self.values[ExactText(key.lowercased())] = newValue }
     }
 
     /// Adds the tags that the object has.
@@ -40,7 +40,9 @@ struct PolicyContext: Hashable, Sendable {
 
     /// Sets the tags that the request gives the object, replacing earlier ones.
     mutating func set(requestTags tags: [Tag]) {
-        self.values = self.values.filter { !$0.key.hasPrefix(PolicyConditionKey.requestTag) }
+        self.values = self.values.filter {
+            !$0.key.text.utf8.starts(with: PolicyConditionKey.requestTag.utf8)
+        }
         self[PolicyConditionKey.requestTagKeys] = tags.isEmpty ? nil : tags.map(\.key)
         self.add(tags, prefix: PolicyConditionKey.requestTag)
     }

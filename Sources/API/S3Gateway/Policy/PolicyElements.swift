@@ -1,4 +1,5 @@
 import S3Protocol
+import StoreModel
 
 /// The elements of a policy, or of one of its statements, by their names.
 struct PolicyElements {
@@ -30,7 +31,7 @@ struct PolicyElements {
 
     /// Rejects unknown and repeated elements.
     func check(valid: [String]) throws(S3Error) {
-        for (name, value) in self.values.sorted(by: { $0.key < $1.key }) {
+        for (name, value) in self.values.sorted(by: { ExactText($0.key) < ExactText($1.key) }) {
             guard valid.contains(name) else {
                 throw .malformedPolicy(
                     "Unknown field \(name) (valid: \(valid.joined(separator: ", ")))"
@@ -145,6 +146,8 @@ struct PolicyElements {
         name: String
     ) throws(S3Error) -> [(name: String, value: JSONValue)] {
         let elements = try PolicyElements(value, name)
-        return elements.values.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
+        return elements.values.sorted { ExactText($0.key) < ExactText($1.key) }.map {
+            ($0.key, $0.value)
+        }
     }
 }

@@ -1,4 +1,5 @@
 import S3Protocol
+import StoreModel
 
 /// The `Principal` or `NotPrincipal` element of a statement.
 ///
@@ -45,8 +46,9 @@ extension PolicyPrincipals.Name {
         case .account(let account): account == principal.account
         case .user(let name, let account):
             (account ?? principal.account) == principal.account
-                && (name == principal.name || name == principal.canonicalID)
-        case .canonicalUser(let id): id == principal.canonicalID
+                && (name.hasSameBytes(as: principal.name)
+                    || name.hasSameBytes(as: principal.canonicalID))
+        case .canonicalUser(let id): id.hasSameBytes(as: principal.canonicalID)
         case .absent, .federated: false
         }
     }
@@ -107,7 +109,7 @@ extension PolicyPrincipals {
             return
         }
         guard case .object(let kinds) = value, !kinds.isEmpty else { throw Self.invalid(value) }
-        for (kind, names) in kinds.sorted(by: { $0.key < $1.key }) {
+        for (kind, names) in kinds.sorted(by: { ExactText($0.key) < ExactText($1.key) }) {
             guard let texts = names.texts else { throw Self.invalid(value) }
             for text in texts {
                 guard let name = Self.name(kind, text: text) else {

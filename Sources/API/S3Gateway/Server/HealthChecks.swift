@@ -2,6 +2,7 @@ import HTTPServer
 package import Logging
 import NIOHTTP1
 package import Runtime
+import StoreModel
 import Synchronization
 
 /// Health checks on the S3 port, for load balancers that know no other: status 200 or 503.
@@ -48,7 +49,7 @@ package final class HealthChecks: Sendable {
 
     /// The response to a health check; nil for any other request.
     func response(to head: HTTPRequestHead) async -> HTTPResponse? {
-        guard head.method.isRead,
+        guard head.method.isRead, head.uri.isASCII,
             !head.headers.contains(name: "authorization"),
             let kind = self.kinds[String(head.uri.prefix { $0 != "?" })],
             !head.uri.contains("X-Amz-")

@@ -1,5 +1,6 @@
 import NIOHTTP1
 import S3Protocol
+import StoreModel
 
 /// Requests that only MinIO answers: they get 501, with what to use instead.
 ///
@@ -37,7 +38,8 @@ enum MinIOExtensions {
             throw .ofMinIO("ListenBucketNotification", instead: "repeated lists")
         }
         // For a bucket it only adds the objects, and `BucketNotEmpty` says that they are there.
-        if method == .DELETE, headers.first("x-minio-force-delete") == "true",
+        if method == .DELETE,
+            headers.first("x-minio-force-delete").map(ExactText.init) == ExactText("true"),
             target.path.dropFirst().dropLast().contains(0x2F)
         {
             throw .ofMinIO("forced deletion", instead: "`triolet rm --recursive --versions`")

@@ -195,6 +195,7 @@ package final class S3Service: HTTPResponder {
                 nil,
                 [.init("MaxSizeAllowed", String(bytesMax))]
             )
+        case .textTooLong(let excess): error = S3Error(excess, code: .requestHeaderSectionTooLarge)
         case .headerTooSlow: error = S3Error(.requestTimeout)
         case .closed, .idle, .bodyTooSlow, .responseNotRead, .stopping: return nil
         }

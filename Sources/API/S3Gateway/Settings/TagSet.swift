@@ -33,11 +33,11 @@ enum TagSet {
     /// Parses `x-amz-tagging`: `kind=cat&colour=black`, encoded like a query; no tags if absent.
     static func read(_ headers: [HeaderField]) throws(S3Error) -> [Tag] {
         guard let text = headers.first("x-amz-tagging"), !text.isEmpty else { return [] }
-        let isQuery = text.split(separator: "&").allSatisfy { pair in
-            pair.utf8.count { $0 == UInt8(ascii: "=") } <= 1
+        let isQuery = text.utf8.split(separator: UInt8(ascii: "&")).allSatisfy { pair in
+            pair.count { $0 == UInt8(ascii: "=") } <= 1
         }
-        let items = isQuery ? (try? RequestTarget(parsing: "/?\(text)"))?.query : nil
-        guard let items, Set(items.map(\.name)).count == items.count else {
+        let items = isQuery ? try? RequestTarget.items(ofQuery: ArraySlice(text.utf8)) : nil
+        guard let items, Set(items.map { ExactText($0.name) }).count == items.count else {
             throw .invalidArgument(
                 "The header 'x-amz-tagging' shall be encoded as UTF-8 then URLEncoded URL query "
                     + "parameters without tag name duplicates.",
@@ -45,7 +45,13 @@ enum TagSet {
                 text
             )
         }
-        let tags = items.map { Tag(key: $0.name, value: $0.value) }.sorted { $0.key < $1.key }
+        var budget = TextBudget(of: "the tags", bytesMax: 2 * Limit.objectTags * Limit.keyBytes)
+        for text in items.flatMap({ [$0.name, $0.value] }) {
+            try budget.check { try $0.charge(text, named: "a tag", upTo: Limit.keyBytes) }
+        }
+        let tags = items.map { Tag(key: $0.name, value: $0.value) }.sorted {
+            ExactText($0.key) < ExactText($1.key)
+        }
         try Self.check(tags, of: .object)
         return tags
     }
@@ -80,12 +86,12 @@ enum TagSet {
 
     private static func check(_ tags: [Tag], of subject: Subject) throws(S3Error) {
         guard tags.count <= subject.tagsMax else { throw S3Error(.badRequest, subject.tooMany) }
-        var keys: Set<String> = []
+        var keys: Set<ExactText> = []
         for tag in tags {
             func invalidKey(_ message: String? = nil) -> S3Error {
                 S3Error(.invalidTag, message, [.init("TagKey", tag.key)])
             }
-            guard keys.insert(tag.key).inserted else {
+            guard keys.insert(ExactText(tag.key)).inserted else {
                 throw invalidKey("Cannot provide multiple Tags with the same key")
             }
             guard !tag.key.lowercased().hasPrefix("aws:") else {

@@ -1,3 +1,5 @@
+import StoreModel
+
 /// Incremental decoder of `multipart/form-data` bodies.
 ///
 /// Fields are collected up to the one named `file`, whose content is returned as ranges of the
@@ -53,6 +55,8 @@ package struct FormDecoder: Sendable {
     private var disposition: FormParameters?
     private var value: [UInt8] = []
     private var bytes = 0
+    /// The budget of the names; the gateway charges the values once it has expanded them.
+    private var names = TextBudget(of: "the names of fields", bytesMax: Limit.keyBytes * 4)
 
     /// Parses the boundary in a `Content-Type`.
     package init(contentType: String) throws(S3Error) {
@@ -189,12 +193,12 @@ package struct FormDecoder: Sendable {
         else { throw S3Error(.malformedPOSTRequest) }
         if text.isEmpty { return try self.endHeader() }
         self.lines += 1
-        guard self.lines <= Self.linesMax, let colon = text.firstIndex(of: ":"),
+        guard self.lines <= Self.linesMax, let colon = text.utf8.firstIndex(of: UInt8(ascii: ":")),
             let first = text.utf8.first, first != 0x20, first != 0x09
         else { throw S3Error(.malformedPOSTRequest) }
-        guard text[..<colon].lowercased() == "content-disposition" else { return }
+        guard text[..<colon].lowercased().hasSameBytes(as: "content-disposition") else { return }
         guard self.disposition == nil,
-            let disposition = FormParameters(String(text[text.index(after: colon)...])),
+            let disposition = FormParameters(String(text[text.utf8.index(after: colon)...])),
             disposition.kind == "form-data"
         else { throw S3Error(.malformedPOSTRequest) }
         self.disposition = disposition
@@ -203,6 +207,7 @@ package struct FormDecoder: Sendable {
     private mutating func endHeader() throws(S3Error) {
         guard let disposition = self.disposition, let name = disposition["name"], !name.isEmpty
         else { throw S3Error(.malformedPOSTRequest) }
+        try self.names.check { try $0.charge(name, named: "a name", upTo: TextBudget.fieldBytes) }
         if name.lowercased() == "file" {
             self.filename = disposition["filename"].map { path in
                 let name = path.unicodeScalars.reversed().prefix { $0 != "/" && $0 != "\\" }
@@ -224,7 +229,7 @@ package struct FormDecoder: Sendable {
             let value = String(validating: self.value, as: UTF8.self)
         else { throw S3Error(.malformedPOSTRequest) }
         let field = HeaderField(name, value)
-        guard !self.fields.contains(where: { $0.name == field.name }) else {
+        guard !self.fields.contains(where: { $0.name.hasSameBytes(as: field.name) }) else {
             throw .invalidArgument("A form must have each field only once.", name, value)
         }
         self.fields.append(field)

@@ -29,7 +29,9 @@ package struct CopySource: Hashable, Sendable {
                 "Copy Source must mention the source bucket and key: sourcebucket/sourcekey."
             )
         }
-        guard !text.hasPrefix("arn:") else { throw Self.invalid("Invalid copy source bucket name") }
+        guard !text.utf8.starts(with: "arn:".utf8) else {
+            throw Self.invalid("Invalid copy source bucket name")
+        }
         var rest = Array(text.utf8)[...]
         rest = rest.dropFirst(Self.separatorLength(rest))
         self.version = try Self.cutVersion(from: &rest)
@@ -76,7 +78,10 @@ package struct CopySource: Hashable, Sendable {
             throw Self.invalid("Invalid copy source encoding")
         }
         text = text[..<start]
-        return String(decoding: bytes, as: UTF8.self)
+        let version = String(decoding: bytes, as: UTF8.self)
+        var budget = TextBudget(of: Self.header, bytesMax: TextBudget.fieldBytes)
+        try budget.check { try $0.charge(version, ofField: "versionId") }
+        return version
     }
 
     private static func invalid(_ message: String) -> S3Error {

@@ -1,3 +1,5 @@
+import StoreModel
+
 /// The body of DeleteObjects.
 ///
 /// Source: S3 API Reference, "DeleteObjects".
@@ -21,7 +23,7 @@ package struct DeleteList: Hashable, Sendable {
     package let isQuiet: Bool
 
     package init(parsing body: [UInt8]) throws(S3Error) {
-        let root = try XMLNode(parsing: body)
+        let root = try XMLNode(parsing: body, textBytesMax: Self.keysMax * Limit.keyBytes)
         guard root.name == "Delete" else { throw S3Error(.malformedXML) }
         var entries: [Entry] = []
         for node in root.children where node.name == "Object" {

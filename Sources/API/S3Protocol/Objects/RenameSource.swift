@@ -24,17 +24,18 @@ package struct RenameSource: Hashable, Sendable {
             )
         }
         guard let bytes = PercentEncoding.decode(Array(text.utf8)[...]),
-            let decoded = String(validating: bytes, as: UTF8.self)
+            UTF8.isText(bytes)
         else { throw Self.invalid("Invalid rename source encoding", text) }
-        let path = decoded.hasPrefix("/") ? String(decoded.dropFirst()) : decoded
-        let isInBucket = path.hasPrefix("\(bucket.text)/")
-        guard isInBucket || !decoded.hasPrefix("/") else {
+        let isAbsolute = bytes.first == UInt8(ascii: "/")
+        let path = bytes.dropFirst(isAbsolute ? 1 : 0)
+        let isInBucket = path.starts(with: "\(bucket.text)/".utf8)
+        guard isInBucket || !isAbsolute else {
             throw S3Error(
                 .invalidRequest,
                 "The source and the destination of a rename must be in the same bucket."
             )
         }
-        let name = isInBucket ? String(path.dropFirst(bucket.text.count + 1)) : path
+        let name = Array(isInBucket ? path.dropFirst(bucket.text.utf8.count + 1) : path)
         guard let key = ObjectKey(name) else {
             throw Self.invalid("Invalid rename source object key", text)
         }

@@ -49,9 +49,12 @@ package enum EncodedWord {
 
     /// Decodes `=?charset?encoding?data?=`; nil for anything else.
     private static func text(ofWord word: [UInt8]) -> String? {
+        // A word is ASCII, except for the data of some clients, which is handled as bytes.
         let parts = word.split(separator: 0x3F, maxSplits: 5, omittingEmptySubsequences: false).map
         { String(decoding: $0, as: UTF8.self) }
-        guard parts.count == 5, parts[0] == "=", parts[4] == "=" else { return nil }
+        guard parts.count == 5, [0, 1, 2, 4].allSatisfy({ parts[$0].isASCII }), parts[0] == "=",
+            parts[4] == "="
+        else { return nil }
         let bytes: [UInt8]? =
             switch parts[2].uppercased() {
             case "B": Base64.bytes(parts[3])

@@ -1,3 +1,5 @@
+import StoreModel
+
 /// A header value with parameters: `form-data; name="file"; filename="cat.jpg"`.
 ///
 /// In quotes `\"` is a quotation mark, and any other backslash is literal: browsers have sent file
@@ -11,13 +13,13 @@ struct FormParameters: Equatable, Sendable {
     init?(_ text: String) {
         var rest = text.unicodeScalars[...]
         self.kind = Self.word(&rest, until: [";"]).lowercased()
-        guard !self.kind.isEmpty else { return nil }
+        guard !self.kind.isEmpty, self.kind.isASCII else { return nil }
         while !rest.isEmpty {
             // A separator.
             rest.removeFirst()
             let name = Self.word(&rest, until: ["=", ";"]).lowercased()
             if name.isEmpty, rest.isEmpty { return }
-            guard !name.isEmpty, rest.first == "=" else { return nil }
+            guard !name.isEmpty, name.isASCII, rest.first == "=" else { return nil }
             rest.removeFirst()
             rest = rest.drop { $0 == " " || $0 == "\t" }
             guard let value = Self.value(&rest), self.values[name] == nil else { return nil }

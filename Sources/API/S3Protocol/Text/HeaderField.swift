@@ -12,16 +12,14 @@ package struct HeaderField: Hashable, Sendable {
     package let name: String
     package let value: String
     /// The length of the name: a search skips other lengths without retaining their strings.
-    ///
-    /// Nil unless the name is ASCII: other strings can be equal with different lengths.
-    fileprivate let nameBytes: Int?
+    fileprivate let nameBytes: Int
     /// Compared in place of the name, for the same reason.
     package let prefix: Prefix?
 
     package init(_ name: String, _ value: String) {
         // Moves a name in lower case instead of copying it.
         let name = name.isLowerCaseASCII ? name : name.inLowerCase
-        self.nameBytes = name.withBytes { text in text.contains { $0 > 0x7F } ? nil : text.count }
+        self.nameBytes = name.utf8.count
         self.prefix = name.hasPrefix("x-amz-") ? .amazon : name.hasPrefix("if-") ? .condition : nil
         self.name = name
         self.value = value
@@ -52,7 +50,7 @@ extension [HeaderField] {
     private func firstIndex(named name: String, from start: Int = 0) -> Int? {
         let nameBytes = name.utf8.count
         return (start..<self.count).first {
-            (self[$0].nameBytes ?? nameBytes) == nameBytes && self[$0].name == name
+            self[$0].nameBytes == nameBytes && self[$0].name == name
         }
     }
 }

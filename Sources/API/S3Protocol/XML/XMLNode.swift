@@ -1,3 +1,5 @@
+import StoreModel
+
 /// An XML element: its name, and its children or its text.
 package struct XMLNode: Hashable, Sendable {
     /// Without prefix.
@@ -6,27 +8,43 @@ package struct XMLNode: Hashable, Sendable {
     package private(set) var text = ""
     package private(set) var children: [XMLNode] = []
 
+    /// These elements hold keys, tags or names; all others are protocol fields.
+    private static let textElements: Set<String> = [
+        "DisplayName", "ID", "Key", "Prefix", "TargetKey", "TargetPrefix", "Value",
+    ]
+
     /// Parses a document, whose size the caller has limited.
-    package init(parsing bytes: [UInt8]) throws(S3Error) {
+    ///
+    /// `textBytesMax` bounds its text beyond ASCII; by default the 50 longest tags fit.
+    package init(parsing bytes: [UInt8], textBytesMax: Int = 80 << 10) throws(S3Error) {
+        var budget = TextBudget(of: "the document", bytesMax: textBytesMax)
         var reader = XMLReader(bytes)
         guard case .start(let name) = try reader.next() else { throw S3Error(.malformedXML) }
         self.name = name
-        try self.readContent(&reader)
+        try self.readContent(&reader, budget: &budget)
         guard try reader.next() == nil else { throw S3Error(.malformedXML) }
     }
 
     private init(name: String) { self.name = name }
 
     /// Recursion is limited by ``XMLReader/depthMax``.
-    private mutating func readContent(_ reader: inout XMLReader) throws(S3Error) {
+    private mutating func readContent(_ reader: inout XMLReader, budget: inout TextBudget)
+        throws(S3Error)
+    {
         while let event = try reader.next() {
             switch event {
             case .start(let name):
                 var child = XMLNode(name: name)
-                try child.readContent(&reader)
+                try child.readContent(&reader, budget: &budget)
                 self.children.append(child)
             case .text(let text): self.text += text
             case .end:
+                if !self.text.isASCII {
+                    let limit =
+                        Self.textElements.contains(self.name)
+                        ? Limit.keyBytes : TextBudget.fieldBytes
+                    try budget.check { try $0.charge(self.text, named: self.name, upTo: limit) }
+                }
                 if !self.children.isEmpty {
                     guard self.text.allSatisfy(\.isWhitespace) else {
                         throw S3Error(.malformedXML)
