@@ -30,8 +30,22 @@ package protocol WakeableWorker: Worker {
 /// When the next step of a ``Worker`` runs.
 package enum NextStep: Hashable, Sendable {
     case after(Duration)
+    /// The step has failed at one item and has done the others, so it needs no back-off.
+    case failed(WorkFailure, retryAfter: Duration)
     /// The job is complete.
     case never
+
+    package init(after pause: Duration, failure: WorkFailure?) {
+        self = failure.map { .failed($0, retryAfter: pause) } ?? .after(pause)
+    }
+}
+
+/// The failure of a ``Worker`` at one item, as `triolet status` shows it.
+package struct WorkFailure: Error, Hashable, CustomStringConvertible {
+    package let description: String
+
+    /// `item` is a key, a bucket or a job, by the name that operators know.
+    package init(at item: String, reason: String) { self.description = "\(item): \(reason)" }
 }
 
 /// A worker without state that runs a closure, with a fixed pause before each run.

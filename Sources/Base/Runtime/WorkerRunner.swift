@@ -12,20 +12,31 @@ package final class WorkerRunner: Sendable {
         package var failures = 0
         /// The error of the last step; nil if that step has succeeded.
         package var error: String?
+        /// Whether all steps have failed for ``WorkerRunner/failingTime`` without a known cause.
+        package var keepsFailing = false
         /// Whether the worker has completed its job.
         package var isFinished = false
     }
 
     /// The pause after a first failure; each further failure doubles it.
     private static let firstRetryPause = Duration.seconds(1)
+    /// A worker whose steps have all failed for this time is a warning.
+    private static let failingTime = Duration.seconds(60)
     /// The time between two reads of ``WakeableWorker/isRequested``.
     private static let requestPause = Duration.seconds(1)
 
     private let time: any TimeSource
     private let logger: Logger
+    private let isFailureExpected: @Sendable () -> Bool
     private let statusByName = Mutex<[String: Status]>([:])
 
-    package init(time: any TimeSource, logger: Logger) {
+    /// `isFailureExpected` is true during a fault that has a warning of its own: a node is down.
+    package init(
+        time: any TimeSource,
+        logger: Logger,
+        isFailureExpected: @escaping @Sendable () -> Bool = { false }
+    ) {
+        self.isFailureExpected = isFailureExpected
         self.time = time
         self.logger = logger
     }
@@ -53,29 +64,47 @@ package final class WorkerRunner: Sendable {
         )
         var next = NextStep.after(worker.firstPause)
         var retryPause = Self.firstRetryPause
+        var failingSince: MonotonicInstant?
         self.publish(status)
         while case .after(let pause) = next {
             await self.wait(for: pause, unlessRequested: worker as? any WakeableWorker)
             guard !Task.isCancelled else { return }
             do {
                 next = try await worker.step()
-                (status.error, retryPause) = (nil, Self.firstRetryPause)
+                status.error = nil
+                retryPause = Self.firstRetryPause
             } catch {
-                self.logger.debug(
-                    "step postponed",
-                    metadata: ["worker": "\(status.name)", "error": "\(error)"]
-                )
-                failures.increment()
-                status.failures += 1
                 status.error = "\(error)"
                 retryPause = min(retryPause, worker.retryPauseMax)
                 next = .after(retryPause)
                 retryPause *= 2
             }
+            if case .failed(let failure, let pause) = next {
+                status.error = failure.description
+                next = .after(pause)
+            }
+            if status.error != nil { failures.increment() }
+            self.recordOutcome(in: &status, failingSince: &failingSince)
             steps.increment()
             status.steps += 1
             status.isFinished = next == .never
             self.publish(status)
+        }
+    }
+
+    /// Counts and logs the error of the last step, and decides whether the worker keeps failing.
+    private func recordOutcome(in status: inout Status, failingSince: inout MonotonicInstant?) {
+        let wasFailing = status.keepsFailing
+        let now = self.time.now
+        failingSince = status.error == nil || self.isFailureExpected() ? nil : failingSince ?? now
+        status.keepsFailing = now.elapsed(since: failingSince ?? now) >= Self.failingTime
+        guard let error = status.error else { return }
+        status.failures += 1
+        let metadata: Logger.Metadata = ["worker": "\(status.name)", "error": "\(error)"]
+        if status.keepsFailing, !wasFailing {
+            self.logger.warning("a background job keeps failing", metadata: metadata)
+        } else {
+            self.logger.debug("step postponed", metadata: metadata)
         }
     }
 

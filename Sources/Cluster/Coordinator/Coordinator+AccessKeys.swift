@@ -11,13 +11,16 @@ extension Coordinator: AccessKeyStore {
     package func accessKeys() async throws(ClusterError) -> [AccessKey] {
         guard let body = try await self.metadata.read(.accessKeys).body else { return [] }
         let clusterKeys = self.metadata.keyring.keys
-        return try decoding { try AccessKeysRecord(decoding: body) }.keys.map {
-            key throws(ClusterError) in
-            guard let key = key.decrypted(with: clusterKeys) else {
-                throw ClusterError(.keyUnavailable)
+        return try self.metadata.records.decoding(.accessKeys) {
+            try AccessKeysRecord(decoding: body)
+        }.keys
+            .map {
+                key throws(ClusterError) in
+                guard let key = key.decrypted(with: clusterKeys) else {
+                    throw ClusterError(.keyUnavailable)
+                }
+                return key
             }
-            return key
-        }
     }
 
     package func change(

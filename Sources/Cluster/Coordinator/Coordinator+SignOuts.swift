@@ -9,7 +9,7 @@ extension Coordinator {
     package func signOuts() async throws(ClusterError) -> SignOutsRecord {
         guard self.metadata.clusterFormat >= .second else { return SignOutsRecord() }
         let body = try await self.metadata.read(.signOuts).body
-        return try decoding { try SignOutsRecord(body: body) }
+        return try self.metadata.records.decoding(.signOuts) { try SignOutsRecord(body: body) }
     }
 
     /// Ends a session on all nodes; `now` is in seconds since 1970.

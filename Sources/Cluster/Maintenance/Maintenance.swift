@@ -12,6 +12,7 @@ package import StoreModel
 ///     TombstoneSettler     hides chosen tombstones from listings
 ///     OrphanSearch         deletes what crashed operations have left
 ///     AntiEntropy          fetches rows that the node has missed, repairs damaged ones
+///     RecordCheck          reports records that no quorum can decode
 ///     ChunkRepair          replaces missing and damaged copies of chunks; scrubber
 ///     LifecycleExpiration  deletes what the lifecycle rules of buckets expire
 ///     KeyRotation          rewraps content keys with the current cluster keys
@@ -25,6 +26,8 @@ package final class Maintenance: Sendable {
     package let compactor: ArchiveCompactor
     package let tombstones: TombstoneSettler
     package let antiEntropy: AntiEntropy
+    /// It changes nothing, so it runs with the workers that serve `triolet status`.
+    package let records: RecordCheck
     package let repair: ChunkRepair
     package let lifecycle: LifecycleExpiration
     package let uploads: UploadCleaner
@@ -55,6 +58,7 @@ package final class Maintenance: Sendable {
             orphans: self.orphans,
             antiEntropy: self.antiEntropy
         )
+        self.records = RecordCheck(context)
         self.repair = ChunkRepair(context, state: repairState)
         self.lifecycle = LifecycleExpiration(context)
         manifests.metadata.writer.compactor = self

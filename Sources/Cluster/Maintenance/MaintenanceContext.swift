@@ -43,12 +43,8 @@ extension MaintenancePart {
         guard case .manifest(let manifest) = row.key, case .live(let body) = row.content else {
             return nil
         }
-        do throws(RecordError) { return (manifest, try ManifestRecord(decoding: body)) } catch {
-            self.logger.debug(
-                "manifest not readable, skipped",
-                metadata: ["manifest": "\(manifest)", "error": "\(error)"]
-            )
-            return nil
+        return self.local.suspects.decoding(row.key) {
+            (manifest, try ManifestRecord(decoding: body))
         }
     }
 }

@@ -3,6 +3,7 @@ package import ObjectStore
 import PeerProtocol
 import Placement
 import Register
+import Runtime
 package import StoreModel
 
 /// Reads the lists that only the manifest stores, not the version: long segment lists, and parts.
@@ -103,7 +104,10 @@ extension ManifestStore {
         let record: ManifestRecord
         do throws(RecordError) {
             record = try ManifestRecord(decoding: body)
-        } catch { throw .invalid(error) }
+        } catch {
+            self.metadata.local.suspects.insert(.manifest(manifest))
+            throw .invalid(error)
+        }
         guard record.list.digest == digest else { return nil }
         return ManifestLists(segments: record.segments, parts: record.parts)
     }

@@ -62,7 +62,10 @@ extension ManifestStore {
             layout.replicaSet(of: writer.manifest.partition).count <= writer.storageClass.replicas
         else { return nil }
         let record = ManifestRecord(writer.storageClass, segments: segments, for: writer.reference)
-        return ManifestCreation(self.firstValue(record), under: layout.epoch)
+        // If the record is invalid, its separate creation reports that.
+        return (try? self.firstValue(record, of: writer.manifest)).map {
+            ManifestCreation($0, under: layout.epoch)
+        }
     }
 
     /// Gives the manifest its segments: creates it, or seals it if it was opened before.

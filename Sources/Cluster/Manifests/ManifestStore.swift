@@ -78,13 +78,18 @@ extension ManifestStore {
     /// - Throws: `quorumUnavailable` or `busy`: the manifest cannot be used.
     package func create(_ manifest: ManifestID, _ record: ManifestRecord) async throws(ClusterError)
     {
-        try await self.create(manifest, record, self.firstValue(record))
+        try await self.create(manifest, record, self.firstValue(record, of: manifest))
     }
 
     /// The register value that creates a manifest; a creation ballot is used with one value only.
-    func firstValue(_ record: ManifestRecord) -> RegisterValue {
+    func firstValue(_ record: ManifestRecord, of manifest: ManifestID) throws(ClusterError)
+        -> RegisterValue
+    {
         precondition(record.references.count == 1, "A manifest is created for one owner.")
-        return .first(body: record.encoded, operation: self.metadata.writer.newOperation())
+        let body = record.encoded
+        guard body.count <= Limit.registerValueBytes else { throw ClusterError(.tooFragmented) }
+        try decoding { try RegisterKey.manifest(manifest).checkRecord(body) }
+        return .first(body: body, operation: self.metadata.writer.newOperation())
     }
 
     /// Like ``create(_:_:)``; `value` is the record's first value, and may have been sent before.

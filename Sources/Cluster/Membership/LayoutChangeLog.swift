@@ -140,14 +140,14 @@ package final class LayoutChangeLog: Sendable {
     /// Records that an attempt to complete the change has failed; warns if this goes on.
     ///
     /// `up` are the members that respond, `missing` the chunks without enough copies.
-    func recordObstacle(_ joint: Layout, up: Set<NodeID>, missing: Int = 0) {
+    func recordObstacle(_ joint: Layout, up: Set<NodeID>, missing: Int = 0, record: String? = nil) {
         let now = self.time.now
         let down = joint.members.filter { !up.contains($0) }
         let isDue = self.state.withLock { state in
             guard state.epoch == joint.epoch, var change = state.change else { return false }
             defer { state.change = change }
             change.progress = change.progress ?? MigrationProgress()
-            change.progress?.obstacle = .init(down: down, missingChunks: missing)
+            change.progress?.obstacle = .init(down: down, missingChunks: missing, record: record)
             let since = change.blockedSince ?? now
             change.blockedSince = since
             guard now.elapsed(since: since) >= Self.obstacleDelay,
@@ -159,6 +159,7 @@ package final class LayoutChangeLog: Sendable {
         guard isDue else { return }
         var metadata: Logger.Metadata = ["epoch": "\(joint.epoch)"]
         if !down.isEmpty { metadata["nodes.down"] = "\(joint.names(of: down))" }
+        if let record { metadata["record.undecodable"] = "\(record)" }
         if missing > 0 { metadata["chunks.missing"] = "\(missing)" }
         self.logger.warning(
             "layout change waits: start nodes that are down, free space on full disks",

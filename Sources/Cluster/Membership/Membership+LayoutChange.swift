@@ -207,7 +207,7 @@ extension Membership {
 
     private func cancelDeletion(of bucket: BucketID) async {
         _ = await self.logger.attempt("cancel the deletion of bucket \(bucket)") {
-            for (name, record) in try await self.metadata.listing().buckets()
+            for (name, record) in try await self.metadata.listing().readableBuckets().buckets
             where record.id == bucket {
                 _ = try await self.metadata.writableBucket(name)
             }

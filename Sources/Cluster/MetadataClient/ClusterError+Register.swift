@@ -1,5 +1,6 @@
 import ObjectStore
 package import Register
+import StoreModel
 
 extension ClusterError {
     /// The error of an operation that fails because of a register.
@@ -13,8 +14,12 @@ extension ClusterError {
         // A fence does not prove that the bucket is gone: its deletion may be aborted.
         case .contended, .fenced: self.init(.busy, cause: error)
         case .unknownOutcome: self.init(.outcomeUnknown, cause: error)
-
-        case .damaged: self.init(.internalError, cause: error)
+        case .damaged(let key):
+            self.init(
+                .internalError,
+                "the record cannot be decoded, before or after the change",
+                cause: UndecodableRecord(of: key, reason: RecordError.invalid("record"))
+            )
         case .noLayout: self.init(.notReady)
         }
     }

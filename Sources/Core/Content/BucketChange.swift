@@ -50,18 +50,18 @@ package enum BucketChange: RegisterChange {
         }
         switch (self, current) {
         case (.create(let record), nil):
-            return Self.write(record, after: current, outcome: .created)
+            return try Self.write(record, after: current, outcome: .created)
         case (.beginDelete(let generation), var record?)
         where record.state == .active && record.generation == generation
             && record.snapshots.isEmpty:
             record.state = .deleting
             record.generation += 1
-            return Self.write(record, after: current, outcome: .deleting(record))
+            return try Self.write(record, after: current, outcome: .deleting(record))
         case (.abortDelete(let generation), var record?)
         where record.state == .deleting && record.generation == generation:
             record.state = .active
             record.generation += 1
-            return Self.write(record, after: current, outcome: .aborted)
+            return try Self.write(record, after: current, outcome: .aborted)
         case (.finishDelete(let generation), let record?)
         where record.state == .deleting && record.generation == generation:
             return .write(body: nil, hasGarbage: false, .deleted)
@@ -72,7 +72,7 @@ package enum BucketChange: RegisterChange {
             guard record.settings != before else { return .keep(.set(record)) }
             guard record.settings.keepsObjectLock(of: before) else { return .keep(.refused) }
             if setting.bindsWrites { record.generation += 1 }
-            return Self.write(record, after: current, outcome: .set(record))
+            return try Self.write(record, after: current, outcome: .set(record))
         default:
             return .keep(.unchanged(current))
         }
@@ -82,7 +82,8 @@ package enum BucketChange: RegisterChange {
         _ record: BucketRecord,
         after old: BucketRecord?,
         outcome: Outcome
-    ) -> ChangeDecision<Outcome> {
+    ) throws(RecordError) -> ChangeDecision<Outcome> {
+        try record.settings.checkDocuments(changedFrom: old?.settings)
         let body = record.encoded
         assert((try? BucketRecord(decoding: body)) == record, "The written record can be decoded.")
         if let old {

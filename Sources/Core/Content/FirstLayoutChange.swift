@@ -17,6 +17,8 @@ package struct FirstLayoutChange: RegisterChange {
         ballot: Ballot
     ) throws(RecordError) -> ChangeDecision<LayoutRecord> {
         if let body = value?.body { return .keep(try LayoutRecord(decoding: body)) }
-        return .write(body: self.layout.encoded, hasGarbage: false, self.layout)
+        let encoded = self.layout.encoded
+        try RegisterKey.layout.checkRecord(encoded)
+        return .write(body: encoded, hasGarbage: false, self.layout)
     }
 }

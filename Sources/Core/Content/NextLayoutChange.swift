@@ -23,6 +23,8 @@ package struct NextLayoutChange: RegisterChange {
             let record = try LayoutRecord(decoding: body)
             if record.epoch >= self.layout.epoch { return .keep(record) }
         }
-        return .write(body: self.layout.encoded, hasGarbage: false, self.layout)
+        let encoded = self.layout.encoded
+        try RegisterKey.layout.checkRecord(encoded)
+        return .write(body: encoded, hasGarbage: false, self.layout)
     }
 }

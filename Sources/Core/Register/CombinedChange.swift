@@ -19,7 +19,7 @@ package struct CombinedChange: RegisterChange {
     package enum Result: Sendable {
         case wrote(any Sendable)
         case kept(any Sendable)
-        /// The record cannot be decoded, or would be too long with the change.
+        /// The record cannot be decoded, or with the change it would be invalid or too long.
         case damaged
     }
 
@@ -27,12 +27,16 @@ package struct CombinedChange: RegisterChange {
     package typealias Outcome = [Result?]
 
     private let changes: [any RegisterChange]
+    private let checkedKey: RegisterKey?
     private var withdrawn: Set<Int> = []
 
+    /// With `key` a change is left out if its result cannot be decoded as that register's record.
+    ///
     /// - Precondition: 1 to ``countMax`` changes.
-    package init(_ changes: [any RegisterChange]) {
+    package init(_ changes: [any RegisterChange], checkingRecordOf key: RegisterKey? = nil) {
         precondition((1...Self.countMax).contains(changes.count), "A proposal is bounded.")
         self.changes = changes
+        self.checkedKey = key
     }
 
     /// Returns a copy without the given changes; the others keep their indices in the outcome.
@@ -59,6 +63,8 @@ package struct CombinedChange: RegisterChange {
     private struct Evaluation {
         var value: RegisterValue?
         var results: Outcome
+        /// If set, the result of each change has to be a valid record of this register.
+        let checkedKey: RegisterKey?
         /// The least ballot that the next change needs, once a change has written.
         var nextAbove: Ballot?
         var bytes = 0
@@ -69,9 +75,21 @@ package struct CombinedChange: RegisterChange {
         to value: RegisterValue?,
         ballot: Ballot
     ) throws(RecordError) -> ChangeDecision<Outcome> {
+        let decision = try self.apply(to: value, ballot: ballot, checkingEachAs: nil)
+        guard let key = self.checkedKey, case .write(let body?, _, _, _, _) = decision,
+            (try? key.checkRecord(body)) == nil
+        else { return decision }
+        // Only this rare case pays for finding the change that is at fault.
+        return try self.apply(to: value, ballot: ballot, checkingEachAs: key)
+    }
+
+    private func apply(to value: RegisterValue?, ballot: Ballot, checkingEachAs key: RegisterKey?)
+        throws(RecordError) -> ChangeDecision<Outcome>
+    {
         var draft = Evaluation(
             value: value,
-            results: Array(repeating: nil, count: self.changes.count)
+            results: Array(repeating: nil, count: self.changes.count),
+            checkedKey: key
         )
         evaluation: for (index, change) in self.changes.enumerated()
         where !self.withdrawn.contains(index) {
@@ -149,6 +167,7 @@ package struct CombinedChange: RegisterChange {
                     if draft.nextAbove != nil { return .end }
                     throw .tooLong(bytes: bytes, limit: Limit.registerValueBytes)
                 }
+                if let body { try draft.checkedKey?.checkRecord(body) }
                 draft.value = RegisterValue(
                     changeNumber: (base?.changeNumber ?? 0) + 1,
                     recentOperations: base?.recentOperations ?? [],

@@ -150,7 +150,7 @@ package enum RegisterError: Error, Hashable, Sendable {
     case unknownOutcome
     /// The bucket has a newer generation than the change carried; the change was not applied.
     case fenced(generation: UInt64)
-    /// The value is not a valid record: refused, nothing written.
+    /// The value is not a valid record, or would not be after the change: nothing was written.
     case damaged(RegisterKey)
     /// The cluster has no layout yet.
     case noLayout

@@ -1,4 +1,5 @@
 package import Register
+package import Runtime
 package import StoreModel
 package import Wire
 
@@ -23,6 +24,9 @@ package protocol LocalStorage: Sendable {
 
     /// When all rows were last read for damage; nil after a crash, until they are.
     var rowsScrubbed: HybridTime? { get }
+
+    /// The registers whose records this node has failed to decode.
+    var suspects: SuspectRecords { get }
 
     /// The least generation of a bucket that the local node accepts; 0 without a fence.
     func fence(of bucket: BucketID) -> UInt64

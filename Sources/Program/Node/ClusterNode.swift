@@ -72,7 +72,9 @@ package struct ClusterNode: Sendable {
         )
         storage.serve(changes: self.coordinator.receiver)
         self.logger = makeLogger("triolet.node")
-        self.runner = WorkerRunner(time: environment.time, logger: self.logger)
+        self.runner = WorkerRunner(time: environment.time, logger: self.logger) {
+            storage.heartbeats.isAnyMemberDownOrFull || storage.layouts.layout?.isJoint != false
+        }
     }
 
     /// The background jobs that run while the node is a member.

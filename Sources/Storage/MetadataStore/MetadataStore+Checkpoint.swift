@@ -7,17 +7,18 @@ import Wire
 /// Checkpoint of a clean shutdown: what a start would otherwise read all rows for.
 ///
 ///     incarnation u32 | scrubbed: time? | list of (partition | list of (range u16 | digest))
-///     | sizes? | version u8 = 2
+///     | sizes? | list of suspect registers | version u8 = 3
 ///
 /// Only the next incarnation uses it, so none survives a crash. At most 21 MB.
 /// Source: docs/protocol/registers.md, "Anti-entropy".
 private struct Checkpoint: BinaryRecord {
-    private static let version: UInt8 = 2
+    private static let version: UInt8 = 3
 
     let incarnation: UInt32
     var scrubbed: HybridTime?
     var digests: [(partition: PartitionID, ranges: [RowDigest])] = []
     var usage: UsageTable?
+    var suspects: [RegisterKey] = []
 
     init(incarnation: UInt32) { self.incarnation = incarnation }
 
@@ -36,7 +37,7 @@ private struct Checkpoint: BinaryRecord {
             return (partition, ranges)
         }
         self.usage = try reader.readOptional(UsageTable.init(from:))
-
+        self.suspects = try reader.readList(limit: SuspectRecords.countMax, RegisterKey.init(from:))
         guard try reader.read(UInt8.self) == Self.version else { throw .invalid("checkpoint") }
     }
 
@@ -51,6 +52,7 @@ private struct Checkpoint: BinaryRecord {
             }
         }
         writer.writeOptional(self.usage) { $1.encode(into: &$0) }
+        writer.writeList(self.suspects) { $1.encode(into: &$0) }
         writer.write(Self.version)
     }
 }
@@ -72,6 +74,7 @@ extension MetadataStore {
         guard self.damagedRows.isEmpty else { return }
         var checkpoint = Checkpoint(incarnation: self.incarnation)
         checkpoint.scrubbed = self.scrubbed
+        checkpoint.suspects = self.suspects.keys
         if !self.sizes.needsCount, let table = self.usage.withLock({ $0.table }),
             table.entries <= UsageTable.storedEntriesMax
         {
@@ -101,7 +104,10 @@ extension MetadataStore {
             checkpoint.incarnation == self.incarnation - 1
         else { return }
         self.scrubbed = checkpoint.scrubbed
+        for key in checkpoint.suspects { self.suspects.insert(key) }
         self.usage.withLock { $0 = UsageCounter(checkpoint.usage) }
+        // A newer release may decode these records, whose sizes are missing.
+        if !checkpoint.suspects.isEmpty { self.sizes.requestRecount() }
         for (partition, ranges) in checkpoint.digests {
             self.digests.reset(partition, to: PartitionDigest(complete: ranges))
         }

@@ -1,6 +1,6 @@
 import Logging
 package import Register
-import Runtime
+package import Runtime
 package import StoreModel
 import Synchronization
 import Wire
@@ -30,6 +30,7 @@ package final class MetadataStore: Sendable {
     let ceilingLock = AsyncMutex()
     let startsLock = AsyncMutex()
     package let space = RowSpace()
+    package let suspects = SuspectRecords()
     let digests = RowDigests()
     let usage = Mutex(UsageCounter())
     let countLock = AsyncMutex()

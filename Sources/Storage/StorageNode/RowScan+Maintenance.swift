@@ -86,17 +86,20 @@ extension RowScan {
     }
 
     /// The record of a manifest with unconfirmed references; nil for any other.
-    static func unconfirmed(_ value: RegisterValue) -> [UInt8]? {
-        guard let body = value.body, let record = try? ManifestRecord(decoding: body) else {
+    func unconfirmed(_ value: RegisterValue, of key: RegisterKey) -> [UInt8]? {
+        guard let body = value.body,
+            let record = self.rows.suspects.decoding(key, { try ManifestRecord(decoding: body) })
+        else {
             return nil
         }
         return record.references.contains { !$0.confirmed } ? body : nil
     }
 
     /// Whether an object has references to check, or may have versions to archive.
-    static func needsCheck(_ value: RegisterValue) -> Bool {
-        // A record that cannot be decoded has no reference to check; reads report it.
-        guard let body = value.body, let record = try? ObjectRecord(decoding: body) else {
+    func needsCheck(_ value: RegisterValue, of key: RegisterKey) -> Bool {
+        guard let body = value.body,
+            let record = self.rows.suspects.decoding(key, { try ObjectRecord(decoding: body) })
+        else {
             return false
         }
         return record.versions.count > 2

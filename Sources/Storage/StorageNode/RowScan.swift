@@ -181,14 +181,15 @@ struct RowScan: Sendable {
             let reported: ScannedRow.Content
             switch self.request.subject {
             case .unconfirmed:
-                guard let record = Self.unconfirmed(value) else { return nil }
+                guard let record = self.unconfirmed(value, of: key) else { return nil }
                 reported = .live(record)
             case .contents:
-                guard Self.needsCheck(value) else { return nil }
+                guard self.needsCheck(value, of: key) else { return nil }
                 reported = .live([])
             case .manifests: reported = value.body.map { .live($0) } ?? .deleted
             default: reported = self.content(of: key, value)
             }
+            if case .corrupt = reported { self.rows.suspects.insert(key) }
             return ScannedRow(key: key, accepted: content.accepted, content: reported)
         }
     }

@@ -77,6 +77,15 @@ package struct Heartbeats: Sendable {
         try? await self.node.reserve.space()
     }
 
+    /// Whether the last heartbeats show a member that is down or full, this node included.
+    package var isAnyMemberDownOrFull: Bool {
+        let others = self.node.otherMembers
+        return self.node.reserve.isFull
+            || self.node.peers.withLock { peers in
+                others.contains { peers[$0]?.isDown == true || peers[$0]?.received?.isFull == true }
+            }
+    }
+
     func hasRoom(on replicas: [NodeID]) -> Bool {
         let isOwnFull = self.node.reserve.isFull
         return self.node.peers.withLock { peers in

@@ -1,6 +1,7 @@
 import MetadataStore
 package import PeerProtocol
 import Placement
+package import Runtime
 package import StoreModel
 package import Wire
 
@@ -10,6 +11,8 @@ extension StorageNode: LocalStorage {
     package var blockCodec: BlockCodec { self.settings.codec.written(under: self.clusterFormat) }
 
     package var rowsScrubbed: HybridTime? { self.rows.scrubbed }
+
+    package var suspects: SuspectRecords { self.rows.suspects }
 
     package func fence(of bucket: BucketID) -> UInt64 { self.rows.fence(of: bucket) }
 

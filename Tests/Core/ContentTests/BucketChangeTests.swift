@@ -76,14 +76,15 @@ struct BucketChangeTests {
         #expect((record.generation, record.settings.versioning) == (4, .enabled))
         #expect(record.settings[.cors] == [1, 2])
 
+        let rules = LifecycleRules([LifecycleRule(id: "all", expiration: .days(1))]).encoded
         let ruled = try #require(
-            written(try Self.apply(.set(BucketID(7), .document(.lifecycle, [3])), to: record))
+            written(try Self.apply(.set(BucketID(7), .document(.lifecycle, rules)), to: record))
         )
         guard case .set(let withRules) = ruled.outcome else {
             Issue.record("\(ruled.outcome)")
             return
         }
-        #expect(withRules.generation == 5 && withRules.settings[.lifecycle] == [3])
+        #expect(withRules.generation == 5 && withRules.settings[.lifecycle] == rules)
 
         for other in [Self.bucket(.deleting, 4), nil] {
             let outcome = kept(try Self.apply(.set(BucketID(7), .versioning(.enabled)), to: other))

@@ -55,6 +55,26 @@ struct WorkerRunnerTests {
         }
     }
 
+    @Test(
+        "A worker keeps failing after a minute without a success, unless a node is down",
+        arguments: [false, true]
+    )
+    func keepsFailing(isExpected: Bool) throws {
+        try Simulator.run { simulator in
+            let environment = simulator.environment()
+            // The last failure comes after 87 seconds.
+            let worker = Scripted(Array(repeating: nil, count: 20), time: environment.time)
+            let runner = WorkerRunner(time: environment.time, logger: Self.logger) { isExpected }
+            environment.background.run { await runner.run(worker) }
+            var seen: [Bool] = []
+            for _ in 0..<3 {
+                await environment.time.sleep(for: .seconds(40))
+                seen += runner.statuses.map(\.keepsFailing)
+            }
+            #expect(seen == [false, !isExpected, false])
+        }
+    }
+
     @Test("A request ends a pause within a second")
     func request() throws {
         try Simulator.run { simulator in

@@ -34,6 +34,9 @@ extension S3Error {
         if !error.detail.isEmpty, Self.explained.contains(error.code) {
             self = S3Error(code, "Nothing was written: \(error.detail).", elements)
         }
+        if error.undecodable != nil {
+            self = S3Error(code, "The metadata of a key cannot be read; triolet status names it.")
+        }
         if self.status >= 500 { self.cause = "\(error)" }
         if let marker = error.marker { self.headers = Self.headers(error.code, marker: marker) }
     }

@@ -195,6 +195,6 @@ extension BucketRegistry {
         } catch {
             throw ClusterError(error)
         }
-        return try decoding { try decode(state.value) }
+        return try self.metadata.records.decoding(key) { try decode(state.value) }
     }
 }

@@ -45,7 +45,7 @@ final class BucketRegistry: Sendable {
             return try await create()
         }
         return try await self.creations.run { () async throws(ClusterError) in
-            let buckets = try await self.metadata.listing().buckets()
+            let buckets = try await self.metadata.listing().readableBuckets().buckets
             guard !buckets.contains(where: { $0.0 == name }) else {
                 throw ClusterError(.bucketAlreadyOwned)
             }

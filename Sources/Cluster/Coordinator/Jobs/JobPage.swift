@@ -15,8 +15,32 @@ struct JobPage: Sendable {
 
     /// Lists the keys after the job's position: `limit` at most, with all versions of the last one.
     init(of job: JobRecord, limit: Int, lister: ObjectLister) async throws(ClusterError) {
-        let (definition, source) = (job.definition, job.definition.source)
-        let limit = definition.isSingleKey ? 1 : limit
+        do throws(ClusterError) {
+            try await self.addKeys(
+                of: job,
+                limit: job.definition.isSingleKey ? 1 : limit,
+                lister: lister
+            )
+        } catch {
+            guard let record = error.undecodable, record.isFirstOfPage,
+                case .object(_, let key) = record.key
+            else { throw error }
+            // The job tries the key like any other, reports its failure, and goes on behind it.
+            self.add(key, bytes: 0)
+            self.next = key.bytes
+        }
+        if job.definition.isSingleKey {
+            // A key sorts before all others that begin with it.
+            self.entries.removeAll { $0.key.bytes != job.definition.source.bytes }
+            self.next = nil
+        }
+    }
+
+    private mutating func addKeys(of job: JobRecord, limit: Int, lister: ObjectLister)
+        async throws(ClusterError)
+    {
+        let definition = job.definition
+        let source = definition.source
         if definition.includesVersions {
             let after = job.position.map { ListVersionsRequest.Marker($0) }
             try await self.addVersions(
@@ -47,11 +71,6 @@ struct JobPage: Sendable {
                 }
                 self.next = page.next
             }
-        }
-        if definition.isSingleKey {
-            // A key sorts before all others that begin with it.
-            self.entries.removeAll { $0.key.bytes != source.bytes }
-            self.next = nil
         }
     }
 

@@ -52,7 +52,10 @@ struct JobWorker: Worker {
             // Users take turns, so that the number of its jobs gives none an advantage.
             let users = Set(own.map(\.sender.user)).sorted()
             let jobs = own.filter { $0.sender.user == users[self.turn % users.count] }
-            try await self.advance(jobs[self.turn / users.count % jobs.count])
+            let job = jobs[self.turn / users.count % jobs.count]
+            do throws(ClusterError) { try await self.advance(job) } catch {
+                throw WorkFailure(at: "job \(job.id)", reason: "\(error)")
+            }
         }
         return .after(.zero)
     }
@@ -107,6 +110,7 @@ struct JobWorker: Worker {
                 targetName == sourceName
                 ? source : try await self.metadata.writableBucket(targetName)
         } catch {
+            if error.undecodable != nil { return .failure(.internalError) }
             guard error.code == .bucketNotFound else { throw error }
             return .failure(.noSuchBucket)
         }

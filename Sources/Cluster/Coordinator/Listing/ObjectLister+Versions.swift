@@ -16,11 +16,18 @@ extension ObjectLister {
         let rest = try await self.rest(of: request, bucket)
         var entries = rest.entries
         if entries.count > request.limit { return Self.page(entries, cutTo: request.limit) }
-        let page = try await self.versionListing(of: bucket, request.bucket).entries(
-            .versions(bucket.id, prefix: request.prefix, delimiter: request.delimiter),
-            after: rest.after,
-            limit: request.limit
-        )
+        let page: (entries: [Listing.Entry], next: [UInt8]?)
+        do throws(ClusterError) {
+            page = try await self.versionListing(of: bucket, request.bucket).entries(
+                .versions(bucket.id, prefix: request.prefix, delimiter: request.delimiter),
+                after: rest.after,
+                limit: request.limit
+            )
+        } catch {
+            // The page ends before a key that cannot be decoded, and the next one fails.
+            guard error.undecodable != nil, !entries.isEmpty else { throw error }
+            page = ([], rest.after)
+        }
         for entry in page.entries where entries.count <= request.limit {
             switch entry {
             case .commonPrefix(let prefix): entries.append(.commonPrefix(prefix))

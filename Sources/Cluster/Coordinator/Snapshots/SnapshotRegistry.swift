@@ -289,7 +289,7 @@ package final class SnapshotRegistry: SnapshotStore {
         where [.bucket(name), .user(owner)].contains(quota.subject) && quota.limitsSizes {
             let owned =
                 quota.subject == .user(owner)
-                ? try await self.metadata.listing().buckets().map(\.1).filter {
+                ? try await self.metadata.listing().readableBuckets().buckets.map(\.1).filter {
                     $0.settings.access.owner == owner
                 } : []
             let jobs = try await self.jobs.jobs().filter { $0.definition.operation == .fork }

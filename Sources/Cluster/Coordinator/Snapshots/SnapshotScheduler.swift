@@ -44,11 +44,16 @@ struct SnapshotScheduler: Worker {
             )
             for row in page.rows {
                 guard case .bucket(let name) = row.key, case .live(let body) = row.content,
-                    let own = try? BucketRecord(decoding: body), self.hasWork(own, name)
+                    let own = self.local.suspects.decoding(
+                        row.key,
+                        { try BucketRecord(decoding: body) }
+                    ), self.hasWork(own, name)
                 else { continue }
                 do throws(ClusterError) { try await self.maintain(name) } catch {
                     overdue = max(overdue, self.overdueSeconds(of: own))
-                    if error.code != .bucketNotFound { failure = error }
+                    if error.code != .bucketNotFound {
+                        failure = self.metadata.records.failure(at: row.key, error)
+                    }
                 }
             }
             after = page.next

@@ -40,6 +40,9 @@ package final class AntiEntropy: MaintenancePart, WakeableWorker {
         if compared.rows > 0 { self.repairState.requestRound(.rowsFetched) }
         var postponed = compared.postponed
         if self.isScrubDue { postponed += await self.scrub().postponed }
+        if let key = compared.postponedKey {
+            throw self.metadata.records.failure(at: key, Incomplete(postponed: postponed))
+        }
         guard postponed == 0 else { throw Incomplete(postponed: postponed) }
         return .after(self.settings.antiEntropyInterval)
     }
@@ -47,7 +50,7 @@ package final class AntiEntropy: MaintenancePart, WakeableWorker {
     private struct Incomplete: Error, CustomStringConvertible {
         let postponed: Int
         var description: String {
-            "\(self.postponed) steps postponed: a node is down or a disk is full"
+            "\(self.postponed) steps postponed: a node is down, a disk is full, or rows are damaged"
         }
     }
 
@@ -204,12 +207,14 @@ extension AntiEntropy {
         let outcomes =
             await self.metadata.inParallel(behind) { await self.fetch($0) }
             + self.metadata.inParallel(damaged) { await self.fetch($0, isIndexDamaged: true) }
-        for (_, outcome) in outcomes {
+        for (key, outcome) in outcomes {
             switch outcome {
             case .fetched: summary.rows += 1
             case .repaired: summary.repaired += 1
             case .notNeeded: break
-            case .postponed: summary.postponed += 1
+            case .postponed:
+                summary.postponed += 1
+                summary.postponedKey = key
             }
         }
     }

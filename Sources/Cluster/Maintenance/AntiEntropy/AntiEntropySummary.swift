@@ -1,3 +1,5 @@
+import StoreModel
+
 /// What one pass of anti-entropy did.
 package struct AntiEntropySummary: Hashable, Sendable {
     /// Partitions whose digests differed from those of another replica.
@@ -8,6 +10,8 @@ package struct AntiEntropySummary: Hashable, Sendable {
     package var repaired = 0
     /// Comparisons and rows that failed: nodes that do not respond, contended registers.
     package var postponed = 0
+    /// The last row among these.
+    var postponedKey: RegisterKey?
 
     package init() {}
 }

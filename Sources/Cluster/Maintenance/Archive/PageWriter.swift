@@ -79,6 +79,8 @@ final class PageWriter: MaintenancePart {
     private func write(_ entries: ArchivePage.Entries) async throws(ClusterError) -> PageReference {
         let page = ArchivePage(of: self.key, entries)
         let bytes = page.encoded
+        // The versions leave their record, so a page that cannot be decoded would lose them.
+        _ = try decoding { try ArchivePage(decoding: bytes) }
         let manifest = self.metadata.ballots.manifest(in: self.key.partition)
         let segment = SegmentRun(manifest: manifest, length: UInt64(bytes.count))
         let reference = PageReference(

@@ -166,6 +166,9 @@ package final class GarbageCollector: MaintenancePart {
                 metadata: ["register": "\(key)", "error": "\(error)"]
             )
             summary.postponed += 1
+            if error.code != .busy {
+                summary.failure = self.metadata.records.failure(at: key, error)
+            }
         }
     }
 
@@ -242,10 +245,7 @@ extension GarbageCollector {
     ) async throws(ClusterError) {
         // Only a chosen value is evidence (rule R4).
         let state = try await self.garbageState(of: key)
-        let record: ObjectRecord
-        do throws(RecordError) { record = try ObjectRecord(state.value) } catch {
-            throw ClusterError(.internalError, "collect garbage of \(key)", cause: error)
-        }
+        let record = try self.metadata.records.decoding(key) { try ObjectRecord(state.value) }
         if let pending = record.pending {
             // Its coordinator finishes it, unless that has crashed.
             if self.isDue(record.modified.microseconds, key: key) {
@@ -337,7 +337,7 @@ extension GarbageCollector {
     {
         let state = try await self.metadata.completed(key)
         guard case .upload(let bucket, let object, let id) = key,
-            let record = try decoding({ try UploadRecord(state.value) }),
+            let record = try self.metadata.records.decoding(key, { try UploadRecord(state.value) }),
             case .closed(let fence, let time) = record.state
         else { return await self.updateOwnReplica(key, state: state) }
         guard self.isDue(time.microseconds, key: key) else {
@@ -365,7 +365,11 @@ extension GarbageCollector {
         async throws(ClusterError)
     {
         let state = try await self.metadata.completed(key)
-        guard let part = try decoding({ try state.body.map(PartRecord.init(decoding:)) }),
+        guard
+            let part = try self.metadata.records.decoding(
+                key,
+                { try state.body.map(PartRecord.init(decoding:)) }
+            ),
             !part.replaced.isEmpty
         else { return await self.updateOwnReplica(key, state: state) }
         guard self.isDue(part.modified.microseconds, key: key) else {
@@ -404,7 +408,11 @@ extension GarbageCollector: Worker {
 
     /// Runs one pass; the next one follows at once if this one has left a backlog.
     package func step() async -> NextStep {
-        let isBehind = await self.collect().isBehind(rowsMax: self.settings.collectionRows)
-        return .after(isBehind ? .zero : self.settings.collectionInterval)
+        let summary = await self.collect()
+        let isBehind = summary.isBehind(rowsMax: self.settings.collectionRows)
+        return NextStep(
+            after: isBehind ? .zero : self.settings.collectionInterval,
+            failure: summary.failure
+        )
     }
 }

@@ -1,3 +1,5 @@
+import Runtime
+
 /// What one pass of the garbage collector did.
 package struct GarbageSummary: Hashable, Sendable {
     /// Rows with garbage that the pass read.
@@ -16,6 +18,8 @@ package struct GarbageSummary: Hashable, Sendable {
     package var postponed = 0
     /// When the oldest garbage that is left was dropped; microseconds of a wall clock.
     package var oldestDropped: UInt64?
+    /// The first row whose collection has failed for another reason than contention.
+    var failure: WorkFailure?
 }
 
 extension GarbageSummary {
@@ -42,5 +46,6 @@ extension GarbageSummary: PassSummary {
         self.repaired += other.repaired
         self.postponed = other.postponed
         self.oldestDropped = other.oldestDropped
+        self.failure = self.failure ?? other.failure
     }
 }

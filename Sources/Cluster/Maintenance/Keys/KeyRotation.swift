@@ -67,16 +67,24 @@ struct KeyRotation: MaintenancePart {
                 Keyring.ageMax + metadata.settings.changeDeadline
                 + self.rotation.settings.releaseGrace
             let isQuiet = now.elapsed(since: since) >= grace
+            // If the secrets fail, the objects still have their turn, but the pass does not count.
+            var secrets = Result<Void, ClusterError>.success(())
             if !self.hasEncryptedSecrets {
-                try await self.rotation.encryptSecrets()
-                self.hasEncryptedSecrets = isQuiet
+                do throws(ClusterError) {
+                    try await self.rotation.encryptSecrets()
+                    self.hasEncryptedSecrets = isQuiet
+                } catch { secrets = .failure(error) }
             }
             guard isQuiet, !layout.isJoint, let name = record.rotation(under: layout.epoch),
                 name != self.finished
-            else { return pause }
+            else {
+                try secrets.get()
+                return pause
+            }
             try await self.rotation.rewrapAll(
                 current: Set(record.active.compactMap { record.current(named: $0.name)?.id })
             )
+            try secrets.get()
             self.finished = name
             metadata.keyring.finish(rotation: name)
             self.rotation.logger.info("this node's objects need no old encryption key any more")
@@ -91,7 +99,11 @@ struct KeyRotation: MaintenancePart {
         else { return }
         let keys = self.keyring.keys
         var replacements: [AccessKey: AccessKey] = [:]
-        for key in try decoding({ try AccessKeysRecord(decoding: body) }).keys
+        for key in try self.metadata.records.decoding(
+            .accessKeys,
+            { try AccessKeysRecord(decoding: body) }
+        )
+        .keys
         where key.encryptedSecret?.key.keyID != wrapper.id {
             guard let plain = key.decrypted(with: keys) else { throw ClusterError(.keyUnavailable) }
             replacements[key] = plain.encrypted(by: wrapper, self.environment.random)
@@ -107,8 +119,9 @@ struct KeyRotation: MaintenancePart {
     ///
     /// - Throws: the last error, after all other rows have had their turn.
     private func rewrapAll(current: Set<UInt64>) async throws {
-        var failure: (any Error)?
-        for (name, bucket) in try await self.metadata.listing().buckets() {
+        let (buckets, skipped) = try await self.metadata.listing().readableBuckets()
+        var failure: (any Error)? = skipped
+        for (name, bucket) in buckets {
             let subjects: [ScanRequest.Subject] = [
                 .uploads(bucket.id, prefix: [], delimiter: nil),
                 .versions(bucket.id, prefix: [], delimiter: nil),
@@ -128,7 +141,7 @@ struct KeyRotation: MaintenancePart {
                     let due = page.rows.filter {
                         Self.mayNeedOldKey($0, of: subject, current: current)
                     }
-                    do throws(ClusterError) {
+                    do {
                         try await self.rewrap(due.map(\.key), in: name, id: bucket.id)
                     } catch { failure = error }
                     after = page.next
@@ -161,9 +174,7 @@ struct KeyRotation: MaintenancePart {
         } ?? true
     }
 
-    private func rewrap(_ keys: [RegisterKey], in name: BucketName, id: BucketID)
-        async throws(ClusterError)
-    {
+    private func rewrap(_ keys: [RegisterKey], in name: BucketName, id: BucketID) async throws {
         guard !keys.isEmpty else { return }
         let bucket: BucketRecord
         do throws(ClusterError) { bucket = try await self.metadata.bucketRecord(name) } catch {
@@ -188,7 +199,9 @@ struct KeyRotation: MaintenancePart {
             }
         }
         guard outcomes.count == keys.count else { throw ClusterError(.cancelled) }
-        for (_, outcome) in outcomes { try outcome.get() }
+        for case (let key, .failure(let error)) in outcomes {
+            throw self.metadata.records.failure(at: key, error)
+        }
     }
 
     private func rewrap(_ id: UploadID, of target: ObjectLocation) async throws(ClusterError) {

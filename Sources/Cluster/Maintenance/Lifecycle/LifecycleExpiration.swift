@@ -63,10 +63,10 @@ package final class LifecycleExpiration: MaintenancePart {
 
         mutating func step() async -> NextStep {
             let today = self.lifecycle.lifecycleDay.number(at: self.now)
-            if today != self.completedDay {
-                self.completedDay = await self.lifecycle.expire().failures == 0 ? today : nil
-            }
-            return .after(self.firstPause)
+            guard today != self.completedDay else { return .after(self.firstPause) }
+            let summary = await self.lifecycle.expire()
+            self.completedDay = summary.failures == 0 ? today : nil
+            return NextStep(after: self.firstPause, failure: summary.failure)
         }
     }
 
@@ -75,7 +75,10 @@ package final class LifecycleExpiration: MaintenancePart {
         let start = self.environment.time.now
         var pass = Pass()
         do throws(ClusterError) {
-            for (name, bucket) in try await self.metadata.listing().buckets(keeping: [.lifecycle]) {
+            let (buckets, skipped) = try await self.metadata.listing().readableBuckets(keeping: [
+                .lifecycle
+            ])
+            for (name, bucket) in buckets {
                 guard bucket.settings[.lifecycle] != nil else { continue }
                 await self.scanBucket(name, id: bucket.id, into: &pass) {
                     .judged(bucket.id, prefix: $0)
@@ -84,7 +87,8 @@ package final class LifecycleExpiration: MaintenancePart {
                     .uploads(bucket.id, prefix: UploadRowName.shifted($0), delimiter: nil)
                 }
             }
-        } catch { self.recordFailure(error, of: "the list of buckets", into: &pass) }
+            if let skipped { throw skipped }
+        } catch { self.recordFailure("\(error)", of: "the list of buckets", into: &pass) }
         let seconds = self.environment.time.now.elapsed(since: start) / .seconds(1)
         self.instruments.record(pass.summary, seconds: seconds)
         self.log(pass.summary, seconds: Int(seconds))
@@ -107,7 +111,8 @@ package final class LifecycleExpiration: MaintenancePart {
         )
     }
 
-    private func recordFailure(_ error: ClusterError, of subject: String, into pass: inout Pass) {
+    private func recordFailure(_ error: String, of subject: String, into pass: inout Pass) {
+        pass.summary.failure = WorkFailure(at: subject, reason: error)
         pass.summary.failures += 1
         self.logger.debug(
             "lifecycle rules postponed",
@@ -133,7 +138,7 @@ extension LifecycleExpiration {
             let bucket: BucketRecord
             do throws(ClusterError) { bucket = try await self.metadata.bucketRecord(name) } catch {
                 if error.code != .bucketNotFound {
-                    self.recordFailure(error, of: "bucket \(name)", into: &pass)
+                    self.recordFailure("\(error)", of: "bucket \(name)", into: &pass)
                 }
                 return
             }
@@ -142,7 +147,7 @@ extension LifecycleExpiration {
             guard let rules = bucket.settings.lifecycle else {
                 // Reported once, with the objects.
                 guard case .judged = subject([]) else { return }
-                pass.summary.failures += 1
+                self.recordFailure("its rules cannot be decoded", of: "bucket \(name)", into: &pass)
                 self.logger.warning(
                     "lifecycle rules not readable: set them again",
                     metadata: ["bucket": "\(name)"]
@@ -186,7 +191,13 @@ extension LifecycleExpiration {
                 pass.summary.checked += 1
                 if rules.aborts(key, initiated: id.time, at: clock) { due.append(row.key) }
             }
-            // Objects whose record cannot be read do not expire.
+            if row.content == .corrupt {
+                self.recordFailure(
+                    RecordReporter.undecodableText,
+                    of: self.metadata.records.name(of: row.key),
+                    into: &pass
+                )
+            }
             guard
                 case .object(_, let key) = row.key, case .live(let body) = row.content,
                 let record = try? ObjectRecord(decoding: body)
@@ -234,8 +245,8 @@ extension LifecycleExpiration {
         as record: BucketRecord,
         into pass: inout Pass
     ) async {
-        let outcomes = await self.metadata.inBatches(due) { key -> ExpireChange.Outcome? in
-            await self.logger.attempt("expire \(key)") {
+        let outcomes = await self.metadata.inBatches(due) { key in
+            await outcome { () throws(ClusterError) -> ExpireChange.Outcome in
                 switch key {
                 case .object(_, let object):
                     try await self.expire(ObjectName(bucket, object), in: record)
@@ -245,15 +256,16 @@ extension LifecycleExpiration {
                 }
             }
         }
-        for (_, outcome) in outcomes {
-            guard let outcome else {
-                pass.summary.failures += 1
-                continue
+        for (key, result) in outcomes {
+            do throws(ClusterError) {
+                let outcome = try result.get()
+                pass.summary.objects += outcome.objects
+                pass.summary.versions += outcome.versions
+                pass.summary.uploads += outcome.uploads
+                if let refusal = outcome.refusal { throw ClusterError(refusal) }
+            } catch {
+                self.recordFailure("\(error)", of: self.metadata.records.name(of: key), into: &pass)
             }
-            pass.summary.objects += outcome.objects
-            pass.summary.versions += outcome.versions
-            pass.summary.uploads += outcome.uploads
-            if outcome.refusal != nil { pass.summary.failures += 1 }
         }
         pass.summary.parallelMax = max(
             pass.summary.parallelMax,

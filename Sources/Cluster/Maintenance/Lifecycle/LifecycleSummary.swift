@@ -1,3 +1,5 @@
+import Runtime
+
 /// What one pass over the buckets with lifecycle rules did.
 package struct LifecycleSummary: Hashable, Sendable {
     /// Objects that this node has checked against the rules.
@@ -10,6 +12,8 @@ package struct LifecycleSummary: Hashable, Sendable {
     package var uploads = 0
     /// Keys and buckets left to a later pass: no majority, or too much garbage.
     package var failures = 0
+    /// The last of these failures.
+    var failure: WorkFailure?
     /// Maximum number of keys that were changed at the same time.
     package var parallelMax = 0
 

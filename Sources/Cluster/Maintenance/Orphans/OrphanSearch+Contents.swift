@@ -76,7 +76,7 @@ extension OrphanSearch {
 
     private func record(of key: RegisterKey) async throws(ClusterError) -> ObjectRecord {
         let state = try await self.metadata.read(key)
-        return try decoding { try ObjectRecord(state.value) }
+        return try self.metadata.records.decoding(key) { try ObjectRecord(state.value) }
     }
 
     /// About one page of archived versions, another one in each pass.
@@ -111,9 +111,9 @@ extension OrphanSearch {
         by owner: ReferenceOwner
     ) async throws(ClusterError) -> Bool {
         let state = try await self.metadata.read(.manifest(manifest))
-        // A manifest that cannot be read has no usable reference either.
-        guard let body = state.body, let record = try? ManifestRecord(decoding: body) else {
-            return false
+        guard let body = state.body else { return false }
+        let record = try self.metadata.records.decoding(.manifest(manifest)) {
+            try ManifestRecord(decoding: body)
         }
         return record.state == .sealed && record.references.contains { $0.owner == owner }
     }

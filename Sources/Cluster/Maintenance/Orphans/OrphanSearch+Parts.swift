@@ -3,6 +3,7 @@ import MetadataClient
 import ObjectStore
 import PeerProtocol
 import Register
+import Runtime
 import StoreModel
 
 /// Parts of closed uploads.
@@ -21,7 +22,7 @@ extension OrphanSearch {
             guard case .part(let bucket, let object, let upload, _) = row.key,
                 case .live(let body) = row.content, due[upload] == nil,
                 self.isOldEnough(row.accepted.round), self.metadata.turn(of: row.key) == 0,
-                let part = try? PartRecord(decoding: body)
+                let part = self.local.suspects.decoding(row.key, { try PartRecord(decoding: body) })
             else { continue }
             due[upload] = (.object(bucket, object), part.manifest)
         }

@@ -84,9 +84,8 @@ extension OrphanSearch {
         var summary = OrphanSummary()
         let state = try await self.metadata.read(.manifest(manifest))
         guard let body = state.body else { return summary }
-        let record: ManifestRecord
-        do throws(RecordError) { record = try ManifestRecord(decoding: body) } catch {
-            throw ClusterError(.internalError, "check references of \(manifest)", cause: error)
+        let record = try self.metadata.records.decoding(.manifest(manifest)) {
+            try ManifestRecord(decoding: body)
         }
         var needed: [ReferenceOwner] = []
         for reference in record.references where !reference.confirmed {

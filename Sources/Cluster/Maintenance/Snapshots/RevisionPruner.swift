@@ -44,6 +44,9 @@ struct RevisionPruner: MaintenancePart, Worker {
             after = [0x10] + id.encoded + [0xFF]
         }
         self.passes = self.passes.filter { seen.contains($0.key) }
+        if let failure = failure as? WorkFailure {
+            return .failed(failure, retryAfter: self.firstPause)
+        }
         if let failure { throw failure }
         return .after(self.firstPause)
     }
@@ -62,10 +65,12 @@ struct RevisionPruner: MaintenancePart, Worker {
     }
 
     /// - Returns: the number of rows that had something to prune.
+    /// - Throws: the last failure, after all other rows have had their turn.
     private func prune(_ id: BucketID, by bucket: BucketRecord?, ownOnly: Bool) async throws -> Int
     {
         let change = self.change(by: bucket)
         var (after, found): ([UInt8]?, Int) = (nil, 0)
+        var failure: WorkFailure?
         repeat {
             try Task.checkCancellation()
             let page = try await self.local.scan(
@@ -79,14 +84,20 @@ struct RevisionPruner: MaintenancePart, Worker {
             }
             found += due.count
             let outcomes = await self.metadata.inBatches(due.map(\.key)) { key in
-                await self.logger.attempt("prune \(key)") {
+                await outcome { () throws(ClusterError) in
                     try await self.prune(key, change, generation: bucket?.generation ?? 0)
                 }
             }
-            self.pruned.increment(by: outcomes.reduce(0) { $0 + ($1.outcome ?? 0) })
+            for (key, outcome) in outcomes {
+                switch outcome {
+                case .success(let count): self.pruned.increment(by: count)
+                case .failure(let error): failure = self.metadata.records.failure(at: key, error)
+                }
+            }
             after = page.next
             if after != nil { await self.environment.time.sleep(for: self.settings.lifecyclePause) }
         } while after != nil
+        if let failure { throw failure }
         return found
     }
 

@@ -35,6 +35,14 @@ extension Membership {
             up: await self.metadata.nodesUp(),
             isOverdue: waited >= self.settings.contentTimeout
         )
+        if let key = progress.skipped {
+            // All rows are read again only once this one can be decoded, which may take days.
+            if await self.metadata.records.isDecodable(key) == true {
+                progress.underReplicated = nil
+            } else if progress.underReplicated != nil {
+                pass.skipped = key
+            }
+        }
         let isRead =
             if let known = progress.underReplicated {
                 await self.migrateAgain(known, into: &pass)
@@ -49,6 +57,11 @@ extension Membership {
         let needsRows =
             pass.isTruncated || pass.underReplicated.contains { $0.chunk.partNumber > 0 }
         progress.underReplicated = needsRows ? nil : pass.underReplicated
+        progress.skipped = pass.skipped
+        if let key = pass.skipped {
+            self.log.recordObstacle(joint, up: pass.up, record: self.metadata.records.name(of: key))
+            return false
+        }
         let mayGiveUp = pass.lost.isEmpty || !self.settings.isAutomatic
         guard pass.isOverdue ? pass.scarce == 0 && mayGiveUp : pass.underReplicated.isEmpty else {
             self.log.recordObstacle(joint, up: pass.up, missing: pass.underReplicated.count)
@@ -116,7 +129,10 @@ extension Membership {
         }
         // The damaged row may have been the only one with the chosen value.
         if rows.contains(where: { $0.content == .corrupt }) {
-            guard let state = await self.read(key) else { return false }
+            guard let state = await self.read(key) else {
+                pass.skipped = key
+                return true
+            }
             if let body = state.body { bodies.append(body) }
         }
 
@@ -127,7 +143,7 @@ extension Membership {
             // A deletion may not be chosen: one replica with a sealed manifest is enough.
             guard let record = records.first(where: { $0.state == .sealed }) else {
                 return records.count == bodies.count
-                    ? true : await self.migrateStoredChunks(of: manifest, &pass)
+                    ? true : await self.migrateStoredChunks(of: manifest, listedBy: key, &pass)
             }
             let isShort = RepairBatch.isShort(record)
             await self.migrate(
@@ -144,8 +160,10 @@ extension Membership {
                 }
                 if let chosen { bodies = chosen.body.map { [$0] } ?? [] }
             }
-            // A record that cannot be decoded names no chunks, and completes no upload.
-            for part in bodies.compactMap({ try? PartRecord(decoding: $0) }) {
+            for body in bodies {
+                guard let part = try? PartRecord(decoding: body) else {
+                    return await self.migrateStoredChunks(ofPart: key, &pass)
+                }
                 guard await self.migrateChunks(of: part, &pass) else { return false }
             }
         case .object, .upload, .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts,
@@ -155,14 +173,34 @@ extension Membership {
         return true
     }
 
-    /// Migrates the chunks that the nodes have of a manifest whose record cannot be decoded.
-    ///
-    /// Versions have short lists of segments themselves, and so may still be readable.
-    ///
-    /// - Returns: false if a node has stopped responding.
-    private func migrateStoredChunks(of manifest: ManifestID, _ pass: inout ContentPass) async
+    /// Migrates all chunks of the upload of a part whose record cannot be decoded.
+    private func migrateStoredChunks(ofPart key: RegisterKey, _ pass: inout ContentPass) async
         -> Bool
     {
+        guard case .part(let bucket, let object, let id, _) = key,
+            let state = await self.read(.upload(bucket, object, id))
+        else { return false }
+        guard let body = state.body else { return true }
+        guard let manifest = (try? UploadRecord(decoding: body))?.upload.manifest else {
+            pass.skipped = .upload(bucket, object, id)
+            return true
+        }
+        return await self.migrateStoredChunks(of: manifest, listedBy: key, &pass)
+    }
+
+    /// Migrates the chunks that the nodes have of a manifest, if their list cannot be decoded.
+    ///
+    /// Only the list says how many chunks a stripe has, so coded content makes the change wait.
+    ///
+    /// - Returns: false if a node has stopped responding.
+    private func migrateStoredChunks(
+        of manifest: ManifestID,
+        listedBy key: RegisterKey,
+        _ pass: inout ContentPass
+    ) async
+        -> Bool
+    {
+        self.local.suspects.insert(key)
         let first = ChunkName(manifest: manifest, part: 0, attempt: 0, index: 0)
         var names: Set<ChunkName> = []
         for node in pass.joint.members where pass.up.contains(node) {
@@ -184,7 +222,10 @@ extension Membership {
             // The list begins after the lowest name.
             if await self.hasIntactCopy(of: first, node) { names.insert(first) }
         }
-        for chunk in names.sorted() { await self.migrate(chunk, as: .standard, into: &pass) }
+        if names.contains(where: { $0.coded != nil }) { pass.skipped = key }
+        for chunk in names.sorted() where chunk.coded == nil {
+            await self.migrate(chunk, as: .standard, into: &pass)
+        }
         return true
     }
 

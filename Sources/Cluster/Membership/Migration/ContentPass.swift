@@ -15,6 +15,7 @@ final class ContentProgress: Sendable {
     private struct State {
         var start: MonotonicInstant?
         var underReplicated: [UnderReplicatedChunk]?
+        var skipped: RegisterKey?
     }
 
     private let state = Mutex(State())
@@ -28,6 +29,12 @@ final class ContentProgress: Sendable {
             state.start = start
             return now.elapsed(since: start)
         }
+    }
+
+    /// The ``ContentPass/skipped`` record of the last pass.
+    var skipped: RegisterKey? {
+        get { self.state.withLock { $0.skipped } }
+        set { self.state.withLock { $0.skipped = newValue } }
     }
 
     /// Nil until a pass has read all manifests.
@@ -51,6 +58,8 @@ struct ContentPass {
     var underReplicated: [UnderReplicatedChunk] = []
     /// Whether there were more of them.
     var isTruncated = false
+    /// A record that cannot be decoded, whose chunks may be on their old nodes only.
+    var skipped: RegisterKey?
     /// Chunks that some node has, but too few.
     var scarce = 0
     /// Chunks that no responding node has.

@@ -35,12 +35,10 @@ extension MetadataClient {
             self.buckets.remember(name, record: record, body: body, since: began)
             return record
         }
-        do throws(RecordError) {
-            var record = try BucketRecord(decoding: body)
-            if record.state == .deleting || record.state == .paused { record.generation &-= 1 }
-            self.buckets.remember(name, record: record, body: body, since: began)
-            return record
-        } catch { throw ClusterError(.internalError, cause: error) }
+        var record = try self.records.decoding(.bucket(name)) { try BucketRecord(decoding: body) }
+        if record.state == .deleting || record.state == .paused { record.generation &-= 1 }
+        self.buckets.remember(name, record: record, body: body, since: began)
+        return record
     }
 
     /// The cached bucket, if it is young enough to be used without a read
@@ -112,9 +110,12 @@ extension MetadataClient {
             }
             if let record = try await self.bucket(name, ifID: id) { return record }
         }
-        // Only a list shows that a bucket is gone.
-        guard let name = try await self.listing().buckets().first(where: { $0.1.id == id })?.0
-        else { return nil }
+        let (buckets, skipped) = try await self.listing().readableBuckets()
+        guard let name = buckets.first(where: { $0.1.id == id })?.0 else {
+            // Only a complete list shows that a bucket is gone.
+            if let skipped { throw skipped }
+            return nil
+        }
         return try await self.bucket(name, ifID: id)
     }
 
@@ -149,6 +150,7 @@ extension MetadataClient {
             environment: self.environment,
             settings: self.settings,
             instruments: self.instruments,
+            suspects: self.local.suspects,
             partition: partition,
             read: read
         )

@@ -1,4 +1,5 @@
 package import ObjectStore
+import PeerProtocol
 package import Register
 import Runtime
 package import StoreModel
@@ -151,7 +152,7 @@ package final class RegisterWriter: Sendable {
                     operation: self.newOperation(),
                     generation: batch.generation,
                     options,
-                    CombinedChange(open.map(\.change))
+                    CombinedChange(open.map(\.change), checkingRecordOf: key)
                 ) { ballot, outcome in
                     #if INJECTED_BUGS
                     if self.settings.injects(.combinedCeilingNotRaised) {
@@ -189,7 +190,7 @@ package final class RegisterWriter: Sendable {
         return nil
     }
 
-    /// Records the ballot for the next change, and whether the register is contended.
+    /// Records the ballot for the next change, and whether the register is contended or suspect.
     private func learn(from result: CombinedResult, _ key: RegisterKey, generation: UInt64) {
         if case .success(let changed?) = result.result, let operation = changed.name {
             let change = PreparedBallotCache.OwnChange(operation: operation, next: changed.next)
@@ -198,6 +199,7 @@ package final class RegisterWriter: Sendable {
                 self.compactor?.recordChanged(key, to: body, generation: generation)
             }
         }
+        if case .failure(.damaged) = result.result { self.client?.local.suspects.insert(key) }
         if result.lost >= self.lostMax { self.contended.insert(key, at: self.now) }
     }
 }

@@ -180,7 +180,9 @@ package struct Keyring: Sendable {
         else { return ClusterKeysRecord() }
         let began = self.metadata.environment.time.now
         let body = try await self.metadata.read(.clusterKeys).body
-        var record = try decoding { try ClusterKeysRecord(body: body) }
+        var record = try self.metadata.records.decoding(.clusterKeys) {
+            try ClusterKeysRecord(body: body)
+        }
         let (keys, finished) = self.state.fields.withLock { ($0.keys.versions, $0.finished) }
         let change = ReportKeysChange(
             report: .init(node: self.metadata.caller.own, ids: keys.map(\.id), finished: finished),

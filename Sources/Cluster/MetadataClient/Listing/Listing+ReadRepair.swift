@@ -10,8 +10,8 @@ extension Listing {
 
     /// Registers that were read, by the key's index in the round.
     struct RegisterReads {
-        /// Nil for a deleted key.
-        fileprivate var records: [Int: [UInt8]?] = [:]
+        /// A deleted key has nil; an error is that of a record that cannot be decoded.
+        fileprivate var records: [Int: Result<[UInt8]?, ClusterError>] = [:]
     }
 
     /// Whether a common prefix has a live key.
@@ -77,8 +77,7 @@ extension Listing {
         deadline: MonotonicInstant
     ) async throws(ClusterError) -> Finding {
         for index in keys {
-            let record = try await self.record(index, of: round, &reads, ahead: 1)
-            if record != nil { return .exists }
+            if try await self.mayBeLive(index, of: round, &reads, ahead: 1) { return .exists }
             // A node skips the rest of a group after the first live row.
             if round.mayExist(index) {
                 let key = Self.bytes(round.key(index))
@@ -104,14 +103,32 @@ extension Listing {
             let round = try await self.round(scan)
             var reads = RegisterReads()
             for index in round.keys.indices {
-                let record = try await self.record(index, of: round, &reads, ahead: rows)
-                if record != nil { return .exists }
+                if try await self.mayBeLive(index, of: round, &reads, ahead: rows) {
+                    return .exists
+                }
             }
             guard let horizon = round.horizon else { return .deleted }
             after = horizon
             rows = min(Limit.scanRows, rows * Self.scanGrowth)
         } while self.environment.time.now < deadline
         return .stopped(after)
+    }
+
+    /// Whether a key is live, or may be because its record cannot be decoded.
+    private func mayBeLive(
+        _ index: Int,
+        of round: ListingRound,
+        _ reads: inout RegisterReads,
+        ahead: Int
+    )
+        async throws(ClusterError) -> Bool
+    {
+        do throws(ClusterError) {
+            return try await self.record(index, of: round, &reads, ahead: ahead) != nil
+        } catch {
+            guard error.undecodable != nil else { throw error }
+            return true
+        }
     }
 
     /// The record of one key: the one that a majority of its replicas has, or else the result of a
@@ -137,10 +154,10 @@ extension Listing {
             case .undecided: break
             }
         }
-        if let record = reads.records[index] { return record }
+        if let record = reads.records[index] { return try record.get() }
         let undecided = self.undecided(from: index, of: round, ahead: ahead)
         try await self.readRegisters(undecided, of: round, reads: &reads)
-        return reads.records[index] ?? nil
+        return try reads.records[index]?.get()
     }
 
     private func agreed(_ index: Int, of round: ListingRound) -> ListingRound.Place? {
@@ -188,7 +205,11 @@ extension Listing {
         for (index, reply) in replies {
             // A cancelled task does not wait for all replies.
             guard let reply else { throw ClusterError(.cancelled) }
-            reads.records.updateValue(try reply.get(), forKey: index)
+            reads.records[index] = reply
+            guard case .failure(let error) = reply else { continue }
+            guard error.undecodable != nil || round.isCorrupt(index) else { throw error }
+            let cause = UndecodableRecord(of: round.key(index), reason: error.cause ?? error)
+            reads.records[index] = .failure(ClusterError(error.code, error.detail, cause: cause))
         }
     }
 }

@@ -15,6 +15,7 @@ package struct Listing: Sendable {
     let environment: Environment
     let settings: MetadataSettings
     let instruments: MetadataInstruments
+    let suspects: SuspectRecords
     /// The partition of all rows; nil if they may be in any.
     var partition: PartitionID?
     /// Reads one register, because its replicas disagree.
@@ -89,14 +90,14 @@ package struct Listing: Sendable {
     ///
     /// A page that takes too long ends before it is full: with the entries that it has after
     /// ``shortPageRounds``, and empty after ``MetadataSettings/emptyPageTimeout``. So does a page
-    /// whose rows take ``pageBytesMax``.
+    /// whose rows take ``pageBytesMax``, and one that reaches a key whose record cannot be decoded.
     ///
     /// - Parameters:
     ///   - subject: The range of rows.
     ///   - start: The page begins after this name; nil for the first page.
     ///   - limit: Most entries; the last row may count for more than is left.
     /// - Returns: the entries, and the name after which the next page begins; nil at the end.
-    /// - Throws: `quorumUnavailable`.
+    /// - Throws: `quorumUnavailable`; an ``UndecodableRecord`` if the page begins with such a key.
     package func entries(
         _ subject: ScanRequest.Subject,
         after start: [UInt8]?,
@@ -109,7 +110,20 @@ package struct Listing: Sendable {
         for number in 1...Self.roundsMax {
             let scan = ScanRequest(subject, after: after, limit: rows)
             let round = try await self.round(scan)
-            let stop = try await self.decide(round, scan: scan, into: &gathered, until: deadline)
+            let stop: [UInt8]?
+            do throws(ClusterError) {
+                stop = try await self.decide(round, scan: scan, into: &gathered, until: deadline)
+            } catch {
+                guard let record = error.undecodable else { throw error }
+                guard gathered.entries.isEmpty else { break }
+                // The key is never left out: a client that mirrors the list would delete its copy.
+                let cause = UndecodableRecord(
+                    of: record.key,
+                    reason: record.reason,
+                    isFirstOfPage: true
+                )
+                throw ClusterError(error.code, error.detail, cause: cause)
+            }
             if gathered.left <= 0 { break }
             guard let next = stop ?? round.horizon else { return (gathered.entries, nil) }
             after = gathered.start(behind: next, scan)
@@ -184,7 +198,20 @@ package struct Listing: Sendable {
     package func buckets(keeping kinds: [BucketDocument.Kind] = []) async throws(ClusterError) -> [(
         BucketName, BucketRecord
     )] {
+        let (buckets, skipped) = try await self.readableBuckets(keeping: kinds)
+        if let skipped { throw skipped }
+        return buckets
+    }
+
+    /// Like ``buckets(keeping:)``, for work that goes on if the record of a bucket is undecodable.
+    ///
+    /// - Returns: the other buckets, and the error of one that was skipped; nil if none was.
+    package func readableBuckets(keeping kinds: [BucketDocument.Kind] = [])
+        async throws(ClusterError)
+        -> (buckets: [(BucketName, BucketRecord)], skipped: ClusterError?)
+    {
         var buckets: [(BucketName, BucketRecord)] = []
+        var skipped: ClusterError?
         var after: [UInt8]?
         var rounds = 0
         // Each bucket that exists allows a further round, so that large ones hide no others.
@@ -195,18 +222,28 @@ package struct Listing: Sendable {
             )
             var reads = RegisterReads()
             for index in round.keys.indices {
-                guard let record = try await self.record(index, of: round, &reads),
-                    case .bucket(let name) = round.key(index)
-                else { continue }
-                do throws(RecordError) {
+                guard case .bucket(let name) = round.key(index) else { continue }
+                do {
+                    guard let record = try await self.record(index, of: round, &reads) else {
+                        continue
+                    }
                     var bucket = try BucketRecord(decoding: record)
                     for kind in BucketDocument.Kind.allCases where !kinds.contains(kind) {
                         bucket.settings[kind] = nil
                     }
                     buckets.append((name, bucket))
-                } catch { throw ClusterError(.internalError, "damaged: \(name)", cause: error) }
+                } catch let error as ClusterError where error.undecodable == nil {
+                    throw error
+                } catch {
+                    self.suspects.insert(.bucket(name))
+                    skipped = ClusterError(
+                        .internalError,
+                        "the record of bucket \(name) cannot be decoded",
+                        cause: UndecodableRecord(of: .bucket(name), reason: error)
+                    )
+                }
             }
-            guard let horizon = round.horizon else { return buckets }
+            guard let horizon = round.horizon else { return (buckets, skipped) }
             after = horizon
         }
         throw ClusterError(.busy, "too many deleted buckets")

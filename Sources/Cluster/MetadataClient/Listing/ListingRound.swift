@@ -157,6 +157,16 @@ struct ListingRound {
         self.rows(index).contains { if case .live = $0.content { true } else { false } }
     }
 
+    /// Whether a majority of the key's replicas cannot decode their rows.
+    func isCorrupt(_ index: Int) -> Bool {
+        let nodes = self.places[self.keys[index]].filter { !self.isSound($0) }.map {
+            self.answers[$0.answer].node
+        }
+        return self.layout.quorumSets(of: self.key(index).partition).contains {
+            Self.isMajority(nodes, of: $0)
+        }
+    }
+
     /// A row of the key that a majority of its replicas has; nil if no majority agrees.
     func agreed(_ index: Int) -> Place? {
         let places = self.places[self.keys[index]]

@@ -16,9 +16,7 @@ extension MetadataClient {
         -> ObjectRecord
     {
         let state = try await self.state(target)
-        do throws(RecordError) {
-            return try ObjectRecord(body: state.value?.body)
-        } catch { throw ClusterError(.internalError, cause: error) }
+        return try self.records.decoding(target.key) { try ObjectRecord(body: state.value?.body) }
     }
 
     /// Reads an object's register; retries with the bucket's new generation after a fence.

@@ -83,14 +83,19 @@ extension MetadataClient {
             limit: limit
         )
         var parts: [(number: PartNumber, record: PartRecord)] = []
-        do throws(RecordError) {
-            for case .row(.part(_, object, _, let number), let body) in page.entries {
-                parts.append((number, try PartRecord(decoding: body)))
-            }
-            guard let next = page.next else { return (parts, nil) }
-            // A page may end behind a deleted part.
-            return (parts, try PartNumber(decoding: Array(next.prefix(PartNumber.byteCount))))
-        } catch { throw ClusterError(.internalError, "damaged: a part of \(upload)", cause: error) }
+        for case .row(let row, let body) in page.entries {
+            guard case .part(_, object, _, let number) = row else { continue }
+            parts.append(
+                (number, try self.records.decoding(row) { try PartRecord(decoding: body) })
+            )
+        }
+        guard let next = page.next else { return (parts, nil) }
+        // A page may end behind a deleted part.
+        guard let number = try? PartNumber(decoding: Array(next.prefix(PartNumber.byteCount)))
+        else {
+            throw ClusterError(.internalError, "a page of parts has an invalid marker")
+        }
+        return (parts, number)
     }
 
     /// The record of one part whose replicas disagree.

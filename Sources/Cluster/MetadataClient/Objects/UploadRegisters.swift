@@ -125,7 +125,8 @@ package struct UploadRegisters: Sendable {
         of target: ObjectLocation
     ) async throws(ClusterError) {
         let value = try await self.fence(completion, at: target).value
-        let isCompleted = try decoding { try ObjectRecord(value) }.hasClosed(id)
+        let isCompleted = try self.metadata.records.decoding(target.key) { try ObjectRecord(value) }
+            .hasClosed(id)
         _ = try await self.change(
             id,
             of: target,
@@ -159,7 +160,7 @@ package struct UploadRegisters: Sendable {
         -> UploadRecord?
     {
         let value = try await self.metadata.state(target.upload(id)).value
-        return try decoding { try UploadRecord(value) }
+        return try self.metadata.records.decoding(target.upload(id).key) { try UploadRecord(value) }
     }
 }
 

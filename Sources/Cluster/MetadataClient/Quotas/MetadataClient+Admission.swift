@@ -70,7 +70,7 @@ extension MetadataClient {
         try await self.admit(.init(bytes: bytes ?? 0), at: place, mayGrow: bytes == nil) {
             () throws(ClusterError) in
             guard let body = try await self.state(place).body else { return QuotaLedger.Amount() }
-            let old = try decoding { try PartRecord(decoding: body) }
+            let old = try self.records.decoding(place.key) { try PartRecord(decoding: body) }
             return QuotaLedger.Amount(bytes: old.retains(whenReplacedFrom: source) ? 0 : old.size)
         }
     }

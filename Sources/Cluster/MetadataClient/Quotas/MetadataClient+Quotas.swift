@@ -11,7 +11,7 @@ extension MetadataClient {
     /// All quotas, sorted by subject.
     package func quotas() async throws(ClusterError) -> [Quota] {
         guard let body = try await self.read(.quotas).body else { return [] }
-        return try decoding { try QuotasRecord(decoding: body).quotas }
+        return try self.records.decoding(.quotas) { try QuotasRecord(decoding: body).quotas }
     }
 
     /// Replaces the quota of a subject; each node applies it from its next measurement on.
@@ -31,7 +31,7 @@ extension MetadataClient {
         defer { self.quotaLedger.endMeasurement(quotas, sizes: sizes) }
         guard !quotas.isEmpty else { return }
         let limited = Set(quotas.map(\.subject))
-        let buckets = try await self.listing().buckets().map { name, record in
+        let buckets = try await self.listing().readableBuckets().buckets.map { name, record in
             (
                 id: record.id,
                 subjects: [QuotaSubject.bucket(name), .user(record.settings.access.owner)]

@@ -1,7 +1,7 @@
 /// Encoder of records: big-endian integers, and byte strings after their length.
 ///
-/// Layouts are documented with each record (docs/format/). Writing cannot fail; values must keep
-/// the bounds that ``ByteReader`` checks.
+/// Layouts are documented with each record (docs/format/). Writing cannot fail; a record that
+/// breaks a rule of its decoder is never proposed (``RegisterKey/checkRecord(_:)``).
 package struct ByteWriter: Sendable {
     package private(set) var bytes: [UInt8]
 

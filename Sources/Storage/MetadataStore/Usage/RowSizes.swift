@@ -29,7 +29,7 @@ package struct RowSizes: Sendable {
     /// Requests another count, which corrects any drift; the present sizes serve meanwhile.
     package func requestRecount() { self.store.usage.withLock { $0.isStale = true } }
 
-    /// Counts the next page of rows, if ``needsCount``, and records those that are damaged.
+    /// Counts the next page of rows, if ``needsCount``, and records damaged and suspect ones.
     package func countPage() async throws(MetadataError) {
         try await self.store.countLock.run { () async throws(MetadataError) in
             guard self.needsCount else { return }
@@ -43,7 +43,7 @@ package struct RowSizes: Sendable {
                 _ in
                 nil
             } visit: { page, row in
-                page.add(row)
+                page.add(row, suspects: self.store.suspects)
                 return page.last == nil ? .next : .stop
             }
             self.store.usage.withLock { $0.endPage(page.sizes, upTo: page.last) }
@@ -56,12 +56,15 @@ package struct RowSizes: Sendable {
         var last: [UInt8]?
         private var rows = 0
 
-        mutating func add(_ row: StoredRow) {
+        mutating func add(_ row: StoredRow, suspects: SuspectRecords) {
             self.rows += 1
             if self.rows == RowSizes.countedRows { self.last = row.key }
             // The repair of a damaged row requests another count.
             guard case .row(let content) = row.content, let key = try? RegisterKey(row: row.key)
             else { return }
+            if let body = content.value?.body {
+                suspects.decoding(key) { try key.checkRecord(body) }
+            }
             self.sizes.append((key, Usage(of: key, content.value)))
         }
     }

@@ -124,25 +124,60 @@ struct ContentMigrationTests {
         }
     }
 
-    /// Replaces a record by one of an unknown version.
-    private struct Garble: RegisterChange {
-        func apply(to value: RegisterValue?, ballot: Ballot) -> ChangeDecision<Bool> {
-            .write(body: [0xFF], hasGarbage: false, true)
-        }
-    }
-
     @Test("The chunks of a manifest that no replica can decode are migrated")
     func undecodable() throws {
         try Self.run { cluster in
             try await cluster[0].put(object("a"), Self.large)
             await cluster.wait()
             let manifest = try #require(await Self.chunks(cluster.nodes[0]).first).manifest
-            _ = try await cluster[0].metadata.writer.change(.manifest(manifest), Garble())
+            try await cluster.overwrite(.manifest(manifest))
             let (third, new) = (cluster.nodes[2].storage, cluster.nodes[3].storage)
             _ = try await cluster[0].membership.changeLayout(
                 .replace(third.id, by: new.description)
             )
             #expect(await Self.copies(cluster, [0, 1, 3]) == [3, 3, 3])
+        }
+    }
+
+    @Test("The chunks of a part that no replica can decode are migrated")
+    func undecodablePart() throws {
+        try Self.run { cluster in
+            _ = try await cluster[0].put(1, of: cluster[0].createUpload(object("a")), Self.large)
+            await cluster.wait()
+            for key in cluster.keys(at: 0) {
+                if case .part = key { try await cluster.overwrite(key) }
+            }
+            _ = try await cluster[0].membership.changeLayout(
+                .replace(cluster.nodes[2].storage.id, by: cluster.nodes[3].storage.description)
+            )
+            #expect(await Self.copies(cluster, [0, 1, 3]) == [3, 3, 3])
+        }
+    }
+
+    @Test("A node with stripes of an undecodable manifest stays until the record can be read")
+    func undecodableStripes() throws {
+        try TestCluster.run(settings: { $0.membership.contentTimeout = .seconds(5) }) { cluster in
+            for node in cluster.nodes { await node.coordinator.membership.raiseFormat() }
+            _ = try await cluster[0].membership.changeLayout(.enable(.standard, isDefault: true))
+            try await cluster[0].put(object("a"), Self.large)
+            let key = RegisterKey.manifest(try #require(cluster.manifests().first))
+            let intact = try await cluster.overwrite(key)
+            let cluster = try await cluster.adding(cluster.simulator.machine("n4"))
+            await cluster.wait(.seconds(1))
+            cluster.nodes[0].start(cluster[0].membership.workers)
+            let stable = try await cluster[0].membership.beginLayoutChange(
+                .replace(cluster.nodes[2].storage.id, by: cluster.nodes[3].storage.description),
+                waiting: .seconds(20)
+            )
+            #expect(stable == nil)
+            #expect(cluster[0].membership.progress?.obstacle?.record == "\(key)")
+
+            try await cluster.overwrite(key, with: intact)
+            await cluster.wait(.seconds(20))
+            #expect(cluster[0].metadata.layouts.layout?.isJoint == false)
+            Self.crash(2, cluster)
+            Self.crash(0, cluster)
+            #expect(try await cluster[1].get(object("a")) == Self.large)
         }
     }
 

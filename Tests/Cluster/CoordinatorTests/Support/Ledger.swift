@@ -228,6 +228,7 @@ struct CountingStorage: LocalStorage {
     var clusterFormat: ClusterFormat { self.node.clusterFormat }
     var blockCodec: BlockCodec { self.node.blockCodec }
     var rowsScrubbed: HybridTime? { self.node.rowsScrubbed }
+    var suspects: SuspectRecords { self.node.suspects }
 
     func fence(of bucket: BucketID) -> UInt64 { self.node.fence(of: bucket) }
 

@@ -80,6 +80,28 @@ extension TestCluster {
         try await engine.commit(batch, durable: true)
     }
 
+    /// Has all replicas accept a body, as from a proposer that does not check its records.
+    ///
+    /// - Returns: the body before.
+    @discardableResult
+    func overwrite(_ key: RegisterKey, with body: [UInt8] = [0xFF]) async throws -> [UInt8] {
+        struct Overwrite: RegisterChange {
+            let body: [UInt8]
+
+            func apply(to value: RegisterValue?, ballot: Ballot) -> ChangeDecision<[UInt8]> {
+                .write(body: self.body, hasGarbage: value?.hasGarbage ?? false, value?.body ?? [])
+            }
+        }
+        let changed = try await self[0].metadata.proposer.change(
+            key,
+            operation: self[0].metadata.writer.newOperation(),
+            generation: .max,
+            Overwrite(body: body)
+        )
+        await self.wait()
+        return changed.outcome
+    }
+
     /// The replicas of a register, in the order of the replica set.
     func places(of key: RegisterKey) throws -> [Int] {
         try self[0].metadata.proposer.replicas.group(of: key).members.compactMap { replica in
