@@ -13,6 +13,20 @@ def flip(path, offset, bit=3):
         file.write(bytes([byte ^ (1 << bit)]))
 
 
+def crc32c(data):
+    crc = 0xFFFFFFFF
+    for byte in data:
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ (0x82F63B78 if crc & 1 else 0)
+    return crc ^ 0xFFFFFFFF
+
+
+def resealed(key, row):
+    """A changed row with a valid checksum (docs/format/metadata.md, "Sealed rows")."""
+    return row[:1] + crc32c(key + row[:1] + row[5:]).to_bytes(4) + row[5:]
+
+
 def places(directory, suffix, needle):
     """Positions of these bytes in the files of a node's rows, as (path, offset)."""
     found = []

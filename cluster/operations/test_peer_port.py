@@ -11,6 +11,7 @@ import subprocess
 
 from lib.cluster import BINARY, HANG_SECONDS, content, digest, wait_until
 from lib.ports import PortBlock
+from lib.rows import crc32c
 
 
 def refusals(cluster, node):
@@ -185,15 +186,6 @@ def test_a_node_with_another_secret(cluster, tmp_path, time_limit):
 def frame(kind, stream, payload):
     head = b"TRIO\x01" + bytes([kind]) + struct.pack(">HQI", 0, stream, len(payload))
     return head + struct.pack(">I", crc32c(head + payload)) + payload
-
-
-def crc32c(data):
-    crc = 0xFFFFFFFF
-    for byte in data:
-        crc ^= byte
-        for _ in range(8):
-            crc = crc >> 1 ^ (0x82F63B78 if crc & 1 else 0)
-    return crc ^ 0xFFFFFFFF
 
 
 def request(kind, stream, head=b"", body_bytes=0):

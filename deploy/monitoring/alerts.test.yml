@@ -128,6 +128,26 @@ tests:
             exp_annotations: { summary: A layout change found chunks on no running node }
   - interval: 1m
     input_series:
+      - { series: 'triolet_records_undecodable{instance="n1"}', values: 0 0 1x30 }
+    alert_rule_test:
+      - { alertname: TrioletRecordUndecodable, eval_time: 1m }
+      - alertname: TrioletRecordUndecodable
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { instance: n1, severity: critical }
+            exp_annotations: { summary: The metadata of a key cannot be decoded }
+  - interval: 1m
+    input_series:
+      - { series: 'triolet_workers_failing{instance="n1"}', values: 0 0 1x30 }
+    alert_rule_test:
+      - { alertname: TrioletWorkerFailing, eval_time: 1m }
+      - alertname: TrioletWorkerFailing
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { instance: n1, severity: warning }
+            exp_annotations: { summary: A background job keeps failing }
+  - interval: 1m
+    input_series:
       - { series: 'triolet_task_blocked{instance="n1"}', values: 0 0 1x60 }
     alert_rule_test:
       - { alertname: TrioletLayoutChangeBlocked, eval_time: 1m }

@@ -59,6 +59,16 @@ groups:
         expr: increase(triolet_chunks_lost_total[1d]) > 0
         labels: { severity: critical }
         annotations: { summary: A layout change found chunks on no running node }
+      - alert: TrioletRecordUndecodable
+        expr: triolet_records_undecodable > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations: { summary: The metadata of a key cannot be decoded }
+      - alert: TrioletWorkerFailing
+        expr: triolet_workers_failing > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations: { summary: A background job keeps failing }
       - alert: TrioletLayoutChangeBlocked
         expr: triolet_task_blocked == 1
         for: 30m

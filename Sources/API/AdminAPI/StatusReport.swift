@@ -2,7 +2,7 @@
 package struct StatusReport: Hashable, Sendable, Codable {
     package enum Health: String, Hashable, Sendable, Codable, CaseIterable {
         case ok
-        /// All data is available, but there are warnings.
+        /// All partitions have a quorum, but there are warnings.
         case degraded
         /// Some partitions have no quorum.
         case unavailable
@@ -90,6 +90,20 @@ package struct ToleranceReport: Hashable, Sendable, Codable {
 ///
 /// Times are in seconds since 1970.
 package struct NodeStatus: Hashable, Sendable, Codable {
+    /// A background job whose steps have all failed for a minute, with its last error.
+    package struct FailingWorker: Hashable, Sendable, Codable {
+        package var name: String
+        package var error: String
+
+        package init(name: String, error: String) {
+            self.name = name
+            self.error = error
+        }
+    }
+
+    /// A node names so many undecodable records; its log has the others.
+    package static let recordsMax = 10
+
     package var version = ""
     /// Why the node is not ready; null if it is.
     package var notReady: String?
@@ -110,6 +124,10 @@ package struct NodeStatus: Hashable, Sendable, Codable {
     package var missingReplicas = 0
     /// Chunks of which no intact copy was found since the node's start.
     package var lostChunks = 0
+    /// The names of records that no quorum can decode; null from a node of an older release.
+    package var undecodableRecords: [String]?
+    /// Null from a node of an older release.
+    package var failingWorkers: [FailingWorker]?
     /// The stripes that the node is responsible for; null if there are none.
     package var stripes: StripeReport?
     /// Null unless the node has further disks.

@@ -129,6 +129,7 @@ package struct Administrator: Sendable {
             ClusterGauges(relay: self.cluster.relay, access: self.access, registry: self.registry),
             self.cluster.relay.monitor.traffic,
             ReachabilityCheck(relay: self.cluster.relay),
+            self.local.coordinator.maintenance.records,
             admission,
             self.local.startup.configuration.code.map {
                 NodeAdmin.CodeWorker(admin: self.local, code: $0)

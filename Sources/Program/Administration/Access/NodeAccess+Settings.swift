@@ -25,6 +25,7 @@ extension NodeAccess {
         let buckets = try document.buckets.map { bucket throws(AdminError) in
             guard let bytes = Data(base64Encoded: bucket.settings),
                 let settings = try? BucketSettings(decoding: Array(bytes)),
+                (try? settings.checkDocuments(changedFrom: nil)) != nil,
                 settings.keepsObjectLock(of: BucketSettings())
             else {
                 throw AdminError(.invalid, "invalid settings of the bucket \(bucket.name)")
@@ -99,7 +100,8 @@ extension AccessKey {
     fileprivate init(_ key: SettingsDocument.Key) throws(AdminError) {
         let user = key.user
         guard Self.isID(key.id), Self.isSecret(key.secret), Self.isLabel(key.name),
-            KeyUser.isID(user.id), KeyUser.isName(user.name), KeyUser.isAccount(user.account)
+            KeyUser.isID(user.id), !KeyUser.reservedIDs.contains(user.id),
+            KeyUser.isName(user.name), KeyUser.isAccount(user.account)
         else {
             throw AdminError(.invalid, "invalid key \(key.id)")
         }

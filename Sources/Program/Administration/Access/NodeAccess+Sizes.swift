@@ -36,7 +36,7 @@ struct ClusterSizes: Sendable {
 extension NodeAccess {
     func sizes() async throws -> ClusterSizes {
         let roster = try await self.roster()
-        let buckets = try await self.store.metadata.listing().buckets()
+        let buckets = try await self.store.metadata.listing().readableBuckets().buckets
         let quotas = try await self.store.metadata.quotas()
         let counted = try await self.store.metadata.usage(of: buckets.map(\.1.id))
         var sums: [QuotaSubject: Usage] = [:]

@@ -5,8 +5,10 @@ import Coordinator
 import FoundationEssentials
 import Maintenance
 import Membership
+import Node
 import Placement
 import Platform
+import Runtime
 import StorageNode
 import StoreModel
 import Synchronization
@@ -64,6 +66,12 @@ final class NodeMonitor: Sendable {
         )
         status.lostChunks = repair.givenUp + repair.lost
         status.stripes = StripeReport(repair.last.stripes)
+        status.undecodableRecords = Array(
+            coordinator.maintenance.records.undecodable.prefix(NodeStatus.recordsMax)
+        )
+        status.failingWorkers = self.admin.clusterNode.runner.statuses.filter(\.keepsFailing).map {
+            NodeStatus.FailingWorker(name: $0.name, error: $0.error ?? "")
+        }
         if let skew = coordinator.membership.clocks.skew, skew.level >= .skewed {
             status.clockSkew = skew.seconds
         }
@@ -93,6 +101,7 @@ final class NodeMonitor: Sendable {
         task.partitions = hasRows ? Limit.partitions : changed
         task.bytesDone = progress.bytes
         task.waitsFor = progress.obstacle.map { obstacle in
+            if let record = obstacle.record { return "a readable record of \(record)" }
             if !obstacle.down.isEmpty {
                 return "nodes that are down: \(layout.names(of: obstacle.down))"
             }

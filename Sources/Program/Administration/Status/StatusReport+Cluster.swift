@@ -41,7 +41,7 @@ extension StatusReport {
         self.savedBytes = sizes?.savedBytes
         self.warnings =
             self.quorumWarnings() + self.nodes.flatMap { self.warnings(of: $0, now: now) }
-            + self.clusterWarnings()
+            + self.recordWarnings() + self.clusterWarnings()
             + Self.warnings(of: sizes)
         self.health =
             self.tolerance.nodes < 0 ? .unavailable : self.warnings.isEmpty ? .ok : .degraded
@@ -152,6 +152,28 @@ extension StatusReport {
                 "has found no intact copy of \(status.lostChunks) chunks",
                 "start all nodes, then: triolet repair start"
             )
+        }
+        return warnings
+    }
+
+    /// One warning for each undecodable record, and one for each worker that keeps failing.
+    private func recordWarnings() -> [Warning] {
+        let records = Set(
+            self.nodes.flatMap { $0.status?.undecodableRecords ?? [] }.map(ExactText.init)
+        )
+        var warnings = records.sorted().prefix(NodeStatus.recordsMax).map {
+            Warning(
+                "the record of \($0.text) cannot be decoded; its content is kept",
+                cure: "start all nodes, with the newest release; if it stays, report a bug"
+            )
+        }
+        for node in self.nodes {
+            warnings += (node.status?.failingWorkers ?? []).map {
+                Warning(
+                    "\(node.layout.name) keeps failing at \($0.name): \($0.error)",
+                    cure: "end that cause; the node then tries again"
+                )
+            }
         }
         return warnings
     }
