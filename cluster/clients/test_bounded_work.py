@@ -33,6 +33,12 @@ def test_a_policy_that_takes_too_many_steps_denies_and_its_owner_can_remove_it(n
     s3.delete_bucket_policy(Bucket="bobs")
 
 
+def test_a_deletion_with_an_etag_that_no_object_can_have_is_refused(node):
+    node.s3(1).create_bucket(Bucket="tags")
+    keys = {"Objects": [{"Key": "key", "ETag": "a" * 257}]}
+    assert code(node.s3(1).delete_objects, Bucket="tags", Delete=keys) == "MalformedXML"
+
+
 def test_the_largest_ordinary_policy_allows_a_thousand_deletions(node):
     root, (s3, user) = node.s3(1), node.user("bob")
     root.create_bucket(Bucket="shared")

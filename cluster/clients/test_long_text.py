@@ -65,7 +65,7 @@ REFUSED = {
     ]
 } | {
     "a version id in XML": deletion(f"<Key>k</Key><VersionId>{text(258)}</VersionId>"),
-    "references in XML": deletion(f"<Key>{'&#233;' * 513}</Key>"),
+    "references in XML": deletion(f"<Key>{'&#233;' * 2_049}</Key>"),
     "all XML": deletion(f"<Key>{text(1_024)}</Key><ETag>é</ETag>", 1_000),
     "a tag": (S3, "PUT", "/open/k", {"x-amz-tagging": quote(text(1_026))}),
     "the version of a source": (S3, "PUT", "/open/k", {"x-amz-copy-source": "open/k?versionId=" + quote(text(258))}),
@@ -110,3 +110,12 @@ def test_the_longest_values_of_s3_pass(node):
     s3.put_bucket_policy(Bucket="other", Policy=json.dumps({"Statement": statement}, ensure_ascii=False))
     keys = [{"Key": chr(0x100 + number) + text(1_022)} for number in range(1_000)]
     assert len(s3.delete_objects(Bucket="open", Delete={"Objects": keys})["Deleted"]) == 1_000
+    answer = s3.delete_objects(Bucket="open", Delete={"Objects": [{"Key": key + "é"}, {"Key": key}]})
+    assert len(answer["Errors"]) == len(answer["Deleted"]) == 1
+
+
+def test_a_command_reads_the_report_of_a_job_with_the_longest_key(node):
+    node.s3(1).put_object(Bucket="open", Key="a/" + text(1_022))
+    node.environment = node.keys()
+    done = node.run("cp", "--recursive", "s3://open/a/", "s3://open/longer/", check=False)
+    assert text(1_022) in done.stdout + done.stderr

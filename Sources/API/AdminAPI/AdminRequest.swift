@@ -76,13 +76,7 @@ package struct AdminRequest: Sendable {
                 throw AdminError(.tooLarge, "the body is too large (valid: at most \(limit))")
             }
         }
-        // An export of the settings can have names and labels for all access keys.
-        var budget = TextBudget(of: "the body", bytesMax: 256 << 10)
-        do throws(TextBudget.Exceeded) {
-            try budget.charge(json: Array(bytes), valuesUpTo: Limit.keyBytes)
-        } catch {
-            throw AdminError(.invalid, "\(error)")
-        }
+        try AdminJSON.checkText(Array(bytes))
         do { return try AdminJSON.decode(type, from: bytes) } catch let error as DecodingError {
             throw AdminError(.invalid, Self.text(error))
         }

@@ -114,6 +114,7 @@ struct NodeRelay: Sendable {
     func answer(_ bytes: [UInt8]) async -> [UInt8] {
         let admin = self.monitor.admin
         do throws(AdminError) {
+            try AdminJSON.checkText(bytes)
             switch try? AdminJSON.decode(Request.self, from: Data(bytes)) {
             case .status?: return Self.encode(Reply(value: await self.monitor.status()))
             case .introduce(let address)?:

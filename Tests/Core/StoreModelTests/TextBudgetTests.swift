@@ -22,7 +22,8 @@ struct TextBudgetTests {
     @Test(
         "A protocol field has the short limit in any case of its name, and text of users has not",
         arguments: [
-            ("Range", false), ("versionId", false), ("X-Amz-Copy-Source-If-Match", false),
+            ("x-amz-\u{212A}", false), ("Range", false), ("versionId", false),
+            ("X-Amz-Copy-Source-If-Match", false),
             ("X-Amz-Copy-Source", true), ("x-amz-meta-a", true), ("prefix", true), ("Cookie", true),
         ]
     )

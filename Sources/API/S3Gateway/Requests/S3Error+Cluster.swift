@@ -35,7 +35,10 @@ extension S3Error {
             self = S3Error(code, "Nothing was written: \(error.detail).", elements)
         }
         if error.undecodable != nil {
-            self = S3Error(code, "The metadata of a key cannot be read; triolet status names it.")
+            self = S3Error(
+                code,
+                "Metadata cannot be read or written; see triolet status."
+            )
         }
         if self.status >= 500 { self.cause = "\(error)" }
         if let marker = error.marker { self.headers = Self.headers(error.code, marker: marker) }

@@ -149,7 +149,7 @@ struct CORSRules: Hashable, Sendable {
         method: String,
         headers: [String] = []
     ) -> ResponseHeaders? {
-        guard headers.count <= Self.headersMax else { return nil }
+        guard method.isASCII, headers.count <= Self.headersMax else { return nil }
         let (site, names) = (Array(origin.utf8), headers.map { Array($0.lowercased().utf8) })
         for rule in self.rules where rule.methods.contains(method) {
             guard

@@ -31,15 +31,15 @@ enum LifecycleDocument {
         else { throw S3Error(.malformedXML) }
         var parsed: [ParsedLifecycleRule] = []
         for node in nodes { parsed.append(try ParsedLifecycleRule(node)) }
-        let given = parsed.compactMap(\.id)
-        guard Set(given).count == given.count else {
+        // Release 0.2.0 refuses to decode two ids that are equal as strings.
+        var taken: Set<String> = []
+        if let repeated = parsed.compactMap(\.id).first(where: { !taken.insert($0).inserted }) {
             throw .invalidArgument(
                 "Rule ID must be unique. Found same ID for more than one rule",
                 "ID",
-                given.first { id in given.count { $0 == id } > 1 } ?? ""
+                repeated
             )
         }
-        var taken = Set(given)
         var rules: [LifecycleRule] = []
         var hashes: [UInt64: StableHash] = [:]
         for rule in parsed { rules.append(rule.rule(taken: &taken, hashes: &hashes)) }
@@ -346,7 +346,7 @@ extension LifecycleFilter {
 
     private func check() throws(S3Error) {
         guard self.tags.count <= Limit.objectTags else { throw S3Error(.malformedXML) }
-        guard Set(self.tags.map(\.key)).count == self.tags.count else {
+        guard Set(self.tags.map(\.key).map(ExactText.init)).count == self.tags.count else {
             throw S3Error(.invalidRequest, "Duplicate Tag Keys are not allowed.")
         }
         if let above = self.sizeAbove, let below = self.sizeBelow, above >= below {

@@ -196,7 +196,8 @@ package struct FormDecoder: Sendable {
         guard self.lines <= Self.linesMax, let colon = text.utf8.firstIndex(of: UInt8(ascii: ":")),
             let first = text.utf8.first, first != 0x20, first != 0x09
         else { throw S3Error(.malformedPOSTRequest) }
-        guard text[..<colon].lowercased().hasSameBytes(as: "content-disposition") else { return }
+        let name = String(text[..<colon])
+        guard name.isASCII, name.inLowerCase == "content-disposition" else { return }
         guard self.disposition == nil,
             let disposition = FormParameters(String(text[text.utf8.index(after: colon)...])),
             disposition.kind == "form-data"

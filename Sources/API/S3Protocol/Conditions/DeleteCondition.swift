@@ -15,6 +15,8 @@ package struct DeleteCondition: Hashable, Sendable {
 
     package static let none = DeleteCondition()
 
+    /// No object has a longer tag, and a body has room for a list of two million short ones.
+    private static let etagBytesMax = 256
     private static let sizeHeader = "x-amz-if-match-size"
     private static let timeHeader = "x-amz-if-match-last-modified-time"
 
@@ -50,6 +52,7 @@ package struct DeleteCondition: Hashable, Sendable {
     /// Parses an `Object` element; nil if one of its conditions is invalid, and so cannot hold.
     init?(_ node: XMLNode) {
         if let text = node["ETag"] {
+            guard text.utf8.count <= Self.etagBytesMax else { return nil }
             switch EntityTags(parsing: text) {
             case .any: self.isAnyRequired = true
             case .list(let tags):

@@ -13,22 +13,23 @@ package enum EntityTags: Hashable, Sendable {
     }
 
     package init(parsing text: String) {
-        let parts = text.split(separator: ",").map { part in
-            part.drop { $0 == " " }.reversed().drop { $0 == " " }.reversed()
+        let parts = Array(text.utf8).split(separator: UInt8(ascii: ",")).map { part in
+            var value = part.drop { $0 == 0x20 }
+            while value.last == 0x20 { value.removeLast() }
+            return value
         }
-        if parts.count == 1, String(parts[0]) == "*" {
+        if parts.count == 1, parts[0].elementsEqual("*".utf8) {
             self = .any
             return
         }
         self = .list(
             parts.map { part in
-                var value = String(part)
-                let isWeak = value.hasPrefix("W/")
-                if isWeak { value.removeFirst(2) }
-                if value.utf8.count >= 2, value.hasPrefix("\""), value.hasSuffix("\"") {
-                    value = String(value.dropFirst().dropLast())
+                let isWeak = part.starts(with: "W/".utf8)
+                var value = part.dropFirst(isWeak ? 2 : 0)
+                if value.count >= 2, value.first == UInt8(ascii: "\""), value.last == value.first {
+                    value = value.dropFirst().dropLast()
                 }
-                return Tag(value: value, isWeak: isWeak)
+                return Tag(value: String(decoding: value, as: UTF8.self), isWeak: isWeak)
             }
         )
     }

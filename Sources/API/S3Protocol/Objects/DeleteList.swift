@@ -23,7 +23,12 @@ package struct DeleteList: Hashable, Sendable {
     package let isQuiet: Bool
 
     package init(parsing body: [UInt8]) throws(S3Error) {
-        let root = try XMLNode(parsing: body, textBytesMax: Self.keysMax * Limit.keyBytes)
+        // Keys are handled as bytes, and one that is somewhat too long gets an error of its own.
+        let limits = XMLNode.TextLimits(
+            text: 4 * Limit.keyBytes,
+            sum: Self.keysMax * Limit.keyBytes
+        )
+        let root = try XMLNode(parsing: body, limits: limits)
         guard root.name == "Delete" else { throw S3Error(.malformedXML) }
         var entries: [Entry] = []
         for node in root.children where node.name == "Object" {

@@ -201,7 +201,8 @@ package struct Version2Claim: Sendable {
         let hidesParameter = signed.contains { item in
             item.value.utf8.split(separator: 0x26, omittingEmptySubsequences: false).dropFirst()
                 .contains {
-                    parameters.contains(String(decoding: $0.prefix { $0 != 0x3D }, as: UTF8.self))
+                    let name = String(decoding: $0.prefix { $0 != 0x3D }, as: UTF8.self)
+                    return name.isASCII && parameters.contains(name)
                 }
         }
         let others = signed.map(\.name).filter { !$0.hasPrefix("response-") }
@@ -220,9 +221,10 @@ package struct Version2Claim: Sendable {
         let sent = Dictionary(grouping: headers.filter { $0.name.hasPrefix("x-amz-") }, by: \.name)
         return sent.merging(Dictionary(grouping: query, by: \.name)) { header, query in
             // A header that differs is signed too, because not every parameter replaces its header.
-            header.map(\.value) == query.map(\.value) ? query : header + query
+            header.map { ExactText($0.value) } == query.map { ExactText($0.value) }
+                ? query : header + query
         }
-        .sorted { $0.key < $1.key }.map {
+        .sorted { ExactText($0.key) < ExactText($1.key) }.map {
             "\($0.key):" + $0.value.map(\.value).joined(separator: ",")
         }
     }
@@ -240,7 +242,9 @@ package struct Version2Claim: Sendable {
         let query = signed.isEmpty ? "" : "?" + signed.joined(separator: "&")
         let canonical = request.target.canonicalPath
         var paths = [
-            request.sentTarget.map { String($0.prefix { $0 != "?" }) } ?? canonical, canonical,
+            request.sentTarget.map {
+                String(decoding: $0.utf8.prefix { $0 != 0x3F }, as: UTF8.self)
+            } ?? canonical, canonical,
         ]
         // boto3 signs a bucket with a slash behind it.
         if hostBucket == nil, canonical != "/", !canonical.dropFirst().contains("/") {

@@ -13,36 +13,48 @@ package struct XMLNode: Hashable, Sendable {
         "DisplayName", "ID", "Key", "Prefix", "TargetKey", "TargetPrefix", "Value",
     ]
 
+    /// The limits of a document's text beyond ASCII, in bytes: see ``TextBudget``.
+    package struct TextLimits: Sendable {
+        /// A client trusts the responses of its server.
+        package static let none = TextLimits(field: .max, text: .max, sum: .max)
+        /// The 50 longest tags fit into the sum.
+        package static let request = TextLimits(text: Limit.keyBytes, sum: 80 << 10)
+
+        var field = TextBudget.fieldBytes
+        let text: Int
+        let sum: Int
+    }
+
     /// Parses a document, whose size the caller has limited.
-    ///
-    /// `textBytesMax` bounds its text beyond ASCII; by default the 50 longest tags fit.
-    package init(parsing bytes: [UInt8], textBytesMax: Int = 80 << 10) throws(S3Error) {
-        var budget = TextBudget(of: "the document", bytesMax: textBytesMax)
+    package init(parsing bytes: [UInt8], limits: TextLimits = .request) throws(S3Error) {
+        var budget = TextBudget(of: "the document", bytesMax: limits.sum)
         var reader = XMLReader(bytes)
         guard case .start(let name) = try reader.next() else { throw S3Error(.malformedXML) }
         self.name = name
-        try self.readContent(&reader, budget: &budget)
+        try self.readContent(&reader, limits: limits, budget: &budget)
         guard try reader.next() == nil else { throw S3Error(.malformedXML) }
     }
 
     private init(name: String) { self.name = name }
 
     /// Recursion is limited by ``XMLReader/depthMax``.
-    private mutating func readContent(_ reader: inout XMLReader, budget: inout TextBudget)
+    private mutating func readContent(
+        _ reader: inout XMLReader,
+        limits: TextLimits,
+        budget: inout TextBudget
+    )
         throws(S3Error)
     {
         while let event = try reader.next() {
             switch event {
             case .start(let name):
                 var child = XMLNode(name: name)
-                try child.readContent(&reader, budget: &budget)
+                try child.readContent(&reader, limits: limits, budget: &budget)
                 self.children.append(child)
             case .text(let text): self.text += text
             case .end:
                 if !self.text.isASCII {
-                    let limit =
-                        Self.textElements.contains(self.name)
-                        ? Limit.keyBytes : TextBudget.fieldBytes
+                    let limit = Self.textElements.contains(self.name) ? limits.text : limits.field
                     try budget.check { try $0.charge(self.text, named: self.name, upTo: limit) }
                 }
                 if !self.children.isEmpty {

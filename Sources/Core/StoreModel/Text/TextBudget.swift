@@ -7,7 +7,7 @@
 package struct TextBudget: Sendable {
     /// A value, or the sum of all values, has more text beyond ASCII than is allowed.
     package struct Exceeded: Error, Hashable, CustomStringConvertible {
-        /// The field or the part of the request that is too long, in ASCII.
+        /// The field or the part of the request that is too long.
         package let subject: String
         package let bytesMax: Int
 
@@ -49,7 +49,9 @@ package struct TextBudget: Sendable {
     /// Charges the value of a header, a query parameter or a form field, whose name sets its limit.
     package mutating func charge(_ value: String, ofField name: String) throws(Exceeded) {
         guard !value.isASCII else { return }
-        let isProtocolField = name.isASCII && Self.isProtocolField(name.lowercased())
+        // A name beyond ASCII may be that of a protocol field once it is in lower case.
+        let lowerCase = name.lowercased()
+        let isProtocolField = lowerCase.isASCII && Self.isProtocolField(lowerCase)
         try self.charge(value, named: name, upTo: isProtocolField ? Self.fieldBytes : .max)
     }
 
@@ -68,7 +70,7 @@ package struct TextBudget: Sendable {
 extension TextBudget {
     private static let protocolPrefixes = [
         "x-amz-", "x-triolet-", "x-tigris-", "amz-sdk-", "access-control-", "if-",
-        "max-",
+        "max-", "triolet-",
     ]
 
     private static let protocolNames: Set<String> = [

@@ -125,7 +125,9 @@ struct JobClient: ParsableArguments {
                 .degraded
             )
         }
-        guard let node = try? XMLNode(parsing: Array(text.utf8)) else { throw Self.otherServer }
+        guard let node = try? XMLNode(parsing: Array(text.utf8), limits: .none) else {
+            throw Self.otherServer
+        }
         return node
     }
 }
