@@ -9,6 +9,8 @@ package protocol Worker: Sendable {
     var firstPause: Duration { get }
     /// The longest pause after a step that has thrown; 30 seconds by default.
     var retryPauseMax: Duration { get }
+    /// Whether steps that keep failing become a warning of `triolet status`; true by default.
+    var warnsOfFailures: Bool { get }
 
     /// Does a bounded amount of work.
     ///
@@ -19,6 +21,7 @@ package protocol Worker: Sendable {
 extension Worker {
     package var firstPause: Duration { .zero }
     package var retryPauseMax: Duration { .seconds(30) }
+    package var warnsOfFailures: Bool { true }
 }
 
 /// A worker whose pauses other parts of the node can end early.

@@ -84,6 +84,7 @@ package final class WorkerRunner: Sendable {
                 next = .after(pause)
             }
             if status.error != nil { failures.increment() }
+            if !worker.warnsOfFailures { failingSince = nil }
             self.recordOutcome(in: &status, failingSince: &failingSince)
             steps.increment()
             status.steps += 1

@@ -147,7 +147,7 @@ package final class VersionArchive: Sendable {
         var page = self.cache.withLock { $0.value(for: reference.id) }
         if page == nil {
             let bytes = try await self.chunks.readPage(reference.segment)
-            let read = try decoding { try ArchivePage(decoding: bytes) }
+            let read = try self.metadata.records.decoding(key) { try ArchivePage(decoding: bytes) }
             self.pagesRead.increment()
             self.cache.withLock { $0.insert(read, for: reference.id, cost: bytes.count) }
             page = read

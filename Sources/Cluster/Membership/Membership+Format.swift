@@ -16,6 +16,8 @@ extension Membership {
     struct FormatWorker: Worker {
         let name = "negotiate-format"
         let retryPauseMax = Duration.seconds(5)
+        /// Its steps fail during each rolling upgrade, which has a warning of its own.
+        let warnsOfFailures = false
         let membership: Membership
 
         func step() async throws -> NextStep {

@@ -15,9 +15,11 @@ extension ClusterError {
         case .contended, .fenced: self.init(.busy, cause: error)
         case .unknownOutcome: self.init(.outcomeUnknown, cause: error)
         case .damaged(let key):
+            // The key of an object may have control characters, so callers name it.
+            let subject = key.bucket == nil ? "\(key)" : "the key"
             self.init(
                 .internalError,
-                "the record cannot be decoded, before or after the change",
+                "the record of \(subject) cannot be decoded, before or after the change",
                 cause: UndecodableRecord(of: key, reason: RecordError.invalid("record"))
             )
         case .noLayout: self.init(.notReady)

@@ -4,13 +4,12 @@ package import StoreModel
 package struct UndecodableRecord: Error, CustomStringConvertible {
     package let key: RegisterKey
     package let reason: any Error
-    /// True if a listing has found no entry before the key, so that it can be continued behind it.
-    package let isFirstOfPage: Bool
+    /// True if a listing has returned all entries before the key, and can be continued behind it.
+    package fileprivate(set) var endsListing = false
 
-    package init(of key: RegisterKey, reason: any Error, isFirstOfPage: Bool = false) {
+    package init(of key: RegisterKey, reason: any Error) {
         self.key = key
         self.reason = reason
-        self.isFirstOfPage = isFirstOfPage
     }
 
     package var description: String { "\(self.reason)" }
@@ -19,4 +18,11 @@ package struct UndecodableRecord: Error, CustomStringConvertible {
 extension ClusterError {
     /// The record that has caused the error; nil for all other causes.
     package var undecodable: UndecodableRecord? { self.cause as? UndecodableRecord }
+
+    /// This error as that of a listing, which cannot decide the entry of a key.
+    package func endingListing(at key: RegisterKey) -> ClusterError {
+        var record = UndecodableRecord(of: key, reason: self.cause ?? self)
+        record.endsListing = true
+        return ClusterError(self.code, self.detail, cause: record)
+    }
 }

@@ -22,7 +22,7 @@ struct JobPage: Sendable {
                 lister: lister
             )
         } catch {
-            guard let record = error.undecodable, record.isFirstOfPage,
+            guard let record = error.undecodable, record.endsListing,
                 case .object(_, let key) = record.key
             else { throw error }
             // The job tries the key like any other, reports its failure, and goes on behind it.

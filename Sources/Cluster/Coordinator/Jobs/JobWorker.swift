@@ -26,6 +26,8 @@ struct JobWorker: Worker {
     /// The revision of each active job of another node, and since when this node sees it.
     private var seen: [JobID: (revision: UInt64, since: MonotonicInstant)] = [:]
     private var turn = 0
+    /// The last failure of a job, until that job has a successful turn or has left this node.
+    private var stuck: (job: JobID, failure: WorkFailure)?
 
     init(registry: JobRegistry, authority: any JobAuthority) {
         self.registry = registry
@@ -45,6 +47,7 @@ struct JobWorker: Worker {
         {
             own = [job]
         }
+        if !own.contains(where: { $0.id == self.stuck?.job }) { self.stuck = nil }
         if own.isEmpty {
             await self.registry.pause()
         } else {
@@ -54,10 +57,13 @@ struct JobWorker: Worker {
             let jobs = own.filter { $0.sender.user == users[self.turn % users.count] }
             let job = jobs[self.turn / users.count % jobs.count]
             do throws(ClusterError) { try await self.advance(job) } catch {
-                throw WorkFailure(at: "job \(job.id)", reason: "\(error)")
+                let failure = WorkFailure(at: "job \(job.id)", reason: "\(error)")
+                self.stuck = (job.id, failure)
+                throw failure
             }
+            if job.id == self.stuck?.job { self.stuck = nil }
         }
-        return .after(.zero)
+        return NextStep(after: .zero, failure: self.stuck?.failure)
     }
 
     /// The first job of another node whose record has not changed for the takeover delay.

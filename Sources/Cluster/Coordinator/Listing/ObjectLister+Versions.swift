@@ -16,18 +16,43 @@ extension ObjectLister {
         let rest = try await self.rest(of: request, bucket)
         var entries = rest.entries
         if entries.count > request.limit { return Self.page(entries, cutTo: request.limit) }
-        let page: (entries: [Listing.Entry], next: [UInt8]?)
+        let next: [UInt8]?
         do throws(ClusterError) {
-            page = try await self.versionListing(of: bucket, request.bucket).entries(
-                .versions(bucket.id, prefix: request.prefix, delimiter: request.delimiter),
+            next = try await self.appendKeys(
                 after: rest.after,
-                limit: request.limit
+                of: request,
+                bucket: bucket,
+                to: &entries
             )
         } catch {
             // The page ends before a key that cannot be decoded, and the next one fails.
-            guard error.undecodable != nil, !entries.isEmpty else { throw error }
-            page = ([], rest.after)
+            guard error.undecodable != nil else { throw error }
+            switch entries.last {
+            case .commonPrefix(let prefix)?: next = prefix
+            case .version(let version)?: next = version.key.bytes
+            case nil: throw error
+            }
         }
+        guard entries.count > request.limit else {
+            return VersionPage(entries: entries, next: next.map { .init($0) })
+        }
+        return Self.page(entries, cutTo: request.limit)
+    }
+
+    /// Appends the entries of further keys, until there are more than the request's limit.
+    ///
+    /// - Returns: the name after which the next page begins; nil at the end.
+    private func appendKeys(
+        after start: [UInt8]?,
+        of request: ListVersionsRequest,
+        bucket: BucketRecord,
+        to entries: inout [VersionPage.Entry]
+    ) async throws(ClusterError) -> [UInt8]? {
+        let page = try await self.versionListing(of: bucket, request.bucket).entries(
+            .versions(bucket.id, prefix: request.prefix, delimiter: request.delimiter),
+            after: start,
+            limit: request.limit
+        )
         for entry in page.entries where entries.count <= request.limit {
             switch entry {
             case .commonPrefix(let prefix): entries.append(.commonPrefix(prefix))
@@ -45,10 +70,7 @@ extension ObjectLister {
             case .row: continue
             }
         }
-        guard entries.count > request.limit else {
-            return VersionPage(entries: entries, next: page.next.map { .init($0) })
-        }
-        return Self.page(entries, cutTo: request.limit)
+        return page.next
     }
 
     private static func page(_ entries: [VersionPage.Entry], cutTo limit: Int) -> VersionPage {
@@ -100,13 +122,15 @@ extension ObjectLister {
     private func versions(of target: ObjectLocation, after marker: VersionMarker?, limit: Int)
         async throws(ClusterError) -> [VersionPage.Entry]
     {
-        try await self.archive.read(target) { record, pages in
-            Self.entries(
-                pages.versions(of: record, after: marker, limit: limit),
-                of: target.name.key,
-                newest: record.newest
-            )
-        }
+        do throws(ClusterError) {
+            return try await self.archive.read(target) { record, pages in
+                Self.entries(
+                    pages.versions(of: record, after: marker, limit: limit),
+                    of: target.name.key,
+                    newest: record.newest
+                )
+            }
+        } catch { throw error.undecodable == nil ? error : error.endingListing(at: target.key) }
     }
 
     private static func entries(_ versions: [Version], of key: ObjectKey, newest: Version?)

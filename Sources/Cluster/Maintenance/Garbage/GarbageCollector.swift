@@ -40,6 +40,8 @@ package final class GarbageCollector: MaintenancePart {
     /// The last key that a pass has found with more than ``keyGarbageMax`` entries.
     private let crowdedKey = Mutex<RegisterKey?>(nil)
     private let garbagePosition = ScanPosition()
+    /// A failure in the present round over all rows with garbage, and one in the round before.
+    private let failures = Mutex<(present: WorkFailure?, previous: WorkFailure?)>((nil, nil))
     private let passLog = PassLog<GarbageSummary>()
 
     init(_ context: MaintenanceContext, orphans: OrphanSearch, antiEntropy: AntiEntropy) {
@@ -410,9 +412,15 @@ extension GarbageCollector: Worker {
     package func step() async -> NextStep {
         let summary = await self.collect()
         let isBehind = summary.isBehind(rowsMax: self.settings.collectionRows)
+        // A round may take several passes, of which only one meets the row that fails.
+        let failure = self.failures.withLock { failures in
+            failures.present = failures.present ?? summary.failure
+            if self.garbagePosition.value == nil { failures = (nil, failures.present) }
+            return failures.present ?? failures.previous
+        }
         return NextStep(
             after: isBehind ? .zero : self.settings.collectionInterval,
-            failure: summary.failure
+            failure: failure
         )
     }
 }

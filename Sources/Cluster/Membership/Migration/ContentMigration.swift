@@ -192,7 +192,7 @@ extension Membership {
     ///
     /// Only the list says how many chunks a stripe has, so coded content makes the change wait.
     ///
-    /// - Returns: false if a node has stopped responding.
+    /// - Returns: false if too few nodes respond.
     private func migrateStoredChunks(
         of manifest: ManifestID,
         listedBy key: RegisterKey,
@@ -201,6 +201,9 @@ extension Membership {
         -> Bool
     {
         self.local.suspects.insert(key)
+        // Otherwise a chunk could be on nodes that are down only, and nothing would show its loss.
+        let down = pass.joint.members.count { !pass.up.contains($0) }
+        guard down < StorageClass.standard.writeQuorum else { return false }
         let first = ChunkName(manifest: manifest, part: 0, attempt: 0, index: 0)
         var names: Set<ChunkName> = []
         for node in pass.joint.members where pass.up.contains(node) {

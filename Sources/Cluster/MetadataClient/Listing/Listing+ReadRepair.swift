@@ -208,8 +208,7 @@ extension Listing {
             reads.records[index] = reply
             guard case .failure(let error) = reply else { continue }
             guard error.undecodable != nil || round.isCorrupt(index) else { throw error }
-            let cause = UndecodableRecord(of: round.key(index), reason: error.cause ?? error)
-            reads.records[index] = .failure(ClusterError(error.code, error.detail, cause: cause))
+            reads.records[index] = .failure(error.endingListing(at: round.key(index)))
         }
     }
 }

@@ -114,15 +114,9 @@ package struct Listing: Sendable {
             do throws(ClusterError) {
                 stop = try await self.decide(round, scan: scan, into: &gathered, until: deadline)
             } catch {
-                guard let record = error.undecodable else { throw error }
-                guard gathered.entries.isEmpty else { break }
                 // The key is never left out: a client that mirrors the list would delete its copy.
-                let cause = UndecodableRecord(
-                    of: record.key,
-                    reason: record.reason,
-                    isFirstOfPage: true
-                )
-                throw ClusterError(error.code, error.detail, cause: cause)
+                guard error.undecodable != nil, !gathered.entries.isEmpty else { throw error }
+                break
             }
             if gathered.left <= 0 { break }
             guard let next = stop ?? round.horizon else { return (gathered.entries, nil) }

@@ -106,6 +106,8 @@ extension AdminError {
             self.init(.unavailable, "\(error.detail) (check with: triolet status)")
         case .quorumUnavailable, .notReady:
             self.init(.unavailable, "no quorum, nothing was changed (check with: triolet health)")
+        case .internalError where error.undecodable != nil:
+            self.init(.conflict, "\(error.detail) (check with: triolet status)")
         default: self.init(.unavailable, "nothing was changed, retry: \(error)")
         }
     }

@@ -101,10 +101,11 @@ final class NodeMonitor: Sendable {
         task.partitions = hasRows ? Limit.partitions : changed
         task.bytesDone = progress.bytes
         task.waitsFor = progress.obstacle.map { obstacle in
-            if let record = obstacle.record { return "a readable record of \(record)" }
+            var causes = obstacle.record.map { ["a readable record of \($0)"] } ?? []
             if !obstacle.down.isEmpty {
-                return "nodes that are down: \(layout.names(of: obstacle.down))"
+                causes.append("nodes that are down: \(layout.names(of: obstacle.down))")
             }
+            guard causes.isEmpty else { return causes.joined(separator: "; ") }
             return obstacle.missingChunks > 0
                 ? "space or a source for \(obstacle.missingChunks) chunks"
                 : "a majority of each replica set"

@@ -160,6 +160,28 @@ struct UndecodableRecordTests {
         }
     }
 
+    @Test(
+        "A list of versions returns all of the key before it, however its pages are cut",
+        arguments: [1, 2, 5]
+    )
+    func versions(limit: Int) throws {
+        try Self.run { cluster in
+            try await cluster[0].set(.versioning(.enabled), of: photos)
+            for _ in 0..<2 { try await cluster[0].put(object("a"), content(1)) }
+            try await Fault.record.inject(into: cluster)
+            var request = ListVersionsRequest(bucket: photos, limit: limit)
+            var count = 0
+            let error = await code {
+                for _ in 0..<4 {
+                    let page = try await cluster[1].listVersions(request)
+                    count += page.entries.count
+                    request.after = page.next
+                }
+            }
+            #expect(error == .internalError && count == 3)
+        }
+    }
+
     @Test("Its content and its bucket stay, so the object returns with its record")
     func contentStays() throws {
         try Self.run { cluster in
@@ -272,6 +294,20 @@ struct UndecodableRecordTests {
                     == (fault == nil ? 1 : 2)
             )
             if let fault { #expect(Self.isFailing(at: fault.name, in: cluster)) }
+        }
+    }
+
+    @Test("Garbage collection frees all other keys, and names this one across its passes")
+    func garbage() throws {
+        try TestCluster.run(settings: { $0.maintenance.collectionRows = 1 }) { cluster in
+            for key in Self.keys + Self.keys {
+                try await cluster[0].put(object(key), content(20_000))
+            }
+            try await Fault.record.inject(into: cluster)
+            Self.start("collect-garbage", on: cluster)
+            await cluster.wait(.seconds(240))
+            #expect(cluster.chunks == 4 * 3)
+            #expect(Self.isFailing(at: Fault.record.name, in: cluster))
         }
     }
 
