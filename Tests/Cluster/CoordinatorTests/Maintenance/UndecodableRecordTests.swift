@@ -43,12 +43,15 @@ struct UndecodableRecordTests {
 
     /// Runs `body` on a cluster that has an object with one chunk at each of ``keys``.
     private static func run(_ body: @escaping @Sendable (TestCluster) async throws -> Void) throws {
-        try TestCluster.run(settings: { $0.maintenance.lifecycleDay = .seconds(100) }) { cluster in
-            for node in cluster.nodes { await node.coordinator.membership.raiseFormat() }
-            for key in Self.keys { try await cluster[0].put(object(key), content(20_000)) }
-            await cluster.wait()
-            try await body(cluster)
-        }
+        try TestCluster.run(
+            settings: { $0.maintenance.lifecycleDay = .seconds(100) },
+            { cluster in
+                for node in cluster.nodes { await node.coordinator.membership.raiseFormat() }
+                for key in Self.keys { try await cluster[0].put(object(key), content(20_000)) }
+                await cluster.wait()
+                try await body(cluster)
+            }
+        )
     }
 
     private static func start(_ names: String..., on cluster: TestCluster) {
@@ -299,16 +302,19 @@ struct UndecodableRecordTests {
 
     @Test("Garbage collection frees all other keys, and names this one across its passes")
     func garbage() throws {
-        try TestCluster.run(settings: { $0.maintenance.collectionRows = 1 }) { cluster in
-            for key in Self.keys + Self.keys {
-                try await cluster[0].put(object(key), content(20_000))
+        try TestCluster.run(
+            settings: { $0.maintenance.collectionRows = 1 },
+            { cluster in
+                for key in Self.keys + Self.keys {
+                    try await cluster[0].put(object(key), content(20_000))
+                }
+                try await Fault.record.inject(into: cluster)
+                Self.start("collect-garbage", on: cluster)
+                await cluster.wait(.seconds(240))
+                #expect(cluster.chunks == 4 * 3)
+                #expect(Self.isFailing(at: Fault.record.name, in: cluster))
             }
-            try await Fault.record.inject(into: cluster)
-            Self.start("collect-garbage", on: cluster)
-            await cluster.wait(.seconds(240))
-            #expect(cluster.chunks == 4 * 3)
-            #expect(Self.isFailing(at: Fault.record.name, in: cluster))
-        }
+        )
     }
 
     // MARK: Warnings

@@ -156,29 +156,34 @@ struct ContentMigrationTests {
 
     @Test("A node with stripes of an undecodable manifest stays until the record can be read")
     func undecodableStripes() throws {
-        try TestCluster.run(settings: { $0.membership.contentTimeout = .seconds(5) }) { cluster in
-            for node in cluster.nodes { await node.coordinator.membership.raiseFormat() }
-            _ = try await cluster[0].membership.changeLayout(.enable(.standard, isDefault: true))
-            try await cluster[0].put(object("a"), Self.large)
-            let key = RegisterKey.manifest(try #require(cluster.manifests().first))
-            let intact = try await cluster.overwrite(key)
-            let cluster = try await cluster.adding(cluster.simulator.machine("n4"))
-            await cluster.wait(.seconds(1))
-            cluster.nodes[0].start(cluster[0].membership.workers)
-            let stable = try await cluster[0].membership.beginLayoutChange(
-                .replace(cluster.nodes[2].storage.id, by: cluster.nodes[3].storage.description),
-                waiting: .seconds(20)
-            )
-            #expect(stable == nil)
-            #expect(cluster[0].membership.progress?.obstacle?.record == "\(key)")
+        try TestCluster.run(
+            settings: { $0.membership.contentTimeout = .seconds(5) },
+            { cluster in
+                for node in cluster.nodes { await node.coordinator.membership.raiseFormat() }
+                _ = try await cluster[0].membership.changeLayout(
+                    .enable(.standard, isDefault: true)
+                )
+                try await cluster[0].put(object("a"), Self.large)
+                let key = RegisterKey.manifest(try #require(cluster.manifests().first))
+                let intact = try await cluster.overwrite(key)
+                let cluster = try await cluster.adding(cluster.simulator.machine("n4"))
+                await cluster.wait(.seconds(1))
+                cluster.nodes[0].start(cluster[0].membership.workers)
+                let stable = try await cluster[0].membership.beginLayoutChange(
+                    .replace(cluster.nodes[2].storage.id, by: cluster.nodes[3].storage.description),
+                    waiting: .seconds(20)
+                )
+                #expect(stable == nil)
+                #expect(cluster[0].membership.progress?.obstacle?.record == "\(key)")
 
-            try await cluster.overwrite(key, with: intact)
-            await cluster.wait(.seconds(20))
-            #expect(cluster[0].metadata.layouts.layout?.isJoint == false)
-            Self.crash(2, cluster)
-            Self.crash(0, cluster)
-            #expect(try await cluster[1].get(object("a")) == Self.large)
-        }
+                try await cluster.overwrite(key, with: intact)
+                await cluster.wait(.seconds(20))
+                #expect(cluster[0].metadata.layouts.layout?.isJoint == false)
+                Self.crash(2, cluster)
+                Self.crash(0, cluster)
+                #expect(try await cluster[1].get(object("a")) == Self.large)
+            }
+        )
     }
 
     @Test("Parts of an open upload are migrated")
