@@ -242,6 +242,18 @@ package struct CoordinatorBugs: OptionSet, Hashable, Sendable {
     package static let rollbackReplacesLaterWrite = CoordinatorBugs(rawValue: 1 << 119)
     /// A rollback begins without a fence (J3).
     package static let jobBeginsWithoutFence = CoordinatorBugs(rawValue: 1 << 120)
+    /// Repair rounds leave out the parts of open uploads (F1).
+    package static let partsNotRepaired = CoordinatorBugs(rawValue: 1 << 121)
+    /// Anti-entropy leaves a write that a minority has accepted undecided.
+    package static let undecidedRowsStay = CoordinatorBugs(rawValue: 1 << 122)
+    /// A node that lacks rows keeps its share of repair and of lifecycle rules (F7).
+    package static let fullNodeKeepsShare = CoordinatorBugs(rawValue: 1 << 123)
+    /// A long download holds no reference.
+    package static let downloadWithoutReference = CoordinatorBugs(rawValue: 1 << 124)
+    /// A node does not report its losses, so that older surveys stay in force (F2).
+    package static let lossNotReported = CoordinatorBugs(rawValue: 1 << 125)
+    /// A write does not verify the chunks that it has stored before a disk was lost (F4).
+    package static let writeAcrossLossTrusted = CoordinatorBugs(rawValue: 1 << 126)
 }
 
 /// Settings of a part of a coordinator that bugs can be injected into.

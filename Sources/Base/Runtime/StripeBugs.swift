@@ -32,6 +32,10 @@ package struct StripeBugs: OptionSet, Hashable, Sendable {
     package static let lostDiskCounted = StripeBugs(rawValue: 1 << 10)
     /// Volumes on further disks serve as a redo log (E33).
     package static let redoLogOnDataDisk = StripeBugs(rawValue: 1 << 11)
+    /// A disk that returns in an earlier state counts as complete (F3).
+    package static let olderDiskTrusted = StripeBugs(rawValue: 1 << 12)
+    /// The copysets of incomplete content are not recorded (F1).
+    package static let copysetsIgnored = StripeBugs(rawValue: 1 << 13)
 }
 
 #endif

@@ -73,6 +73,12 @@ extension InjectedBug {
         case .batchIgnoresRetention: .batchIgnoresRetention
         case .expiryIgnoresRetention: .expiryIgnoresRetention
         case .rotationSkipsPages: .rotationSkipsPages
+        case .partsNotRepaired: .partsNotRepaired
+        case .undecidedRowsStay: .undecidedRowsStay
+        case .fullNodeKeepsShare: .fullNodeKeepsShare
+        case .downloadWithoutReference: .downloadWithoutReference
+        case .lossNotReported: .lossNotReported
+        case .writeAcrossLossTrusted: .writeAcrossLossTrusted
         case .generationUsedWhilePaused: .generationUsedWhilePaused
         case .barrierByMajority: .barrierByMajority
         case .snapshotNotSealed: .snapshotNotSealed
@@ -148,6 +154,8 @@ extension InjectedBug {
         case .stripeOnOneDisk: .stripeOnOneDisk
         case .lostDiskCounted: .lostDiskCounted
         case .redoLogOnDataDisk: .redoLogOnDataDisk
+        case .olderDiskTrusted: .olderDiskTrusted
+        case .copysetsIgnored: .copysetsIgnored
         default: []
         }
     }

@@ -50,6 +50,10 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
     case parityNotKept, unreachableIsZero, stripeTableIgnored
     case codedBodyPiggybacked, parityInUploadMemory, codedSourcePulled
     case stripeOnOneDisk, lostDiskCounted, redoLogOnDataDisk
+    // What may fail, and what stays readable.
+    case partsNotRepaired, undecidedRowsStay, fullNodeKeepsShare, downloadWithoutReference
+    case lossNotReported, writeAcrossLossTrusted, olderDiskTrusted, copysetsIgnored
+
     // Layout changes.
     case fenceIgnored, migrationBeforeSwitch, noRowMigration, jointQuorumOfNewSet
     case migrationIgnoresPromises, noContentMigration, contentNotReplicated, creationNotRepeated
@@ -117,7 +121,9 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
             .rollbackReplacesLaterWrite,
 
             .rotationSkipsPages, .parityNotKept, .unreachableIsZero, .stripeTableIgnored,
-            .codedBodyPiggybacked, .stripeOnOneDisk, .lostDiskCounted:
+            .codedBodyPiggybacked, .stripeOnOneDisk, .lostDiskCounted, .partsNotRepaired,
+            .undecidedRowsStay, .fullNodeKeepsShare, .downloadWithoutReference, .lossNotReported,
+            .writeAcrossLossTrusted, .olderDiskTrusted, .copysetsIgnored:
             true
         default: false
         }

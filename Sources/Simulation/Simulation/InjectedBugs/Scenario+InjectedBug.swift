@@ -17,6 +17,9 @@ extension Scenario {
         (self.hasJobs, self.hasSnapshots) = (false, false)
         (self.codesContent, self.workload.hasStripes, self.repairsOften) = (false, false, false)
         self.furtherDisks = 0
+        self.zones = nil
+        self.hasLongTransfers = false
+        self.drills = []
         self.faults.kinds.removeAll { $0 == .failedDisks || $0 == .corruptReplies }
         self.nodes = min(self.nodes, 5)
         (self.hasLocks, self.faults.hasFastClock) = (false, false)
@@ -27,7 +30,7 @@ extension Scenario {
             || self.exposeRetryBug(bug) || self.exposeArchiveBug(bug)
             || self.exposeRegisterRangeBug(bug) || self.exposeExpiryBug(bug)
             || self.exposeJobBug(bug) || self.exposeLockBug(bug) || self.exposeEncryptionBug(bug)
-            || self.exposeSnapshotBug(bug) || self.exposeStripeBug(bug)
+            || self.exposeSnapshotBug(bug) || self.exposeStripeBug(bug) || self.exposeDrillBug(bug)
         precondition(isExposed, "\(bug) has no scenario.")
     }
 
