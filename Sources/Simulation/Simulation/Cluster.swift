@@ -24,6 +24,7 @@ final class Cluster: Sendable {
     private let injectedBug: InjectedBug?
     private let runsJobs: Bool
     private let furtherDisks: Int
+    private let zones: Int?
     /// The file of cluster keys that all machines have; empty in a run without encryption.
     private let keyFile = Mutex(ClusterKeys())
     /// Whether only every other node encrypts, so that objects and parts are plain and encrypted.
@@ -41,12 +42,13 @@ final class Cluster: Sendable {
             (1...scenario.nodes).map { number in
                 Member(
                     simulator.machine("n\(number)"),
-                    zone: "z\(number)",
+                    zone: "z\(number % (scenario.zones ?? .max))",
                     disks: scenario.furtherDisks
                 )
             }
         )
         self.furtherDisks = scenario.furtherDisks
+        self.zones = scenario.zones
         guard let bucket = BucketName("bucket") else { preconditionFailure("The name is valid.") }
         self.bucket = bucket
         self.keys = (0..<scenario.workload.allKeys).map { number in
@@ -90,7 +92,7 @@ final class Cluster: Sendable {
         let number = self.all.count + 1
         let member = Member(
             self.simulator.machine("n\(number)"),
-            zone: "z\(number)",
+            zone: "z\(number % (self.zones ?? .max))",
             disks: self.furtherDisks
         )
         self.delays.withLock { $0 }?.install(on: member)

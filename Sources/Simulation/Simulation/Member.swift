@@ -44,7 +44,7 @@ final class Member: Sendable {
 
     let machine: SimulatedMachine
     let address: String
-    private let zone: String
+    let zone: String
     private let state = Mutex(State())
 
     /// `disks` is the number of further disks.

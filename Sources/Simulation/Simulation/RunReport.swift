@@ -16,6 +16,8 @@ package struct RunReport: Sendable {
     /// Completed layout changes.
     package let layoutChanges: Int
     package let crashes: Int
+    /// Failures of nodes and zones that the cluster has allowed in drills.
+    package let drills: Int
     /// Register writes of all coordinators.
     package let writes: WriteCounts
     package let steps: UInt64

@@ -18,6 +18,9 @@ package struct RunTotal: Hashable, Sendable, CustomStringConvertible {
     package private(set) var steps: UInt64 = 0
     package private(set) var virtualSeconds: UInt64 = 0
     package private(set) var violations = 0
+    package private(set) var drills = 0
+    /// The runs that have both of two features; a feature paired with itself counts its runs.
+    private var pairs: [[Feature]: Int] = [:]
 
     package init() {}
 
@@ -36,6 +39,28 @@ package struct RunTotal: Hashable, Sendable, CustomStringConvertible {
         self.steps += report.steps
         self.virtualSeconds += report.virtualSeconds
         self.violations += report.violations.count
+        self.drills += report.drills
+        let features = report.scenario.features
+        for first in features {
+            for second in features { self.pairs[[first, second], default: 0] += 1 }
+        }
+    }
+
+    /// The runs of the pair of features that has the fewest.
+    package var runsOfRarestPair: Int {
+        Feature.allCases.flatMap { first in Feature.allCases.map { self.pairs[[first, $0]] ?? 0 } }
+            .min() ?? 0
+    }
+
+    /// The lines of a table with the runs of each pair of features.
+    package var pairTable: [String] {
+        func line(_ cells: [String]) -> String {
+            cells.map { String(repeating: " ", count: max(1, 11 - $0.count)) + $0 }.joined()
+        }
+        return [line([""] + Feature.allCases.map(\.rawValue))]
+            + Feature.allCases.map { first in
+                line([first.rawValue] + Feature.allCases.map { "\(self.pairs[[first, $0]] ?? 0)" })
+            }
     }
 
     package var description: String {
@@ -45,6 +70,7 @@ package struct RunTotal: Hashable, Sendable, CustomStringConvertible {
             + "\(self.unknown) of unknown outcome), "
             + "\(self.checked) checked for linearizability (gave up on \(self.gaveUp) keys), "
             + "changes combined in \(self.combining) runs, forwarded in \(self.forwarding), "
+            + "\(self.drills) failures that status allowed, "
             + "\(self.steps) steps, \(self.violations) violations"
     }
 }

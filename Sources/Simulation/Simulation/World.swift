@@ -32,6 +32,7 @@ package struct World: Sendable {
     private let jobs: JobClient?
     private let locks: LockClient?
     private let snapshots: SnapshotClient?
+    private let drill: Drill
 
     private init(_ scenario: Scenario, _ simulator: Simulator, _ log: EventLog) {
         let cluster = Cluster(
@@ -71,6 +72,7 @@ package struct World: Sendable {
                 history: history,
                 areClocksExact: scenario.hasExactClocks
             ) : nil
+        self.drill = Drill(cluster, history: history, scenario: scenario)
         self.changer = scenario.layoutChanges.map { LayoutChanger($0, cluster, history) }
         let uses: @Sendable (Member) -> Bool = { [faults] in !faults.isIdle($0) }
         let tokens = ClientTokens(scenario)
@@ -148,6 +150,8 @@ package struct World: Sendable {
         // Short chunks, so that small bodies have stripes of all sizes.
         settings.chunks.codedChunkBlocks = 2
         if scenario.seed.isMultiple(of: 2) { settings.chunks.replicatedBytesMax = 30_000 }
+        // Short steps, so that a small object is longer than the read-ahead.
+        if scenario.hasLongTransfers { settings.chunks.readBlocks = 1 }
         if let bytes = scenario.uploadBytes { settings.chunks.uploadBytes = bytes }
         if scenario.repairsOften {
             (settings.maintenance.repairInterval, settings.maintenance.repairRetry) = (
@@ -194,6 +198,7 @@ package struct World: Sendable {
             gaveUp: gaveUp,
             layoutChanges: world.changer?.completed ?? 0,
             crashes: world.cluster.all.reduce(0) { $0 + $1.machine.crashes },
+            drills: world.drill.failures,
             writes: world.cluster.all.reduce(WriteCounts()) { $0 + $1.writes },
             steps: simulator.steps,
             virtualSeconds: simulator.nanoseconds / 1_000_000_000,
@@ -261,15 +266,16 @@ package struct World: Sendable {
         await self.locks?.check()
         await self.snapshots?.check()
         guard self.scenario.checksCleanup else { return await self.finishLayoutChanges() }
-        // A member that is lost for good keeps the old key active.
+        // A member that is lost for good keeps the old key active, and allows no further failure.
         if !self.cluster.all.contains(where: \.isRetired) {
-            await self.keyOperator?.finishRotation(self.inspection, keys: self.workload.allKeys)
+            await self.keyOperator?.retire(version: 1, self.inspection, keys: self.workload.allKeys)
+            await self.runDrills()
         }
         await self.abortUploads()
         // Replicas collect garbage in turn; this is the delay of the last one.
         await self.simulator.sleep(nanoseconds: 65_000_000_000)
         await self.readEverything()
-        await self.expiry?.check()
+        await self.expiry?.check(self.inspection)
         await self.locks?.check()
         await self.snapshots?.check()
         let inspection = self.inspection
@@ -278,6 +284,7 @@ package struct World: Sendable {
         // Chunks that a permanently lost node may need are not removed.
         guard !self.cluster.all.contains(where: \.isRetired) else { return }
         await inspection.checkRepaired(keys: self.scenario.workload.allKeys)
+        await inspection.checkDecided()
         inspection.checkLayouts()
         if let snapshots = self.snapshots {
             await inspection.checkSizes()
@@ -285,6 +292,18 @@ package struct World: Sendable {
         }
         await self.checkLeaks(inspection)
         await inspection.checkSizes()
+    }
+
+    /// Runs the drills, and then one more rotation, which meets the rows that they have left.
+    private func runDrills() async {
+        guard !self.scenario.drills.isEmpty else { return }
+        for _ in 0..<Int(Self.timeout.components.seconds) where self.changer?.isRunning == true {
+            await self.simulator.sleep(nanoseconds: 1_000_000_000)
+        }
+        await self.drill.run {
+            self.keyOperator?.rotate(to: 3)
+            await self.keyOperator?.retire(version: 2, self.inspection, keys: self.workload.allKeys)
+        }
     }
 
     /// Checks that no operation has failed, if the scenario has layout changes as its only event.
@@ -428,11 +447,11 @@ package struct World: Sendable {
             await self.simulator.sleep(nanoseconds: phase)
             let writer = self.clients[self.scenario.workload.clients]
             environment.background.run { await writer.writeIdleKeys(until: start + 2 * phase) }
-            self.keyOperator?.rotate()
+            self.keyOperator?.rotate(to: 2)
             await self.faults.runHeavyPhase(until: start + 2 * phase)
         } else {
             await self.simulator.sleep(nanoseconds: 2 * phase)
-            self.keyOperator?.rotate()
+            self.keyOperator?.rotate(to: 2)
         }
         self.faults.endFaults()
         // All nodes are up, and results of the heavy phase are not overwritten yet.

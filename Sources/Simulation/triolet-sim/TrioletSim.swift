@@ -20,6 +20,9 @@ struct TrioletSim: AsyncParsableCommand {
             """
     )
 
+    /// From so many runs on, the summary counts each pair of features, and none may lack a run.
+    private static let runsForAllPairs = 100
+
     @Option(help: "Run this seed and print its events.")
     var seed: UInt64?
 
@@ -69,6 +72,12 @@ struct TrioletSim: AsyncParsableCommand {
 
     @Flag(help: "Further disks in every run, one of which fails in most.")
     var disks = false
+
+    @Flag(help: "Three zones with several nodes in every run.")
+    var zones = false
+
+    @Flag(help: "In every run, fail what the cluster allows, during long uploads and downloads.")
+    var drills = false
 
     @Flag(help: "Mostly renames in every run.")
     var renames = false
@@ -152,6 +161,11 @@ struct TrioletSim: AsyncParsableCommand {
         if self.snapshots { scenario.takeSnapshots() }
         if self.coded { scenario.codeContent() }
         if self.disks { scenario.addDisks() }
+        if self.zones { scenario.add(.zones) }
+        if self.drills {
+            scenario.add(.longTransfers)
+            scenario.drawDrills()
+        }
         if let bug = self.inject { scenario.inject(bug) }
         return self.kept ? scenario.withoutInjectedBug : scenario
     }
@@ -208,8 +222,15 @@ struct TrioletSim: AsyncParsableCommand {
             return true
         }
         let elapsed = ContinuousClock().now - start
-        print("\(total.current), \(elapsed.components.seconds) s")
-        return total.current.violations > 0
+        let sum = total.current
+        let countsPairs = sum.runs >= Self.runsForAllPairs && self.inject == nil
+        if countsPairs { for line in sum.pairTable { print(line) } }
+        print("\(sum), \(elapsed.components.seconds) s")
+        guard !countsPairs || sum.runsOfRarestPair > 0 else {
+            print("a pair of features has no run")
+            return true
+        }
+        return sum.violations > 0
     }
 }
 

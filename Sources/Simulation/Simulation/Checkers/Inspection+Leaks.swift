@@ -62,7 +62,9 @@ extension Inspection {
             nil, bucket, await self.bucket(VersionWorkload.copies.bucket),
             await self.bucket(ExpiryClient.name("-").bucket),
         ]
-        for name in JobClient.buckets + SnapshotClient.buckets + [LockClient.bucket] {
+        for name in JobClient.buckets + SnapshotClient.buckets + [
+            LockClient.bucket, DrillClient.bucket,
+        ] {
             existing.append(await self.bucket(name))
         }
         for key in self.keys(where: { !existing.contains($0.bucket) }) {

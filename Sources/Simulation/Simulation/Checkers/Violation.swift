@@ -37,6 +37,12 @@ package struct Violation: Hashable, Sendable, CustomStringConvertible {
         case wrongSnapshot
         /// A live version has too few replicas, or no reference that protects its chunks.
         case contentAtRisk
+        /// Something cannot be read after a failure that `triolet status` has allowed.
+        case wrongStatus
+        /// A write that a minority has accepted is neither chosen nor superseded.
+        case undecided
+        /// A download that makes progress breaks off.
+        case brokenDownload
         /// After repair, a chunk is not on exactly its primary replicas.
         case notRepaired
         /// Unused chunks, references or rows are never removed.
@@ -82,6 +88,9 @@ extension Violation.Kind {
         case .lockBroken: "a locked version is destroyed"
         case .wrongBytes: "a client reads wrong bytes"
         case .contentAtRisk: "an object loses its content, at once or with the next disk"
+        case .wrongStatus: "an operator stops a node as allowed, and objects are unreadable"
+        case .undecided: "a failed write takes effect months later"
+        case .brokenDownload: "a slow download breaks off"
         case .notRepaired: "an object stays on too few nodes"
         case .leak: "disk space is never freed"
         case .wrongSizes: "sizes are wrong, and quotas with them"

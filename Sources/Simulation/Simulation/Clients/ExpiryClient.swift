@@ -88,7 +88,7 @@ final class ExpiryClient: Sendable {
     /// Checks all keys.
     ///
     /// - Precondition: the faults have ended many days ago.
-    func check() async {
+    func check(_ inspection: Inspection) async {
         for (name, isShort) in self.acknowledged.withLock({ $0 }) {
             var exists: Bool?
             for _ in 0..<10 where exists == nil { exists = await self.exists(name) }
@@ -99,7 +99,11 @@ final class ExpiryClient: Sendable {
                     Violation(.wronglyExpired, "\(name) is gone, and no rule matches it")
                 )
             case true? where !isShort:
-                self.history.report(Violation(.leak, "\(name) is due, and has not expired"))
+                let bucket = await inspection.bucket(name.bucket)
+                let ballots = bucket.map { inspection.ballots(of: .object($0, name.key)) } ?? ""
+                self.history.report(
+                    Violation(.leak, "\(name) is due, and has not expired: \(ballots)")
+                )
             default: break
             }
         }

@@ -1,5 +1,7 @@
+import Content
 import Encryption
 import MetadataClient
+import Register
 import SimulatedRuntime
 import StoreModel
 
@@ -22,9 +24,10 @@ struct KeyOperator: Sendable {
     /// Gives the machines their first key, before they start.
     func install() { self.cluster.setKeys(Self.keys(1...1)) }
 
-    func rotate() {
-        self.cluster.log.record("a new version of the cluster key")
-        self.cluster.setKeys(Self.keys(1...2))
+    /// Adds a version to the one before it.
+    func rotate(to number: Int) {
+        self.cluster.log.record("version \(number) of the cluster key")
+        self.cluster.setKeys(Self.keys((number - 1)...number))
     }
 
     /// Waits until all nodes know that only this version is active.
@@ -41,10 +44,21 @@ struct KeyOperator: Sendable {
         return false
     }
 
-    /// Waits for the end of the rotation, checks all records, and deletes the old key.
-    func finishRotation(_ inspection: Inspection, keys: Int) async {
-        guard await self.waitFor(version: 2) else { return }
-        let old = Self.keys(1...1).versions[0].id
+    /// Waits until a version is retired, checks all records, and deletes it.
+    func retire(version number: Int, _ inspection: Inspection, keys: Int) async {
+        guard await self.waitFor(version: number + 1) else { return }
+        let old = Self.keys(number...number).versions[0].id
+        // The row with the highest ballot may still be chosen.
+        for (register, rows) in inspection.storedRows().sorted(by: { $0.key < $1.key }) {
+            guard case .object = register,
+                let newest = rows.map(\.row).max(by: { $0.accepted < $1.accepted }),
+                let record = try? ObjectRecord(newest.value),
+                record.holders.contains(where: { $0.encryption?.key.keyID == old })
+            else { continue }
+            self.history.report(
+                Violation(.keyRetiredEarly, "\(register) has \(inspection.ballots(of: register))")
+            )
+        }
         for (_, register, version) in await inspection.liveVersions(keys: keys, isChosen: true)
         where version.encryption?.key.keyID == old {
             self.history.report(Violation(.keyRetiredEarly, "version \(version.id) of \(register)"))
@@ -52,7 +66,7 @@ struct KeyOperator: Sendable {
         for (register, upload) in await inspection.openUploads() where upload.key?.keyID == old {
             self.history.report(Violation(.keyRetiredEarly, "\(register)"))
         }
-        self.cluster.setKeys(Self.keys(2...2))
+        self.cluster.setKeys(Self.keys((number + 1)...(number + 1)))
     }
 }
 

@@ -75,6 +75,7 @@ final class LayoutChanger: Sendable {
     /// The epochs of the layouts that have completed the changes.
     private let epochs = Mutex<[UInt64]>([])
     private let isReplacing = Mutex(false)
+    private let hasEnded = Flag()
 
     init(_ plan: LayoutChanges, _ cluster: Cluster, _ history: History) {
         self.plan = plan
@@ -88,6 +89,9 @@ final class LayoutChanger: Sendable {
     /// Whether a machine has lost its disk and is not replaced yet.
     var lacksReplicas: Bool { self.isReplacing.withLock { $0 } }
 
+    /// Whether a change may still be in progress.
+    var isRunning: Bool { !self.hasEnded.isRaised }
+
     private var simulator: Simulator { self.cluster.simulator }
 
     private func sleep(_ milliseconds: UInt64) async {
@@ -96,6 +100,7 @@ final class LayoutChanger: Sendable {
 
     /// Starts changes until `end`, in virtual nanoseconds; the last one may finish later.
     func run(until end: UInt64) async {
+        defer { self.hasEnded.raise() }
         while self.simulator.nanoseconds < end {
             let pause = self.simulator.draw { $0.number(in: self.plan.pauseMicroseconds) }
             await self.simulator.sleep(nanoseconds: UInt64(pause) * 1_000)

@@ -11,11 +11,10 @@ extension Scenario {
         self.workload.versions.clients = 3
     }
 
-    /// In some runs further clients work on old versions, and in some one node lags in its format.
+    /// In some runs further clients work on old versions.
     mutating func drawVersions() {
         var random = SplitMix64(seed: self.seed ^ 0x7665_7273_696F_6E73)
         self.workload.versions.clients = random.pick([0, 0, 0, 0, 0, 2])
-        self.expiresObjects = random.chance(permille: 200)
     }
 
     /// Exposes bugs of archive pages.

@@ -60,6 +60,12 @@ package struct Scenario: Sendable {
     package var codesContent = false
     /// Disks of each machine besides that of its data directory.
     package var furtherDisks = 0
+    /// The zones over which the machines are spread in turn; nil gives each its own.
+    package var zones: Int?
+    /// Whether drills have uploads and downloads that outlast their faults.
+    package var hasLongTransfers = false
+    /// The fault of each ``Drill``; they follow the three phases.
+    package var drills: [DrillFault] = []
     /// Whether repair rounds run every second, so that many meet faults.
     package var repairsOften = false
     /// Memory of the uploads of each coordinator, in bytes; nil for the default.
@@ -102,19 +108,13 @@ package struct Scenario: Sendable {
         self.drawRetries()
         self.drawLayoutChanges()
         self.drawVersions()
-        var jobs = SplitMix64(seed: seed ^ 0x6A6F_6273_0000_0000)
-        self.hasJobs = jobs.chance(permille: 150)
         var delays = SplitMix64(seed: seed ^ 0x7261_7265_0000_0001)
         self.injectedDelays = InjectedDelay.draw(&delays)
+        var jobs = SplitMix64(seed: seed ^ 0x6A6F_6273_0000_0000)
         if jobs.chance(permille: 600) {
             self.delay(at: .job, 100, 1_000...300_000, crashPermille: 100)
         }
-        if jobs.chance(permille: 120) { self.lockVersions() }
-        self.encrypts = jobs.chance(permille: 150)
-        if jobs.chance(permille: 150) { self.takeSnapshots() }
-        var storage = SplitMix64(seed: seed ^ 0x7374_7269_7065_7300)
-        if storage.chance(permille: 150) { self.addDisks() }
-        if storage.chance(permille: 120), self.nodes >= 3 { self.codeContent() }
+        self.drawFeatures()
     }
 
     /// Whether the wall clocks of all nodes agree at all times.

@@ -1,0 +1,66 @@
+import SimulatedRuntime
+
+/// The features that seeds combine, since faults lie where two of them meet.
+package enum Feature: String, Hashable, Sendable, CaseIterable {
+    case codes, disks, zones, encryption, snapshots, locks, jobs, lifecycle
+    case longTransfers = "long"
+}
+
+extension Scenario {
+    /// Runs per 1,000 that have each feature, whatever the others are.
+    private static let featurePermille = 330
+
+    /// The features of this run.
+    package var features: [Feature] {
+        Feature.allCases.filter { feature in
+            switch feature {
+            case .codes: self.codesContent
+            case .disks: self.furtherDisks > 0
+            case .zones: self.zones != nil
+            case .encryption: self.encrypts
+            case .snapshots: self.hasSnapshots
+            case .locks: self.hasLocks
+            case .jobs: self.hasJobs
+            case .lifecycle: self.expiresObjects
+            case .longTransfers: self.hasLongTransfers
+            }
+        }
+    }
+
+    /// Draws any subset of the features; those that need three nodes are left out of smaller runs.
+    mutating func drawFeatures() {
+        var random = SplitMix64(seed: self.seed ^ 0x6665_6174_7572_6573)
+        let drawn = Feature.allCases.filter { _ in random.chance(permille: Self.featurePermille) }
+        for feature in drawn
+        where self.nodes >= 3 || ![.codes, .zones, .longTransfers].contains(feature) {
+            self.add(feature)
+        }
+        if random.chance(permille: 500) || self.hasLongTransfers { self.drawDrills() }
+    }
+
+    /// Adds a feature to any seed.
+    package mutating func add(_ feature: Feature) {
+        switch feature {
+        case .codes: self.codeContent()
+        case .disks: self.addDisks()
+        case .zones:
+            self.zones = 3
+            self.nodes = self.seed.isMultiple(of: 3) ? 4 : 6
+        case .encryption: self.encrypts = true
+        case .snapshots: self.takeSnapshots()
+        case .locks: self.lockVersions()
+        case .jobs: self.hasJobs = true
+        case .lifecycle: self.expiresObjects = true
+        case .longTransfers: self.hasLongTransfers = true
+        }
+    }
+
+    /// Draws the faults of two drills; with further disks most are faults of those.
+    package mutating func drawDrills() {
+        var random = SplitMix64(seed: self.seed ^ 0x6472_696C_6C73_0000)
+        self.drills = (0..<2).map { _ in
+            let needsDisks = self.furtherDisks > 0 && random.chance(permille: 750)
+            return random.pick(DrillFault.allCases.filter { $0.needsDisks == needsDisks })
+        }
+    }
+}
