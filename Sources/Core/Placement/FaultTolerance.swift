@@ -6,18 +6,20 @@ package struct FaultTolerance: Hashable, Sendable {
         package let name: String
         /// Whether all nodes of the zone may fail, also for coded content.
         package let isTolerated: Bool
+        /// Whether it is not tolerated only because no survey has answered for it yet.
+        package var isUnknown = false
     }
 
     /// Any so many of the nodes that are up may fail; negative if a partition has no quorum.
-    package let nodes: Int
+    package internal(set) var nodes: Int
     /// The zones of all members, sorted by name.
-    package let zones: [Zone]
+    package internal(set) var zones: [Zone]
     /// Partitions with a replica that is down, the system partition included.
     package let degradedPartitions: Int
     /// Those of them without a quorum.
     package let unavailablePartitions: Int
 
-    /// `up` are the nodes that respond; by default all.
+    /// Judges by the layout alone, as if all content were complete; `up` are all nodes by default.
     package init(of layout: Layout, up: Set<NodeID>? = nil) {
         let members = Set(layout.members)
         let up = up ?? members

@@ -42,6 +42,12 @@ extension Layout {
         )
     }
 
+    /// The nodes of the zone of a node, that node included.
+    package func zone(around node: NodeID) -> Set<NodeID> {
+        let zone = self.record.nodes.first { $0.id == node }?.zone
+        return Set(self.record.nodes.filter { $0.zone == zone }.map(\.id))
+    }
+
     /// Whether chunks have other primary replicas than before the current change.
     package var movesChunks: Bool {
         self.isJoint && self.record.old != self.record.sets
