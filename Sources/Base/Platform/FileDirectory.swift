@@ -1,4 +1,5 @@
 import CPlatform
+import Glibc
 package import Runtime
 
 /// One directory of files on a real disk.
@@ -14,6 +15,7 @@ package final class FileDirectory: Disk {
     private let threads: FileThreads
     private let health = DiskHealth()
     private let path: String
+    package let device: UInt64?
 
     private init(
         path: String,
@@ -22,6 +24,8 @@ package final class FileDirectory: Disk {
         threads: FileThreads
     ) {
         self.path = path
+        var status = stat()
+        self.device = unsafe fstat(descriptor.number, &status) == 0 ? UInt64(status.st_dev) : nil
         self.descriptor = descriptor
         self.lock = lock
         self.threads = threads

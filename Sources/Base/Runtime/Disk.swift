@@ -20,6 +20,13 @@ package protocol Disk: Sendable {
     func remove(_ name: String) async throws(DiskError)
     /// Bytes available to the process, and size of the file system.
     func space() async throws(DiskError) -> (freeBytes: UInt64, sizeBytes: UInt64)
+
+    /// Equal for directories on one file system; nil, the default, if that is not known.
+    var device: UInt64? { get }
+}
+
+extension Disk {
+    package var device: UInt64? { nil }
 }
 
 /// Page cache hint for bytes of a file that are written or read.

@@ -121,6 +121,7 @@ extension ChunkStore {
                 disk.recordBytes -= row.recordBytes
             }
         }
+        await self.diskSet.losses.forgetDamage(at: rows.lazy.map(\.place))
         let places = rows.sorted { $0.place < $1.place }
         var start = places.startIndex
         while start < places.endIndex {

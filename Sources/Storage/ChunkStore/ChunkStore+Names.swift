@@ -5,11 +5,14 @@ extension ChunkStore {
     /// Index rows of one page.
     private static let pageRows = 512
 
-    /// Those of the chunks that the node does not have, in the same order.
+    /// Those of the chunks that the node does not have, or has found damaged, in the same order.
     package func missing(_ names: [ChunkName]) async throws(ChunkStoreError) -> [ChunkName] {
         try self.checkService()
         var missing: [ChunkName] = []
-        for name in names where try await self.row(name) == nil { missing.append(name) }
+        for name in names {
+            let row = try await self.row(name)
+            if row.map({ self.diskSet.losses.isDamaged($0.place) }) ?? true { missing.append(name) }
+        }
         return missing
     }
 

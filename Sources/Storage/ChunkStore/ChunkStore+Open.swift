@@ -13,6 +13,7 @@ extension ChunkStore {
     ///   - further: further disks; one that is missing or fails is left out.
     ///   - engine: only the chunk store uses its column family `chunks`, and keys from 0x80 on in
     ///     `node`.
+    ///   - incarnation: grows with each opening; it numbers the losses of chunks.
     ///   - environment: clock, randomness, background tasks and workers.
     ///   - settings: sizes and bounds.
     ///   - logger: for operators; without one nothing is logged.
@@ -26,6 +27,7 @@ extension ChunkStore {
         disk: any Disk,
         further: FurtherDisks = .none,
         engine: any KeyValueEngine,
+        incarnation: UInt32 = 1,
         environment: Environment,
         settings: ChunkStoreSettings = ChunkStoreSettings(),
         logger: Logger = Logger(label: "chunks") { _ in SwiftLogNoOpLogHandler() },
@@ -37,6 +39,7 @@ extension ChunkStore {
             disk,
             further: further,
             index: index,
+            losses: LossLog(index: index, incarnation: incarnation),
             settings: settings,
             logger: logger
         )
@@ -44,6 +47,7 @@ extension ChunkStore {
         let recovery = try await Recovery.run(
             on: disks,
             index: index,
+            settings: settings,
             logger: logger,
             replay: replay
         )

@@ -38,6 +38,7 @@ extension ChunkStore {
         }
         self.state.withLock { $0.statistics.damagedReads += 1 }
         self.reportDamage(name, row: seen)
+        if let seen { await self.diskSet.losses.recordDamage(at: seen.place) }
         throw .damaged
     }
 
@@ -132,7 +133,13 @@ extension ChunkStore {
         else { return false }
         guard let slice = await self.slice(row, blocks: 0..<row.chunk.table.count, cache: .passing)
         else { return false }
-        guard name.isParity, let stripe = name.coded?.stripe else { return true }
-        return StripeTable(in: slice, of: stripe)?.agrees(withParity: row.chunk) ?? false
+        if name.isParity, let stripe = name.coded?.stripe,
+            StripeTable(in: slice, of: stripe)?.agrees(withParity: row.chunk) != true
+        {
+            return false
+        }
+        // An earlier read may have failed for a passing reason.
+        await self.diskSet.losses.forgetDamage(at: CollectionOfOne(row.place))
+        return true
     }
 }

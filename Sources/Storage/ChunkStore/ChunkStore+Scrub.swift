@@ -67,6 +67,7 @@ extension ChunkStore {
                 for (name, row) in page.rows where !step.isFull(bytes) {
                     if try await self.isDamaged(name, row: row) {
                         self.reportDamage(name, row: row)
+                        await self.diskSet.losses.recordDamage(at: row.place)
                         step.damaged.append(name)
                     } else {
                         try await self.disks.spread(name)

@@ -90,6 +90,11 @@ package final class ChunkStore: Sendable {
         }
     }
 
+    /// The numbers of the last loss of volumes, and of the last damage that is not replaced yet.
+    ///
+    /// They are 0 without one. A later loss has a higher number, also across restarts.
+    package var losses: (diskLoss: UInt64, damage: UInt64) { self.diskSet.losses.numbers }
+
     /// Writes a chunk; it is durable on return.
     ///
     /// Every block is verified first. Writing the same chunk again is harmless, and replaces a

@@ -113,6 +113,9 @@ enum ChunkKey {
     static let scrubMark: [UInt8] = [0x82]
     static let disks: [UInt8] = [0x83]
     static let disksEnd: [UInt8] = [0x84]
+    static let diskLoss: [UInt8] = [0x84]
+    static let damaged: [UInt8] = [0x85]
+    static let damagedEnd: [UInt8] = [0x86]
 
     static func volume(_ number: UInt32) -> [UInt8] {
         var writer = ByteWriter(reserving: 5)

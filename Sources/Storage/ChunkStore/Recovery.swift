@@ -21,6 +21,8 @@ struct Recovery {
         var known: [UInt64: UInt64] = [:]
         /// Extents to punch.
         var holes: [Volume.Extent] = []
+        /// The records of the index with the highest offsets, ascending.
+        var newest: [(name: ChunkName, row: IndexRow)] = []
     }
 
     private static let pageRows = 1_000
@@ -28,7 +30,12 @@ struct Recovery {
     /// Volumes named in one log message.
     private static let loggedVolumes = 10
 
+    /// The newest records of a volume that must be there; writers end out of order.
+    private static let provingRecords = 8
+
     private let disks: [VolumeDisk]
+    private let losses: LossLog
+    private let settings: ChunkStoreSettings
     /// The disk whose files are being read or written.
     private var current: VolumeDisk?
     let index: ChunkIndex
@@ -45,13 +52,15 @@ struct Recovery {
     static func run(
         on disks: DiskSet,
         index: ChunkIndex,
+        settings: ChunkStoreSettings,
         logger: Logger,
         replay: @escaping RecordAttachment.Replay
     ) async throws(ChunkStoreError) -> Recovery {
         while true {
             var recovery = Recovery(
-                disks: disks.inService,
+                disks: disks,
                 index: index,
+                settings: settings,
                 logger: logger,
                 replay: replay
             )
@@ -67,12 +76,15 @@ struct Recovery {
     }
 
     private init(
-        disks: [VolumeDisk],
+        disks: DiskSet,
         index: ChunkIndex,
+        settings: ChunkStoreSettings,
         logger: Logger,
         replay: @escaping RecordAttachment.Replay
     ) {
-        self.disks = disks
+        self.disks = disks.inService
+        self.losses = disks.losses
+        self.settings = settings
         self.index = index
         self.logger = logger
         self.replay = replay
@@ -84,6 +96,10 @@ struct Recovery {
         if try await !self.readIndex() {
             self.logger.warning("chunk index damaged: rebuilding it from all volumes")
             try await self.clearIndex()
+        }
+        try await self.resetOlderVolumes()
+        await self.losses.forgetDamage { [volumes = self.volumes] in
+            volumes[$0]?.newest.isEmpty ?? true
         }
         for number in self.volumes.keys.sorted() { try await self.scan(number) }
         for number in self.volumes.keys.sorted() { try await self.punch(number) }
@@ -135,8 +151,18 @@ struct Recovery {
         self.current = nil
         // These rows go before those of their chunks, so that a volume that returns is read whole.
         var missing = RowBatch()
+        // The index may lack the last records of a disk that is absent.
+        let present = self.disks.map(\.number)
+        if rows.keys.contains(where: { !present.contains(VolumeDisk.number(ofVolume: $0)) }) {
+            self.recordLoss(in: &missing)
+        }
         for number in rows.keys.sorted() { missing.delete(.node, ChunkKey.volume(number)) }
         if !rows.isEmpty { try await self.index.commit(missing, durable: false) }
+    }
+
+    private func recordLoss(in batch: inout RowBatch) {
+        self.losses.recordDiskLoss()
+        self.losses.writeDiskLoss(into: &batch)
     }
 
     /// Checkpoints by volume.
@@ -261,23 +287,34 @@ struct Recovery {
             // Rows of missing volumes go at once: a scan may find their chunks on a disk that is
             // back.
             var missing = RowBatch()
-            for (name, row) in page.rows where !self.add(row) {
+            for (name, row) in page.rows where !self.add(name, row) {
                 missing.delete(.chunks, name.encoded)
             }
-            if !missing.changes.isEmpty { try await self.index.commit(missing, durable: false) }
+            if !missing.changes.isEmpty {
+                self.recordLoss(in: &missing)
+                try await self.index.commit(missing, durable: false)
+            }
             guard let last = page.last else { return true }
             start = last + [0]
         }
     }
 
     /// - Returns: false if the volume of the row is missing.
-    private mutating func add(_ row: IndexRow) -> Bool {
+    private mutating func add(_ name: ChunkName, _ row: IndexRow) -> Bool {
         let place = row.place
         guard let volume = self.volumes[place.volume] else {
             self.missing[place.volume, default: 0] += 1
             return false
         }
         self.count(row)
+        var newest = volume.newest
+        if newest.count < Self.provingRecords || newest[0].row.place < place {
+            newest.insert(
+                (name, row),
+                at: newest.firstIndex { place < $0.row.place } ?? newest.count
+            )
+            self.volumes[place.volume]?.newest = newest.suffix(Self.provingRecords)
+        }
         if place.offset >= volume.checkpoint {
             self.volumes[place.volume]?.known[place.offset] = UInt64(row.shape.length)
         }
@@ -293,6 +330,8 @@ struct Recovery {
     private mutating func clearIndex() async throws(ChunkStoreError) {
         // Checkpoints first: after a crash in between, the next recovery continues.
         var batch = RowBatch()
+        // The scans drop damaged records.
+        self.recordLoss(in: &batch)
         for number in self.volumes.keys.sorted() { self.resetCheckpoint(number, into: &batch) }
         try await self.index.commit(batch, durable: true)
         while true {
@@ -319,8 +358,83 @@ struct Recovery {
         volume.liveBytes = 0
         volume.known = [:]
         volume.holes = []
+        volume.newest = []
         self.volumes[number] = volume
         batch.put(number, VolumeRow(nonce: volume.header.nonce, checkpoint: volume.checkpoint))
+    }
+
+    // MARK: Older volumes
+
+    /// Has the volumes scanned again that lack acknowledged records, and deletes their index rows.
+    ///
+    /// That happens if a disk returns in an earlier state, for example from a snapshot.
+    private mutating func resetOlderVolumes() async throws(ChunkStoreError) {
+        #if INJECTED_BUGS
+        if self.settings.injectedBugs.contains(.olderDiskTrusted) { return }
+        #endif
+        let older = await self.olderVolumes()
+        guard !older.isEmpty else { return }
+        self.logger.warning(
+            "volumes lack chunks that they had: these are replaced from other nodes",
+            metadata: [
+                "volume.files": "\(older.prefix(Self.loggedVolumes).map(VolumeHeader.fileName))"
+            ]
+        )
+        // After a crash in between, the rows that are left fail the same check.
+        var batch = RowBatch()
+        self.recordLoss(in: &batch)
+        for number in older { self.resetCheckpoint(number, into: &batch) }
+        try await self.index.commit(batch, durable: true)
+        var start: [UInt8]? = []
+        while let from = start {
+            let page = try await self.index.page(from: from, to: nil, limit: Self.pageRows)
+            var batch = RowBatch()
+            for (name, row) in page.rows where older.contains(row.place.volume) {
+                batch.delete(.chunks, name.encoded)
+            }
+            try await self.index.commit(batch, durable: false)
+            start = page.last.map { $0 + [0] }
+        }
+    }
+
+    /// The volumes that lack one of their newest records, sorted.
+    ///
+    /// A disk appends to one volume at a time. So below a volume that has its newest records only
+    /// the lengths of the files are compared, and a start reads a few sectors of each disk.
+    private func olderVolumes() async -> [UInt32] {
+        var older: [UInt32] = []
+        var proven: Set<UInt8> = []
+        for (number, volume) in self.volumes.sorted(by: { $0.key > $1.key }) {
+            guard let last = volume.newest.last?.row else { continue }
+            let end = last.place.offset + UInt64(last.shape.headerBytes + last.chunk.storedBytes)
+            var isWhole = end <= volume.size
+            for (name, row) in volume.newest where isWhole && !proven.contains(volume.disk.number) {
+                isWhole = await Self.mayHave(name, row, in: volume)
+            }
+            if isWhole { proven.insert(volume.disk.number) } else { older.append(number) }
+        }
+        return older.reversed()
+    }
+
+    /// False if neither the header nor the blocks of a record are there; damage hits only one.
+    private static func mayHave(_ name: ChunkName, _ row: IndexRow, in volume: RecoveredVolume)
+        async -> Bool
+    {
+        do throws(DiskError) {
+            let header = try await RecordHeader(
+                at: row.place.offset,
+                of: volume.file,
+                size: volume.size,
+                nonce: volume.header.nonce
+            )
+            if header?.name == name { return true }
+            let start = row.place.offset + UInt64(row.shape.headerBytes)
+            let blocks = try await volume.file.read(row.chunk.storedBytes, at: start)
+            return (try? StoredChunk(header: row.chunk, blocks: blocks).verify()) != nil
+        } catch {
+            // A read error proves nothing, and the scrubber meets it again.
+            return true
+        }
     }
 
     // MARK: Scans

@@ -58,6 +58,8 @@ package struct DiskStatus: Hashable, Sendable {
     package var freeBytes: UInt64 = 0
     package var chunks = 0
     package var chunkBytes: UInt64 = 0
+    /// The path of a further disk with a lower number that lies on the same file system.
+    package var sharesFileSystemWith: String?
 }
 
 /// Why a disk was not added, drained or forgotten; the text tells an operator what to do.

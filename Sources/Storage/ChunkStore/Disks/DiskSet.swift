@@ -28,6 +28,7 @@ final class DiskSet: Sendable {
 
     let first: VolumeDisk
     let further: FurtherDisks
+    let losses: LossLog
     let state = Mutex(State())
     /// Serializes the changes of operators.
     let changing = AsyncMutex()
@@ -41,6 +42,7 @@ final class DiskSet: Sendable {
         _ data: any Disk,
         further: FurtherDisks,
         index: ChunkIndex,
+        losses: LossLog,
         settings: ChunkStoreSettings,
         logger: Logger
     ) {
@@ -48,10 +50,12 @@ final class DiskSet: Sendable {
             data,
             number: 0,
             path: DiskLocation.dataPath,
+            losses: losses,
             settings: settings,
             logger: logger
         )
         self.further = further
+        self.losses = losses
         self.index = index
         self.settings = settings
         self.logger = logger
@@ -62,6 +66,7 @@ final class DiskSet: Sendable {
     /// Reads the rows of disks, and finds the disks by their marks, wherever they are mounted.
     func open() async throws(ChunkStoreError) {
         try await self.readRows()
+        try await self.losses.open()
         for location in self.further.locations {
             guard let reason = try await self.open(location) else { continue }
             self.state.withLock { $0.unused[location.path] = reason }
@@ -98,7 +103,9 @@ final class DiskSet: Sendable {
         }
         guard let mark = found else { return "it has no intact file \(DiskLocation.markName)" }
         guard mark.node == self.further.node else { return "it belongs to node \(mark.node.short)" }
-        guard var row = self.row(of: mark) else { return "it was forgotten" }
+        guard var row = self.row(of: mark) else {
+            return "it was forgotten; triolet disk add takes it back"
+        }
         guard self[mark.number] == nil else { return "it is a copy of disk \(mark.number)" }
         if row.path != location.path {
             row.path = location.path
@@ -106,6 +113,12 @@ final class DiskSet: Sendable {
         }
         await self.attach(directory, as: mark.number, row)
         return nil
+    }
+
+    /// The row of the disk that has a mark of this node, if the disk was forgotten.
+    func forgottenRow(of mark: DiskMark) -> DiskRow? {
+        let row = self.state.withLock { $0.rows[mark.number] }
+        return row?.nonce == mark.nonce && row?.state == .forgotten ? row : nil
     }
 
     /// The row of the disk that has a mark of this node; nil if it was forgotten or never stored.
@@ -119,6 +132,7 @@ final class DiskSet: Sendable {
             directory,
             number: number,
             path: row.path,
+            losses: self.losses,
             settings: self.settings,
             logger: self.logger
         )

@@ -23,6 +23,8 @@ package struct NodeDisks: Sendable {
 
     fileprivate let store: ChunkStore
 
+    private static let returnReason = "it has returned: restart the node to read it"
+
     private var all: DiskSet { self.store.diskSet }
 
     /// Whether the settings name further disks, or the node has had some.
@@ -38,7 +40,8 @@ package struct NodeDisks: Sendable {
             $0.key < $1.key
         }
         let added = known.map { number, row in
-            self.all[number].map(Self.status(of:))
+            // A disk that has failed in this process has an older reason than its return.
+            (unused[row.path] == Self.returnReason ? nil : self.all[number]).map(self.status(of:))
                 ?? DiskStatus(
                     number: number,
                     path: row.path,
@@ -50,14 +53,17 @@ package struct NodeDisks: Sendable {
         let others = self.all.further.locations.map(\.path).filter { path in
             !added.contains { $0.path == path }
         }
-        return [Self.status(of: self.all.first)] + added
+        return [self.status(of: self.all.first)] + added
             + others.map {
                 DiskStatus(path: $0, state: .unused(reason: unused[$0] ?? "it was forgotten"))
             }
     }
 
-    private static func status(of disk: VolumeDisk) -> DiskStatus {
-        disk.state.withLock { state in
+    private func status(of disk: VolumeDisk) -> DiskStatus {
+        let twin = self.all.inService.dropFirst().first {
+            $0.number < disk.number && $0.device != nil && $0.device == disk.device
+        }
+        return disk.state.withLock { state in
             var status = DiskStatus(
                 number: disk.number,
                 path: disk.path,
@@ -69,6 +75,7 @@ package struct NodeDisks: Sendable {
             }
             (status.sizeBytes, status.freeBytes) = (state.space.sizeBytes, state.space.freeBytes)
             (status.chunks, status.chunkBytes) = (state.chunks, state.recordBytes)
+            status.sharesFileSystemWith = twin?.path
             return status
         }
     }
@@ -82,8 +89,9 @@ package struct NodeDisks: Sendable {
 
     /// Marks an empty location as a disk of this node, which gets new chunks from now on.
     ///
-    /// If a disk is in service there, only its drain is cancelled.
-    package func add(_ path: String) async throws(DiskRefusal) {
+    /// If a disk is in service there, only its drain is cancelled. With `mayReturn` a disk that was
+    /// forgotten there becomes one of the node again, which reads it at its next start.
+    package func add(_ path: String, mayReturn: Bool = true) async throws(DiskRefusal) {
         let locations = self.all.further.locations
         guard let location = locations.first(where: { $0.path == path }) else {
             let valid = locations.isEmpty ? "none" : locations.map(\.path).joined(separator: ", ")
@@ -99,6 +107,7 @@ package struct NodeDisks: Sendable {
             let last = self.all.state.withLock { $0.rows.keys.max() ?? 0 }
             guard last < .max else { throw DiskRefusal("this node has had 255 disks: replace it") }
             let directory = try await location.open(true)
+            if mayReturn, try await self.takeBack(directory, at: path) { return }
             try await self.checkIsEmpty(directory, at: path)
             let mark = DiskMark(
                 node: self.all.further.node,
@@ -114,13 +123,30 @@ package struct NodeDisks: Sendable {
         }
     }
 
+    /// Undoes the forgetting of a disk that still has volumes; returns false for any other.
+    private func takeBack(_ directory: any Disk, at path: String) async throws -> Bool {
+        guard let mark = try await DiskMark(in: directory), mark.node == self.all.further.node,
+            var row = self.all.forgottenRow(of: mark), try await Self.hasVolumes(directory)
+        else { return false }
+        row.state = .active
+        row.path = path
+        try await self.all.store(row, as: mark.number)
+        self.all.state.withLock { $0.unused[path] = Self.returnReason }
+        self.store.logger.info("disk taken back", metadata: ["disk.path": "\(path)"])
+        return true
+    }
+
+    private static func hasVolumes(_ directory: any Disk) async throws -> Bool {
+        try await directory.list().contains { VolumeHeader.number(ofFile: $0) != nil }
+    }
+
     private func checkIsEmpty(_ directory: any Disk, at path: String) async throws {
+        let caution =
+            "its files may be the only copy of some content: delete them only once"
+            + " triolet repair lost lists nothing"
         if let mark = try await DiskMark(in: directory) {
             guard mark.node == self.all.further.node else {
-                throw DiskRefusal(
-                    "\(path) belongs to node \(mark.node.short): if that node was replaced,"
-                        + " delete the files in it"
-                )
+                throw DiskRefusal("\(path) belongs to node \(mark.node.short), and \(caution)")
             }
             guard self.all.row(of: mark) == nil else {
                 throw DiskRefusal(
@@ -128,8 +154,11 @@ package struct NodeDisks: Sendable {
                 )
             }
         }
+        guard try await !Self.hasVolumes(directory) else {
+            throw DiskRefusal("\(path) has volumes, and \(caution)")
+        }
         guard try await directory.list().allSatisfy({ $0 == DiskLocation.markName }) else {
-            throw DiskRefusal("\(path) is not empty: delete its files, or choose another directory")
+            throw DiskRefusal("\(path) is not empty: choose another directory")
         }
     }
 
@@ -268,6 +297,7 @@ package struct NodeDisks: Sendable {
         }
         // Without checkpoints a disk that returns is read from the beginning.
         var batch = RowBatch()
+        self.all.losses.writeDiskLoss(into: &batch)
         for volume in volumes { batch.delete(.node, ChunkKey.volume(volume.number)) }
         try await self.store.index.commit(batch, durable: true)
         for volume in volumes {
@@ -279,6 +309,7 @@ package struct NodeDisks: Sendable {
             try await self.deleteRows(of: page.rows.filter { self.all.isLost($0.row) }.map(\.name))
             start = page.last.map { $0 + [0] }
         }
+        await self.all.losses.forgetDamage { disks.contains(VolumeDisk.number(ofVolume: $0)) }
         self.all.state.withLock { $0.purged.formUnion(disks) }
     }
 

@@ -31,9 +31,12 @@ final class VolumeDisk: Sendable {
 
     let number: UInt8
     let path: String
+    /// Identifies its file system, if that is known.
+    let device: UInt64?
     /// Serializes allocation, and changes of the disk's set of volumes.
     let allocation = AsyncMutex()
     let state: Mutex<State>
+    private let losses: LossLog
     private let settings: ChunkStoreSettings
     private let logger: Logger
 
@@ -41,6 +44,7 @@ final class VolumeDisk: Sendable {
         _ directory: any Disk,
         number: UInt8,
         path: String,
+        losses: LossLog,
         settings: ChunkStoreSettings,
         logger: Logger
     ) {
@@ -48,6 +52,8 @@ final class VolumeDisk: Sendable {
         if number > 0 { logger[metadataKey: "disk.path"] = "\(path)" }
         self.number = number
         self.path = path
+        self.device = directory.device
+        self.losses = losses
         self.settings = settings
         self.logger = logger
         self.state = Mutex(
@@ -109,6 +115,7 @@ final class VolumeDisk: Sendable {
             return state.failure == nil
         }
         guard isFirst else { return }
+        self.losses.recordDiskLoss()
         self.logger.error(
             "disk out of service: its chunks are repaired onto the other disks",
             metadata: ["reason": "\(reason)"]
