@@ -72,8 +72,8 @@ package enum MessageKind: UInt8, Hashable, Sendable, CaseIterable {
     case heartbeat = 38
     /// Nothing → the time since the node's coordinator has got a request of a client.
     case idleTime = 39
-    /// Nothing; the sender has lost a disk, so the node starts a repair round → done.
-    case diskLost = 40
+    /// The lost disks that the sender knows of → redundancyReport.
+    case redundancy = 40
     /// A forwarded change of a register → changeReply.
     case change = 18
 
@@ -106,5 +106,6 @@ package enum MessageKind: UInt8, Hashable, Sendable, CaseIterable {
     case adminReply = 90
     /// Like `rows`, under a joint layout.
     case jointRows = 91
+    case redundancyReport = 92
     case changeReply = 76
 }

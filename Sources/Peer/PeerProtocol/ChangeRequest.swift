@@ -1,3 +1,4 @@
+package import Placement
 package import Register
 package import StoreModel
 
@@ -181,6 +182,6 @@ package protocol ChangeHandler: Sendable {
     /// A read has found a damaged copy on this node.
     func foundDamaged(_ chunk: ChunkName)
 
-    /// A member, perhaps this node, has lost the chunks of one of its disks.
-    func foundLostDisk()
+    /// The node's part of the answer to what may fail.
+    func answer(_ request: RedundancyRequest) -> RedundancyReport
 }

@@ -28,6 +28,12 @@ package protocol LocalStorage: Sendable {
     /// The registers whose records this node has failed to decode.
     var suspects: SuspectRecords { get }
 
+    /// What the node's stores lack.
+    var condition: StorageCondition { get }
+
+    /// What repair keeps across restarts.
+    var repairRow: RepairRow { get }
+
     /// The least generation of a bucket that the local node accepts; 0 without a fence.
     func fence(of bucket: BucketID) -> UInt64
 

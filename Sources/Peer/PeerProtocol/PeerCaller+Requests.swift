@@ -1,3 +1,4 @@
+package import Placement
 package import Register
 package import Runtime
 package import StoreModel
@@ -369,11 +370,13 @@ extension PeerCaller {
         try await self.execute(.rebuildChunks(request), node: node, under: nil, within: timeout)
     }
 
-    /// Has the node start a repair round, because the local node has lost a disk.
-    package func reportLostDisk(to node: NodeID, within timeout: Duration)
-        async throws(PeerCallError)
+    /// The node's part of the answer to what may fail.
+    package func redundancy(_ request: RedundancyRequest, of node: NodeID, within timeout: Duration)
+        async throws(PeerCallError) -> RedundancyReport
     {
-        try await self.execute(.diskLost, node: node, under: nil, within: timeout)
+        try await self.request(.redundancy(request), node, nil, timeout) {
+            if case .redundancy(let report) = $0 { report } else { nil }
+        }
     }
 
     /// Deletes the chunks of a manifest that are in none of the runs.

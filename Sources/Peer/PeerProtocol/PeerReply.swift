@@ -1,4 +1,5 @@
 import NIOCore
+package import Placement
 package import Register
 package import Runtime
 package import StoreModel
@@ -45,6 +46,7 @@ package enum PeerReply: Sendable {
     /// In the order of the requests; nil for a reply that did not fit into the message.
     case batch([PeerMessage?])
     case admin([UInt8])
+    case redundancy(RedundancyReport)
 }
 
 extension PeerReply {
@@ -120,6 +122,9 @@ extension PeerReply {
         case .batch(let replies):
             kind = .batchReply
             writer.writeList(replies) { $0.writeOptional($1) { $1.encodeInBatch(into: &$0) } }
+        case .redundancy(let report):
+            kind = .redundancyReport
+            report.encode(into: &writer)
         case .admin(let bytes):
             kind = .adminReply
             writer.writeBytes(bytes)
@@ -196,6 +201,7 @@ extension PeerReply {
                     try reader.readOptional(PeerMessage.init(inBatch:))
                 }
             )
+        case .redundancyReport: self = .redundancy(try RedundancyReport(from: &reader))
         case .adminReply: self = .admin(try reader.readBytes(limit: PeerRequest.adminBytesMax))
         case .register, .scan, .fence, .writeChunk, .readChunk, .pullChunk, .dropManifest,
             .pushLayout, .describe, .digests, .ballots, .announce, .inFlight, .haveChunks,
@@ -203,7 +209,7 @@ extension PeerReply {
             .floors, .raiseFloors, .change, .composeChunk, .format, .clock, .idleTime, .compareRows,
             .usage,
             .batch, .admin, .pullShortChunk, .writeChunkAndManifest, .heartbeat, .rebuildChunks,
-            .diskLost:
+            .redundancy:
             throw .unknownTag(message.kind)
         }
         try reader.finish()

@@ -20,8 +20,8 @@ package enum PeerRequest: Sendable {
     case pullChunk(PullRequest)
     case composeChunk(ComposeRequest)
     case rebuildChunks(RebuildRequest)
-    /// The sender has lost the chunks of a disk: the node is to start a repair round.
-    case diskLost
+    /// The node's part of the answer to what may fail; answered in any epoch.
+    case redundancy(RedundancyRequest)
     /// Deletes all chunks of the manifest that are in none of the runs.
     case dropManifest(ManifestID, keeping: [SegmentRun])
     case pushLayout(LayoutRecord)
@@ -110,7 +110,8 @@ extension PeerRequest {
             manifest.encode(into: &writer)
             writer.writeList(kept) { $1.encode(into: &$0) }
         case .pushLayout(let layout): layout.encode(into: &writer)
-        case .describe, .format, .clock, .idleTime, .diskLost: break
+        case .describe, .format, .clock, .idleTime: break
+        case .redundancy(let request): request.encode(into: &writer)
         case .digests(let partition): writer.writeOptional(partition) { $1.encode(into: &$0) }
         case .ballots(let request): request.encode(into: &writer)
         case .compareRows(let rows): writer.writeList(rows) { $1.encode(into: &$0) }
@@ -158,7 +159,7 @@ extension PeerRequest {
         case .pullChunk(let request): request.isShort ? .pullShortChunk : .pullChunk
         case .composeChunk: .composeChunk
         case .rebuildChunks: .rebuildChunks
-        case .diskLost: .diskLost
+        case .redundancy: .redundancy
         case .dropManifest: .dropManifest
         case .pushLayout: .pushLayout
         case .describe: .describe
@@ -231,7 +232,7 @@ extension PeerRequest {
             self = .pullChunk(request)
         case .composeChunk: self = .composeChunk(try ComposeRequest(from: &reader))
         case .rebuildChunks: self = .rebuildChunks(try RebuildRequest(from: &reader))
-        case .diskLost: self = .diskLost
+        case .redundancy: self = .redundancy(try RedundancyRequest(from: &reader))
         case .dropManifest:
             self = .dropManifest(
                 try ManifestID(from: &reader),
@@ -297,7 +298,7 @@ extension PeerRequest {
         case .done, .registerReply, .rows, .blocks, .description, .staleLayout, .needLayout,
             .failure, .digestList, .ballotPage, .chunkNames, .scrubPage, .heldRowList, .installed,
             .fenceList, .floorPair, .changeReply, .composedChunk, .seenStart, .equalRows,
-            .usageList, .batchReply, .adminReply, .jointRows:
+            .usageList, .batchReply, .adminReply, .jointRows, .redundancyReport:
             throw .unknownTag(message.kind)
         }
         try reader.finish()

@@ -65,7 +65,7 @@ final class AdmissionControl: Sendable {
         case .register, .fence, .dropManifest, .pushLayout, .describe, .digests, .ballots,
             .announce, .inFlight, .haveChunks, .listChunks, .dropCopies, .fences, .raiseFences,
             .floors, .raiseFloors, .change, .format, .clock, .idleTime, .compareRows, .usage,
-            .batch, .admin, .heartbeat, .diskLost:
+            .batch, .admin, .heartbeat, .redundancy:
             return nil
         }
     }

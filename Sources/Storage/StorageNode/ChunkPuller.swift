@@ -139,8 +139,8 @@ final class ChunkPuller: Sendable {
 
     /// Stores a chunk on any node.
     ///
-    /// - Throws: `overloaded` for every failure of another node, whose own code would be taken for
-    ///   the state of this node.
+    /// - Throws: `full` if the node has no room. Any other failure of another node is `overloaded`,
+    ///   since its own code would be taken for the state of this node.
     func write(_ name: ChunkName, _ chunk: StoredChunk, on node: NodeID) async throws(PeerFailure) {
         guard node != self.own else { return try await self.write(name, chunk) }
         guard let caller = self.caller.withLock({ $0 }) else {
@@ -153,6 +153,8 @@ final class ChunkPuller: Sendable {
                 on: node,
                 within: self.settings.sourceTimeout
             )
+        } catch .failure(let failure) where failure.code == .full {
+            throw failure
         } catch { throw PeerFailure(.overloaded, "\(node.short): \(error)") }
     }
 

@@ -24,29 +24,18 @@ package struct DiskService: Sendable {
     ///
     /// That release would serve without the disk. A node that is no member yet has a new
     /// directory, which it refuses.
-    package func add(_ path: String) async throws(DiskRefusal) {
+    package func add(_ path: String, mayReturn: Bool = true) async throws(DiskRefusal) {
         let isMember = self.node.layouts.layout?.members.contains(self.node.id) ?? false
         guard !isMember || self.node.clusterFormat >= .second else {
             throw DiskRefusal("a member is down or runs an older release: upgrade all, and retry")
         }
-        try await self.store.add(path)
-    }
-
-    /// Gives up a disk that has failed or is drained.
-    ///
-    /// The disk is not listed afterwards, so the members have to remember a loss until its repair.
-    package func forget(_ path: String) async throws(DiskRefusal) {
-        let hasFailed = self.store.status.contains {
-            if case .outOfService = $0.state { true } else { false }
-        }
-        try await self.store.forget(path)
-        if hasFailed { self.reportLoss() }
+        try await self.store.add(path, mayReturn: mayReturn)
     }
 
     /// Adds each location that has no disk in service and is empty.
     func addEmpty(_ locations: [DiskLocation]) async {
         for location in locations {
-            do throws(DiskRefusal) { try await self.add(location.path) } catch {
+            do throws(DiskRefusal) { try await self.add(location.path, mayReturn: false) } catch {
                 self.node.logger.warning("disk not added", metadata: ["reason": "\(error.text)"])
             }
         }
@@ -87,26 +76,9 @@ package struct DiskService: Sendable {
             PeriodicWorker("purge-disks", every: .milliseconds(500)) {
                 let failed = self.store.failed
                 guard !failed.isEmpty else { return }
-                self.reportLoss()
                 try await self.store.purge(failed)
             },
         ]
     }
 
-    /// Has all members start a repair round, since each is responsible for some manifests.
-    ///
-    /// A member that misses all attempts runs a round when it starts, or reaches this node again.
-    private func reportLoss() {
-        guard let caller = self.node.announcement.withLock({ $0.caller }) else { return }
-        for member in self.node.layouts.layout?.members ?? [] {
-            self.node.environment.background.runLong {
-                for _ in 0..<5 {
-                    if (try? await caller.reportLostDisk(to: member, within: .seconds(2))) != nil {
-                        return
-                    }
-                    await self.node.environment.time.sleep(for: .seconds(1))
-                }
-            }
-        }
-    }
 }

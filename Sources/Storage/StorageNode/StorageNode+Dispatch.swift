@@ -60,9 +60,11 @@ extension StorageNode {
         case .composeChunk(let request):
             return .composed(try await self.puller.compose(request))
         case .rebuildChunks(let request): return .done(try await self.puller.rebuild(request))
-        case .diskLost:
-            self.changeHandler?.foundLostDisk()
-            return .done(0)
+        case .redundancy(let request):
+            guard let handler = self.changeHandler else {
+                throw PeerFailure(.unconfirmed, "the node is starting")
+            }
+            return .redundancy(handler.answer(request))
         case .dropManifest(let manifest, let kept):
             let dropped = try await onChunks { () async throws(ChunkStoreError) in
                 try await self.chunks.drop(manifest, keeping: kept)

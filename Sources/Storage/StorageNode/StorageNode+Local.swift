@@ -1,8 +1,10 @@
+import ChunkStore
 import MetadataStore
 package import PeerProtocol
 import Placement
 package import Runtime
 package import StoreModel
+import Synchronization
 package import Wire
 
 extension StorageNode: LocalStorage {
@@ -13,6 +15,20 @@ extension StorageNode: LocalStorage {
     package var rowsScrubbed: HybridTime? { self.rows.scrubbed }
 
     package var suspects: SuspectRecords { self.rows.suspects }
+
+    package var condition: StorageCondition {
+        var condition = StorageCondition()
+        let losses = self.chunks.losses
+        condition.events.incarnation = self.incarnation
+        condition.events.diskLoss = losses.diskLoss
+        condition.events.damage = losses.damage
+        condition.isFull = self.reserve.isFull
+        condition.refusedRows = self.refusedRows.load(ordering: .relaxed)
+        condition.damagedPartitions = Set(
+            self.rows.damagedRows.compactMap { try? RegisterKey(row: $0).partition }
+        )
+        return condition
+    }
 
     package func fence(of bucket: BucketID) -> UInt64 { self.rows.fence(of: bucket) }
 

@@ -43,6 +43,9 @@ package final class StorageNode: PeerHandler {
     let announcement = Mutex(RestartAnnouncement())
     let fences = FenceFetcher()
     let reserve: DiskReserve
+    package let repairRow: RepairRow
+    /// The rows that the node has refused for lack of space since its start.
+    let refusedRows = Atomic(0)
     /// What this node has exchanged with each other one by heartbeats.
     let peers = Mutex<[NodeID: PeerDisk]>([:])
     /// Operations of the node's own coordinator, which other nodes can look up.
@@ -54,6 +57,7 @@ package final class StorageNode: PeerHandler {
         rows: MetadataStore,
         chunks: ChunkStore,
         reserve: DiskReserve,
+        repairRow: RepairRow,
         environment: Environment,
         settings: StorageNodeSettings,
         logger: Logger
@@ -65,6 +69,7 @@ package final class StorageNode: PeerHandler {
         self.rows = rows
         self.chunks = chunks
         self.reserve = reserve
+        self.repairRow = repairRow
         self.instruments = NodeInstruments()
         self.reader = ChunkReader(chunks)
         self.puller = ChunkPuller(
@@ -112,6 +117,7 @@ package final class StorageNode: PeerHandler {
                 disk: reserve,
                 further: FurtherDisks(further, of: rows.node),
                 engine: engine,
+                incarnation: rows.incarnation,
                 environment: environment,
                 settings: settings.chunks,
                 logger: logger,
@@ -124,6 +130,7 @@ package final class StorageNode: PeerHandler {
             rows: rows,
             chunks: chunks,
             reserve: reserve,
+            repairRow: await RepairRow(engine),
             environment: environment,
             settings: settings,
             logger: logger
@@ -308,6 +315,7 @@ extension StorageNode {
                 PeerFailure(.unconfirmed, "too few nodes have acknowledged this restart")
             )
         }
+        if case .redundancy = request { return nil }
         guard let layout = self.layouts.layout else {
             // The first layout is chosen through its register, before there is any layout.
             if case .register(.layout, _) = request, epoch == 0 { return nil }
@@ -361,6 +369,7 @@ extension StorageNode {
         _ body: () async throws(MetadataError) -> Value
     ) async throws(PeerFailure) -> Value {
         do throws(MetadataError) { return try await body() } catch {
+            if error == .full { self.refusedRows.add(1, ordering: .relaxed) }
             if error == .full, let suppressed = self.fullRowsLog.admit() {
                 self.logger.warning(
                     "disk full: this node refuses new metadata; delete objects or add space",
