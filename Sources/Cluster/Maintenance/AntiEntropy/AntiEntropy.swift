@@ -12,10 +12,30 @@ import StoreModel
 ///
 ///     digest of each partition ─► of each range ─► ballot of each row ─► chosen value
 ///
-/// Each node repairs its own rows only. Source: docs/protocol/registers.md, "Anti-entropy".
+/// Each node fetches only for itself, and decides the writes of a minority on either side.
+/// Source: docs/protocol/registers.md, "Anti-entropy".
 package final class AntiEntropy: MaintenancePart, WakeableWorker {
     /// Rows that are fetched together.
     private static let batchRows = 256
+
+    /// A comparison in progress.
+    struct Pass {
+        /// The partitions whose manifests and parts are compared; nil compares all rows.
+        var content: Set<PartitionID>?
+        var summary = AntiEntropySummary()
+        var undecided: [RegisterKey: UndecidedRow] = [:]
+
+        func includes(_ key: RegisterKey) -> Bool {
+            switch key {
+            case .manifest, .part: true
+            default: self.content == nil
+            }
+        }
+
+        mutating func note(_ row: UndecidedRow, of key: RegisterKey) {
+            if row.ballot > self.undecided[key]?.ballot ?? .zero { self.undecided[key] = row }
+        }
+    }
 
     let context: MaintenanceContext
     private let repairState: RepairState
@@ -28,23 +48,43 @@ package final class AntiEntropy: MaintenancePart, WakeableWorker {
 
     package var name: String { "anti-entropy" }
     package var retryPauseMax: Duration { min(self.settings.antiEntropyInterval, .seconds(30)) }
-    package var isRequested: Bool { self.repairState.update { $0.isAntiEntropyRequested } }
+    /// A node that was full also wants a pass as soon as it has room for the rows that it refused.
+    package var isRequested: Bool {
+        let condition = self.local.condition
+        return self.repairState.update { state in
+            state.isAntiEntropyRequested || state.wasFullAtComparison && !condition.isFull
+                || condition.refusedRows != state.refusalsAtComparison && !condition.isFull
+        }
+    }
 
     /// Compares all rows with the other replicas, and verifies the local ones if that is due.
     ///
     /// - Throws: if a part of the pass had to be postponed.
     package func step() async throws -> NextStep {
-        self.repairState.update { $0.isAntiEntropyRequested = false }
-        let compared = await self.compare()
-        // Repair has not checked the chunks of manifests that were unknown here.
-        if compared.rows > 0 { self.repairState.requestRound(.rowsFetched) }
-        var postponed = compared.postponed
-        if self.isScrubDue { postponed += await self.scrub().postponed }
-        if let key = compared.postponedKey {
-            throw self.metadata.records.failure(at: key, Incomplete(postponed: postponed))
+        let condition = self.local.condition
+        self.repairState.update { state in
+            state.isAntiEntropyRequested = false
+            state.wasFullAtComparison = condition.isFull
+            state.refusalsAtComparison = condition.refusedRows
         }
-        guard postponed == 0 else { throw Incomplete(postponed: postponed) }
+        var compared = await self.compare()
+        // Repair has not checked the chunks of manifests that were unknown here.
+        if compared.rows + compared.decided > 0 { self.repairState.requestRound(.rowsFetched) }
+        if self.isScrubDue { compared.postponed += await self.scrub().postponed }
+        if compared.postponed > 0 {
+            // The runner repeats the pass, so what it has failed to store requests no further one.
+            let refusals = self.local.condition.refusedRows
+            self.repairState.update { $0.refusalsAtComparison = refusals }
+        }
+        try self.check(compared)
         return .after(self.settings.antiEntropyInterval)
+    }
+
+    /// - Throws: if a part of the pass was postponed; the error names its last row.
+    func check(_ summary: AntiEntropySummary) throws {
+        guard summary.postponed > 0 else { return }
+        let error = Incomplete(postponed: summary.postponed)
+        throw summary.postponedKey.map { self.metadata.records.failure(at: $0, error) } ?? error
     }
 
     private struct Incomplete: Error, CustomStringConvertible {
@@ -63,22 +103,44 @@ package final class AntiEntropy: MaintenancePart, WakeableWorker {
 
     /// Compares the local rows with those of all other replicas, and fetches what is newer there.
     package func compare() async -> AntiEntropySummary {
-        var summary = AntiEntropySummary()
-        guard let layout = self.metadata.layouts.layout else { return summary }
-        for peer in layout.members where peer != self.local.id {
-            await self.compare(with: peer, layout, into: &summary)
+        let refusals = self.local.condition.refusedRows
+        guard let members = self.metadata.layouts.layout?.members else {
+            return AntiEntropySummary()
         }
-        self.instruments.record(summary)
+        let summary = await self.run(Pass(), with: members)
+        if summary.postponed == 0 { self.repairState.update { $0.refusalsFetched = refusals } }
         self.instruments.recordComparison(isComplete: summary.postponed == 0)
-        self.log(summary)
         return summary
+    }
+
+    /// Compares only the manifests and parts of some partitions, with some nodes.
+    ///
+    /// - Returns: whether the local node has every value that was chosen among these nodes.
+    func fetchContent(of partitions: Set<PartitionID>, from nodes: Set<NodeID>) async -> Bool {
+        await self.run(Pass(content: partitions), with: nodes.sorted()).postponed == 0
+    }
+
+    private func run(_ pass: Pass, with nodes: [NodeID]) async -> AntiEntropySummary {
+        var pass = pass
+        guard let layout = self.metadata.layouts.layout else { return pass.summary }
+        for peer in nodes where peer != self.local.id {
+            await self.compare(with: peer, layout, into: &pass)
+        }
+        await self.decideRows(of: &pass)
+        if Task.isCancelled { pass.summary.postponed += 1 }
+        self.instruments.record(pass.summary)
+        self.log(pass.summary)
+        return pass.summary
     }
 
     private func log(_ summary: AntiEntropySummary) {
         guard let total = self.passLog.add(summary, at: self.environment.time.now) else { return }
         self.logger.info(
             "anti-entropy has repaired rows of this node",
-            metadata: ["rows.missed": "\(total.rows)", "rows.damaged": "\(total.repaired)"]
+            metadata: [
+                "rows.missed": "\(total.rows)", "rows.damaged": "\(total.repaired)",
+                "rows.decided": "\(total.decided)",
+            ]
         )
     }
 }
@@ -89,19 +151,21 @@ extension AntiEntropy {
     private func compare(
         with peer: NodeID,
         _ layout: Layout,
-        into summary: inout AntiEntropySummary
+        into pass: inout Pass
     ) async {
         guard let (ours, theirs) = await self.digests(of: nil, on: peer),
             ours.count == PartitionID.all.count
         else {
-            summary.postponed += 1
+            pass.summary.postponed += 1
             return
         }
         for (index, partition) in PartitionID.all.enumerated()
         where ours[index] != theirs[index] && !Task.isCancelled {
             let replicas = layout.replicaSet(of: partition)
-            guard replicas.contains(self.local.id), replicas.contains(peer) else { continue }
-            await self.compare(partition, with: peer, into: &summary)
+            guard replicas.contains(self.local.id), replicas.contains(peer),
+                pass.content?.contains(partition) ?? true
+            else { continue }
+            await self.compare(partition, with: peer, into: &pass)
         }
     }
 
@@ -127,35 +191,36 @@ extension AntiEntropy {
     private func compare(
         _ partition: PartitionID,
         with peer: NodeID,
-        into summary: inout AntiEntropySummary
+        into pass: inout Pass
     ) async {
-        summary.partitions += 1
+        pass.summary.partitions += 1
         guard let (ours, theirs) = await self.digests(of: partition, on: peer),
             ours.count == RowDigest.ranges
         else {
-            summary.postponed += 1
+            pass.summary.postponed += 1
             return
         }
         let ranges = ours.indices.filter { ours[$0] != theirs[$0] }.map { UInt16($0) }
         guard !ranges.isEmpty else { return }
         do throws(PeerCallError) {
-            try await self.merge(partition, ranges: ranges, with: peer, into: &summary)
+            try await self.merge(partition, ranges: ranges, with: peer, into: &pass)
         } catch {
             self.logger.debug(
                 "anti-entropy postponed",
                 metadata: ["peer": "\(peer.short)", "error": "\(error)"]
             )
-            summary.postponed += 1
+            pass.summary.postponed += 1
         }
     }
 
-    /// Merges the ballots of both nodes in order of row, and fetches the rows that the other has
-    /// newer.
+    /// Merges the ballots of both nodes in order of row.
+    ///
+    /// It fetches the rows that the other node has newer, and notes those that may be undecided.
     private func merge(
         _ partition: PartitionID,
         ranges: [UInt16],
         with peer: NodeID,
-        into summary: inout AntiEntropySummary
+        into pass: inout Pass
     ) async throws(PeerCallError) {
         let (caller, local) = (self.metadata.caller, self.local)
         let timeout = self.metadata.settings.registerTimeout
@@ -165,80 +230,101 @@ extension AntiEntropy {
         var ours = BallotStream(partition, ranges: ranges) { request throws(PeerCallError) in
             try await local.ballots(request)
         }
-        var behind: [RegisterKey] = []
-        var damaged: [RegisterKey] = []
-        while !Task.isCancelled, let their = try await theirs.peek() {
-            while let our = try await ours.peek(), RowBallot.precedes(our, their) {
-                ours.advance()
+        var differences = Differences()
+        while !Task.isCancelled {
+            var (our, their) = (try await ours.peek(), try await theirs.peek())
+            if let left = our, let right = their, left.row != right.row {
+                if RowBallot.precedes(left, right) { their = nil } else { our = nil }
             }
-            let our = try await ours.peek()
-            theirs.advance()
+            guard let row = (our ?? their)?.row else { break }
+            if our != nil { ours.advance() }
+            if their != nil { theirs.advance() }
             // Skips kinds of rows that only newer versions know.
-            guard let key = try? RegisterKey(row: their.row) else { continue }
-            if our?.row == their.row, our?.accepted == nil {
-                damaged.append(key)
-            } else if our?.row != their.row
-                || our?.accepted ?? .zero < their.accepted ?? .zero
-            {
-                behind.append(key)
-            }
-            if behind.count + damaged.count == Self.batchRows {
-                await self.fetch(behind, damaged: damaged, into: &summary)
-                (behind, damaged) = ([], [])
+            guard let key = try? RegisterKey(row: row), pass.includes(key) else { continue }
+            differences.add(key, our: our, their: their)
+            if differences.count == Self.batchRows {
+                await self.resolve(differences, with: peer, into: &pass)
+                differences = Differences()
             }
         }
-        await self.fetch(behind, damaged: damaged, into: &summary)
+        await self.resolve(differences, with: peer, into: &pass)
     }
 }
 
-// MARK: - Missed rows
+// MARK: - Rows that differ
 
 extension AntiEntropy {
-    private enum FetchOutcome: Sendable {
-        case fetched, repaired, notNeeded, postponed
-    }
+    /// The rows in which the local node differs from one other replica.
+    private struct Differences {
+        /// Rows that the other replica has newer, with its ballot.
+        var behind: [RegisterKey: Ballot] = [:]
+        /// Own rows whose entry in the index is damaged.
+        var damaged: [RegisterKey] = []
+        var ahead: [RowBallot] = []
 
-    /// Fetches rows that are behind, and those whose entry in the index is damaged.
-    private func fetch(
-        _ behind: [RegisterKey],
-        damaged: [RegisterKey],
-        into summary: inout AntiEntropySummary
-    ) async {
-        let outcomes =
-            await self.metadata.inParallel(behind) { await self.fetch($0) }
-            + self.metadata.inParallel(damaged) { await self.fetch($0, isIndexDamaged: true) }
-        for (key, outcome) in outcomes {
-            switch outcome {
-            case .fetched: summary.rows += 1
-            case .repaired: summary.repaired += 1
-            case .notNeeded: break
-            case .postponed:
-                summary.postponed += 1
-                summary.postponedKey = key
+        var count: Int { self.behind.count + self.damaged.count + self.ahead.count }
+
+        /// Nil stands for a replica without the row, and a row without a ballot is damaged.
+        mutating func add(_ key: RegisterKey, our: RowBallot?, their: RowBallot?) {
+            let (own, other) = (our?.accepted ?? .zero, their?.accepted ?? .zero)
+            if let our, our.accepted == nil {
+                if their != nil { self.damaged.append(key) }
+            } else if our == nil || own < other {
+                self.behind[key] = other
+            } else if let our, own > other {
+                self.ahead.append(our)
             }
         }
     }
 
-    private func fetch(_ key: RegisterKey, isIndexDamaged: Bool = false) async -> FetchOutcome {
-        await self.logger.attempt("fetch \(key)") {
-            try await self.acceptChosenValue(of: key, isIndexDamaged: isIndexDamaged)
-        } ?? .postponed
+    private enum FetchOutcome: Sendable {
+        case fetched, repaired, notNeeded
     }
 
-    /// Has the local replica accept the chosen value.
+    private func resolve(_ differences: Differences, with peer: NodeID, into pass: inout Pass) async
+    {
+        let outcomes =
+            await self.metadata.inParallel(differences.behind.keys.sorted()) {
+                await self.fetch($0, isIndexDamaged: false)
+            }
+            + self.metadata.inParallel(differences.damaged) {
+                await self.fetch($0, isIndexDamaged: true)
+            }
+        for (key, result) in outcomes {
+            switch result?.outcome {
+            case .fetched?: pass.summary.rows += 1
+            case .repaired?: pass.summary.repaired += 1
+            case .notNeeded?: break
+            case nil: pass.summary.postpone(key)
+            }
+            guard let chosen = result?.ballot, let ballot = differences.behind[key], chosen < ballot
+            else { continue }
+            pass.note(UndecidedRow(ballot: ballot, holder: peer), of: key)
+        }
+        if let layout = self.metadata.layouts.layout {
+            await self.findUndecided(among: differences.ahead, by: layout, into: &pass)
+        }
+        if pass.undecided.count >= Self.undecidedMax { await self.decideRows(of: &pass) }
+    }
+
+    /// - Returns: the outcome with the chosen ballot; nil if the row has to be postponed.
+    private func fetch(_ key: RegisterKey, isIndexDamaged: Bool) async -> (
+        outcome: FetchOutcome, ballot: Ballot
+    )? {
+        await self.logger.attempt("fetch \(key)") {
+            let state = try await self.chosenState(of: key)
+            return try await self.accept(state, of: key, isIndexDamaged: isIndexDamaged).map {
+                ($0, state.ballot)
+            }
+        } ?? nil
+    }
+
+    /// Has the local replica accept the chosen value; returns nil if its row stays damaged.
     ///
     /// Repeats an accept that a majority has executed, so no fence forbids it.
-    private func acceptChosenValue(
-        of key: RegisterKey,
-        isIndexDamaged: Bool
-    ) async throws -> FetchOutcome {
-        let state = try await self.metadata.completing(key) { generation throws(RegisterError) in
-            try await self.metadata.proposer.read(
-                key,
-                generation: generation,
-                deadline: self.metadata.settings.registerTimeout
-            )
-        }
+    private func accept(_ state: RegisterState, of key: RegisterKey, isIndexDamaged: Bool)
+        async throws -> FetchOutcome?
+    {
         guard let value = state.value else { return .notNeeded }
         switch try await self.local.register(
             key,
@@ -250,22 +336,36 @@ extension AntiEntropy {
                 _ = try await self.local.register(key, .repair(state.ballot, value))
             }
             return .fetched
-        case .corrupt: return try await self.repair(key) ? .repaired : .postponed
+        case .corrupt: return try await self.repair(key) ? .repaired : nil
         // The row is erased here; the other replicas erase it, too.
         case .conflict where value.isTombstone: return .notNeeded
         case let refusal:
             var above = state.ballot
             // After a restart that may be a ballot ahead of the clock.
             if case .conflict(let newest) = refusal { above = max(above, newest) }
-            _ = try await self.metadata.completing(key) { generation throws(RegisterError) in
-                try await self.metadata.proposer.recommit(
-                    key,
-                    generation: generation,
-                    above: above,
-                    deadline: self.metadata.settings.registerTimeout
-                )
-            }
+            try await self.recommit(key, above: above)
             return .fetched
+        }
+    }
+
+    func chosenState(of key: RegisterKey) async throws -> RegisterState {
+        try await self.metadata.completing(key) { generation throws(RegisterError) in
+            try await self.metadata.proposer.read(
+                key,
+                generation: generation,
+                deadline: self.metadata.settings.registerTimeout
+            )
+        }
+    }
+
+    func recommit(_ key: RegisterKey, above ballot: Ballot) async throws {
+        _ = try await self.metadata.completing(key) { generation throws(RegisterError) in
+            try await self.metadata.proposer.recommit(
+                key,
+                generation: generation,
+                above: ballot,
+                deadline: self.metadata.settings.registerTimeout
+            )
         }
     }
 }
