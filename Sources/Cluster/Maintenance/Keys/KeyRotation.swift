@@ -23,7 +23,12 @@ struct KeyRotation: MaintenancePart {
     let context: MaintenanceContext
     private let rewrapped = Counter(label: "encryption_keys_rewrapped_total")
 
-    init(_ context: MaintenanceContext) { self.context = context }
+    private let antiEntropy: AntiEntropy
+
+    init(_ context: MaintenanceContext, antiEntropy: AntiEntropy) {
+        self.context = context
+        self.antiEntropy = antiEntropy
+    }
 
     private var keyring: Keyring { self.metadata.keyring }
 
@@ -67,29 +72,34 @@ struct KeyRotation: MaintenancePart {
                 Keyring.ageMax + metadata.settings.changeDeadline
                 + self.rotation.settings.releaseGrace
             let isQuiet = now.elapsed(since: since) >= grace
-            // If the secrets fail, the objects still have their turn, but the pass does not count.
-            var secrets = Result<Void, ClusterError>.success(())
-            if !self.hasEncryptedSecrets {
-                do throws(ClusterError) {
-                    try await self.rotation.encryptSecrets()
-                    self.hasEncryptedSecrets = isQuiet
-                } catch { secrets = .failure(error) }
-            }
-            guard isQuiet, !layout.isJoint, let name = record.rotation(under: layout.epoch),
-                name != self.finished
-            else {
-                try secrets.get()
+            let name = record.rotation(under: layout.epoch)
+            guard isQuiet, !layout.isJoint, let name, name != self.finished else {
+                if !self.hasEncryptedSecrets { try await self.rotation.encryptSecrets() }
+                self.hasEncryptedSecrets = isQuiet
                 return pause
             }
-            try await self.rotation.rewrapAll(
+            try await self.rotation.runPass(
                 current: Set(record.active.compactMap { record.current(named: $0.name)?.id })
             )
-            try secrets.get()
             self.finished = name
             metadata.keyring.finish(rotation: name)
             self.rotation.logger.info("this node's objects need no old encryption key any more")
             return pause
         }
+    }
+
+    /// Decides and fetches all rows, and then rewraps them (rule E3).
+    ///
+    /// A write that one replica has accepted could otherwise be chosen after its key is retired.
+    ///
+    /// - Throws: the first error, after all steps have run; the pass does not count then.
+    private func runPass(current: Set<UInt64>) async throws {
+        var failure: (any Error)?
+        let compared = await self.antiEntropy.compare()
+        do { try self.antiEntropy.check(compared) } catch { failure = error }
+        do { try await self.encryptSecrets() } catch { failure = failure ?? error }
+        do { try await self.rewrapAll(current: current) } catch { failure = failure ?? error }
+        if let failure { throw failure }
     }
 
     /// Encrypts the secrets of access keys that are plain or under an old version.
