@@ -4,7 +4,7 @@ import Manifests
 import MetadataClient
 import ObjectStore
 package import PeerProtocol
-import Placement
+package import Placement
 import Register
 import Runtime
 package import StoreModel
@@ -43,7 +43,9 @@ package final class ChangeReceiver: ChangeHandler {
 
     package func foundDamaged(_ chunk: ChunkName) { self.repair.foundDamaged(chunk) }
 
-    package func foundLostDisk() { self.repair.foundLostDisk() }
+    package func answer(_ request: RedundancyRequest) -> RedundancyReport {
+        self.repair.redundancy.answer(request)
+    }
 
     package func answer(_ request: ChangeRequest, from node: NodeID) async -> ChangeReply {
         // Requests of other nodes than members are not recorded: their number has no bound. The

@@ -28,7 +28,10 @@ package final class TombstoneSettler: MaintenancePart {
             Array(queued[$0...].prefix(BallotPage.rowsMax))
         }
         let chosen = await self.environment.background.map(batches, width: Self.parallelMessages) {
-            await self.chosen(among: $0, by: layout)
+            #if INJECTED_BUGS
+            if self.settings.injects(.tombstoneSettledByOneReplica) { return $0 }
+            #endif
+            return await self.chosen(among: $0, by: layout)
         }
         assert(
             chosen.reduce(0) { $0 + ($1?.count ?? 0) } <= queued.count,
@@ -40,15 +43,18 @@ package final class TombstoneSettler: MaintenancePart {
         self.instruments.tombstonesSettled.increment(by: settled ?? 0)
     }
 
-    private static func quorums(of row: RowBallot, _ layout: Layout) -> [[NodeID]] {
+}
+
+extension MaintenancePart {
+    fileprivate static func quorums(of row: RowBallot, _ layout: Layout) -> [[NodeID]] {
         // Rows are queued by their register keys.
         layout.quorumSets(of: (try? RegisterKey(row: row.row))?.partition ?? .system)
     }
 
-    private func chosen(among rows: [RowBallot], by layout: Layout) async -> [RowBallot] {
-        #if INJECTED_BUGS
-        if self.settings.injects(.tombstoneSettledByOneReplica) { return rows }
-        #endif
+    /// Those of some own rows that a quorum has accepted at the same ballot.
+    ///
+    /// - Precondition: there are at most ``BallotPage/rowsMax``.
+    func chosen(among rows: [RowBallot], by layout: Layout) async -> [RowBallot] {
         let quorums = rows.map { Self.quorums(of: $0, layout) }
         func isChosen(_ index: Int, replies: [(node: NodeID, reply: Set<Int>?)]) -> Bool {
             let holders = replies.filter { $0.reply?.contains(index) == true }.map(\.node)
@@ -61,9 +67,9 @@ package final class TombstoneSettler: MaintenancePart {
             background: self.environment.background,
             request: { node -> Set<Int>? in
                 let own = rows.indices.filter { quorums[$0].joined().contains(node) }
-                // The local ballots are compared when the rows move.
+                // The caller has read the local ballots.
                 if node == self.local.id || own.isEmpty { return Set(own) }
-                return await self.logger.attempt("compare tombstones with \(node.short)") {
+                return await self.logger.attempt("compare rows with \(node.short)") {
                     let equal = try await self.metadata.caller.compare(
                         own.map { rows[$0] },
                         on: node,

@@ -10,7 +10,7 @@ package import StoreModel
 
 /// Lifecycle rules: deletes versions and uploads that the rules of their bucket expire.
 ///
-/// Each node reads its own rows, and changes the keys of which it is the first replica that is up.
+/// Each node reads its own rows, and changes the keys of its share (``Redundancy/share(of:)``).
 /// The change itself decides what is due (``ExpireChange``), so nodes may repeat it. Source:
 /// docs/protocol/content.md, "Lifecycle rules".
 package final class LifecycleExpiration: MaintenancePart {
@@ -30,12 +30,17 @@ package final class LifecycleExpiration: MaintenancePart {
     /// A pass in progress.
     private struct Pass {
         var summary = LifecycleSummary()
-        var probe: (up: Set<NodeID>, time: MonotonicInstant)?
+        var probe: (share: Set<PartitionID>, time: MonotonicInstant)?
     }
 
     let context: MaintenanceContext
 
-    init(_ context: MaintenanceContext) { self.context = context }
+    private let redundancy: RedundancyMonitor
+
+    init(_ context: MaintenanceContext, redundancy: RedundancyMonitor) {
+        self.context = context
+        self.redundancy = redundancy
+    }
 
     package var lifecycleDay: LifecycleDay {
         LifecycleDay(microseconds: max(1, self.settings.lifecycleDay.wholeMicroseconds))
@@ -178,15 +183,13 @@ extension LifecycleExpiration {
         by rules: LifecycleRules,
         _ pass: inout Pass
     ) async -> [RegisterKey] {
-        guard !page.rows.isEmpty, let layout = self.metadata.layouts.layout else { return [] }
-        let up = await self.nodesUp(&pass)
+        guard !page.rows.isEmpty else { return [] }
+        let share = await self.share(&pass)
         let clock = await self.lifecycleClock(in: bucket)
         // The next pass, an hour later, judges the versions that have a retention.
         if bucket.settings.hasObjectLock, clock.authority.now == nil { pass.summary.failures += 1 }
         var due: [RegisterKey] = []
-        for row in page.rows {
-            let replicas = layout.replicaSet(of: row.key.partition)
-            guard replicas.first(where: up.contains) == self.local.id else { continue }
+        for row in page.rows where share.contains(row.key.partition) {
             if case .upload(_, let key, let id) = row.key, row.content != .deleted {
                 pass.summary.checked += 1
                 if rules.aborts(key, initiated: id.time, at: clock) { due.append(row.key) }
@@ -208,14 +211,14 @@ extension LifecycleExpiration {
         return due
     }
 
-    private func nodesUp(_ pass: inout Pass) async -> Set<NodeID> {
+    private func share(_ pass: inout Pass) async -> Set<PartitionID> {
         let now = self.environment.time.now
         if let probe = pass.probe, now.elapsed(since: probe.time) < Self.probeAge {
-            return probe.up
+            return probe.share
         }
-        let up = await self.metadata.nodesUp()
-        pass.probe = (up, now)
-        return up
+        let share = await self.redundancy.check()?.share(of: self.local.id) ?? []
+        pass.probe = (share, now)
+        return share
     }
 
     /// The local time for the rules, with the confirmed time for retentions.

@@ -423,7 +423,7 @@ struct LifecycleTests {
             let before = cluster.nodes[0].ledger.entries.count
             await cluster.wait(.seconds(1_000))
             let more = cluster.nodes[0].ledger.entries.count - before
-            #expect(more <= 10 * 11, "Ten passes over nothing, not more: \(more) requests.")
+            #expect(more <= 10 * 12, "Ten passes over nothing, not more: \(more) requests.")
         }
     }
 }
