@@ -16,6 +16,19 @@ package protocol ChunkedContent: Sendable {
     /// Replaces `dataUnavailable` if the content was deleted meanwhile; returns other errors
     /// unchanged.
     func explain(_ error: ClusterError) async -> ClusterError
+
+    /// Is called once if a read is longer than its read-ahead; the reader retains the result.
+    func beginLongRead() -> (any ReadObserver)?
+}
+
+extension ChunkedContent {
+    package func beginLongRead() -> (any ReadObserver)? { nil }
+}
+
+/// Follows a long read, and is released at its end.
+package protocol ReadObserver: AnyObject, Sendable {
+    /// The reader has returned further bytes.
+    func recordProgress()
 }
 
 /// Reads a byte range in steps of ``ChunkSettings/readBlocks`` blocks, with read-ahead.
@@ -30,6 +43,8 @@ package final class ChunkReader: BodyReader {
         var plan: ReadPlan?
         /// The steps that were started and not returned yet, in order.
         var ahead = CircularBuffer<Step>()
+        var steps = 0
+        var observer: (any ReadObserver)?
     }
 
     private let content: any ChunkedContent
@@ -48,10 +63,14 @@ package final class ChunkReader: BodyReader {
             self.state.withLock { $0.plan = plan }
         }
         self.readAhead()
-        guard let step = self.state.withLock({ $0.ahead.popFirst() }) else { return nil }
+        guard let step = self.state.withLock({ $0.ahead.popFirst() }) else {
+            _ = self.state.withLock { $0.observer.take() }
+            return nil
+        }
         switch await step.value {
         case .success(let bytes):
             self.readAhead()
+            self.state.withLock { $0.observer }?.recordProgress()
             return bytes
         case .failure(let error): throw await self.explain(error)
         }
@@ -75,7 +94,14 @@ package final class ChunkReader: BodyReader {
     private func readAhead() {
         let stepsMax = self.content.chunks.settings.readAheadSteps
         while self.state.withLock({ $0.ahead.count < stepsMax }), let step = self.startStep() {
-            self.state.withLock { $0.ahead.append(step) }
+            let steps = self.state.withLock { state in
+                state.ahead.append(step)
+                state.steps += 1
+                return state.steps
+            }
+            guard steps == stepsMax + 1 else { continue }
+            let observer = self.content.beginLongRead()
+            self.state.withLock { $0.observer = observer }
         }
     }
 

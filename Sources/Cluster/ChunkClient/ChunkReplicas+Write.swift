@@ -5,6 +5,7 @@ package import PeerProtocol
 import Placement
 import Runtime
 package import StoreModel
+import Synchronization
 package import Wire
 
 /// How the replicas of a chunk get it.
@@ -61,7 +62,11 @@ extension ChunkReplicas {
         transfer: ChunkTransfer,
         observer: ChunkObserver
     ) async throws(ClusterError) -> Stored {
-        let writes = WaitGroup(observer.finished)
+        let holders = ChunkHolders()
+        let writes = WaitGroup {
+            self.queueMissed(of: chunk, as: storageClass, storedOn: holders.nodes.withLock { $0 })
+            observer.finished()
+        }
         // Keep the group open until this call returns, since it may start further writes.
         defer { writes.leave() }
         let layout = try self.layout(for: chunk)
@@ -81,11 +86,27 @@ extension ChunkReplicas {
             transfer: transfer,
             observer: observer,
             writes: writes,
+            holders: holders,
+            layout: layout,
             primaryReplicas: layout.primaryReplicas(of: chunk, as: storageClass),
             needed: needed,
+            suspects: suspects,
             waiting: (trusted + suspects)[...]
         )
         return try await write.run(first: max(needed, min(copies, trusted.count)))
+    }
+
+    /// Queues the primary replicas that a write has missed, once all its requests have ended.
+    private func queueMissed(
+        of chunk: ChunkName,
+        as storageClass: StorageClass,
+        storedOn nodes: [NodeID]
+    ) {
+        guard !nodes.isEmpty, let layout = self.layouts.layout else { return }
+        for node in layout.primaryReplicas(of: chunk, as: storageClass) where !nodes.contains(node)
+        {
+            self.repairs.add(chunk, missedAt: node, by: Copyset(needed: 1, among: [nodes]))
+        }
     }
 
     /// Ensures that already stored chunks have a write quorum under the current layout.
@@ -170,6 +191,11 @@ extension ChunkReplicas {
     }
 }
 
+/// The nodes that have stored a chunk, stragglers included.
+private final class ChunkHolders: Sendable {
+    let nodes = Mutex<[NodeID]>([])
+}
+
 /// The write of one chunk to its replicas: which nodes have it, and which are next.
 private struct ChunkWrite {
     typealias Event = ChunkReplicas.Event<ChunkReplicas.Stored>
@@ -185,9 +211,12 @@ private struct ChunkWrite {
     let observer: ChunkObserver
     /// The writes in flight.
     let writes: WaitGroup
+    let holders: ChunkHolders
+    let layout: Layout
     let primaryReplicas: [NodeID]
     /// Copies that the write waits for.
     let needed: Int
+    let suspects: [NodeID]
     /// Nodes that have not got the chunk, best first.
     var waiting: ArraySlice<NodeID>
     var hedging = HedgingPolicy(delaysWithoutReply: Self.delaysWithoutReply)
@@ -230,28 +259,41 @@ private struct ChunkWrite {
         throw self.error
     }
 
+    /// Takes the next primary replica, or else a handoff node, if possible of a further zone.
+    private mutating func takeNext() -> NodeID? {
+        guard let first = self.waiting.first, !self.primaryReplicas.contains(first) else {
+            return self.waiting.popFirst()
+        }
+        // A slow node may still store the chunk, but only the copies that exist are certain.
+        let zones = Set(self.holders.nodes.withLock { $0 }.flatMap(self.layout.zone(around:)))
+        let expected = Set(self.hedging.pending.flatMap(self.layout.zone(around:)))
+        let trusted = self.waiting.indices.filter { !self.suspects.contains(self.waiting[$0]) }
+        let others = trusted.filter { !zones.contains(self.waiting[$0]) }
+        let index = others.first { !expected.contains(self.waiting[$0]) } ?? others.first
+        return self.waiting.remove(at: index ?? self.waiting.startIndex)
+    }
+
     private mutating func sendToNext() {
-        guard let node = self.waiting.popFirst() else { return }
+        guard let node = self.takeNext() else { return }
         self.hedging.recordRequest(to: node)
         self.writes.enter()
         let (replicas, chunk, transfer) = (self.replicas, self.chunk, self.transfer)
-        let (observer, writes) = (self.observer, self.writes)
+        let (observer, writes, holders) = (self.observer, self.writes, self.holders)
         let inbox = self.events.continuation
         let isPrimary = self.primaryReplicas.contains(node)
         self.tasks[node] = replicas.environment.background.run {
             defer { writes.leave() }
             let result = await replicas.send(transfer, of: chunk, to: node)
-            if case .success(let stored) = result { observer.stored(node, stored.bytesMoved) }
-            inbox.yield(.reply(node, result))
-            switch result {
-            case .success where !isPrimary:
-                replicas.logger.debug(
-                    "chunk written to handoff node",
-                    metadata: ["chunk": "\(chunk)", "peer": "\(node.short)"]
-                )
-            case .failure where isPrimary: replicas.repairs.add(chunk, at: node, .write)
-            case .success, .failure: break
+            if case .success(let stored) = result {
+                holders.nodes.withLock { $0.append(node) }
+                observer.stored(node, stored.bytesMoved)
             }
+            inbox.yield(.reply(node, result))
+            guard case .success = result, !isPrimary else { return }
+            replicas.logger.debug(
+                "chunk written to handoff node",
+                metadata: ["chunk": "\(chunk)", "peer": "\(node.short)"]
+            )
         }
     }
 
@@ -274,13 +316,9 @@ private struct ChunkWrite {
         for _ in self.copies..<self.needed { self.sendToNext() }
     }
 
-    /// Leaves the writes in flight to the background, and queues the primary replicas that were
-    /// skipped for repair.
+    /// Leaves the writes in flight to the background.
     private mutating func leaveStragglers() {
-        for node in self.waiting where self.primaryReplicas.contains(node) {
-            self.replicas.repairs.add(self.chunk, at: node, .write)
-            self.total.hasSkippedPrimary = true
-        }
+        self.total.hasSkippedPrimary = self.waiting.contains(where: self.primaryReplicas.contains)
         for node in self.hedging.pending {
             self.replicas.stragglers.add(self.tasks[node], to: node)
         }

@@ -34,6 +34,8 @@ package final class ChunkReplicas: Sendable {
     let parityMemory: ParityMemory
     /// The stripe tables of recent degraded reads, which never change.
     let tables = Mutex(BoundedCache<Stripe, StripeTable>(countMax: 256))
+    /// The times that this node has learned of lost disks.
+    let lostDisks = Atomic<UInt64>(0)
     let logger: Logger
     private let unavailableLog: LogLimiter
 

@@ -38,7 +38,7 @@ package struct ChunkSettings: Sendable {
     /// Bodies up to this length, in bytes, travel in one message with their manifest (256 KiB).
     package var piggybackBytes = 256 << 10
     /// Blocks that are read in one step (1 MiB).
-    var readBlocks = 8
+    package var readBlocks = 8
     /// Steps of one read that are fetched at once; with the one being sent they take 4 MiB.
     var readAheadSteps = 3
     /// How long the first chunk of an upload waits for its share of ``uploadBytes``; then the

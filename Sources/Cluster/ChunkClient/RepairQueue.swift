@@ -1,3 +1,4 @@
+package import Placement
 import Runtime
 package import StoreModel
 import Synchronization
@@ -26,6 +27,13 @@ package final class RepairQueue: Sendable {
         package let node: NodeID
     }
 
+    /// A write that has missed a copy.
+    private struct Write {
+        let copyset: Copyset
+        /// As in ``NodeEvents/incompleteWrite``.
+        let number: UInt64
+    }
+
     /// Counts since the start, and the state of the queue.
     package struct Status: Sendable {
         package var waiting = 0
@@ -37,11 +45,21 @@ package final class RepairQueue: Sendable {
 
     private struct State {
         var entries: [Entry] = []
-        var known: Set<Copy> = []
+        /// The copies that wait or are being repaired, each with the write that has missed it.
+        var known: [Copy: Write?] = [:]
         var repaired = 0
         var givenUp = 0
-        /// Whether the queue has dropped a repair for a replica that a write missed.
-        var isIncomplete = false
+        /// The numbers of the last incomplete write, and of the last whose repair was dropped.
+        var lastWrite: UInt64 = 0
+        var lastDropped: UInt64 = 0
+        /// The copysets of the dropped writes, each with its last number.
+        var dropped: [Copyset: UInt64] = [:]
+
+        mutating func drop(_ write: Write?) {
+            guard let write else { return }
+            self.lastDropped = max(self.lastDropped, write.number)
+            self.dropped.record(write.number, for: write.copyset)
+        }
     }
 
     /// Maximum number of entries; further copies are left to the periodic repair rounds.
@@ -57,15 +75,25 @@ package final class RepairQueue: Sendable {
     init(time: any TimeSource) { self.time = time }
 
     package func add(_ chunk: ChunkName, at node: NodeID, _ reason: Reason) {
+        self.add(chunk, at: node, reason, copyset: nil)
+    }
+
+    /// Queues a copy that a write has missed; `copyset` says where the write has ended up.
+    package func add(_ chunk: ChunkName, missedAt node: NodeID, by copyset: Copyset) {
+        self.add(chunk, at: node, .write, copyset: copyset)
+    }
+
+    private func add(_ chunk: ChunkName, at node: NodeID, _ reason: Reason, copyset: Copyset?) {
         let copy = Copy(chunk: chunk, node: node)
         let now = self.time.now
         let due = reason == .write ? now.advanced(by: Self.writeDelay) : now
         self.state.withLock { state in
-            guard state.entries.count < Self.entriesMax else {
-                if reason == .write { state.isIncomplete = true }
-                return
-            }
-            guard state.known.insert(copy).inserted else { return }
+            if copyset != nil { state.lastWrite += 1 }
+            let write = copyset.map { Write(copyset: $0, number: state.lastWrite) }
+            guard state.entries.count < Self.entriesMax else { return state.drop(write) }
+            let earlier = state.known[copy]
+            state.known[copy] = .some(write ?? earlier ?? nil)
+            guard earlier == nil else { return }
             state.entries.append(Entry(copy: copy, reason: reason, since: now, due: due))
         }
     }
@@ -75,16 +103,36 @@ package final class RepairQueue: Sendable {
         let chunks = Set(chunks)
         self.state.withLock { state in
             state.entries.removeAll { chunks.contains($0.copy.chunk) }
-            state.known = state.known.filter { !chunks.contains($0.chunk) }
+            state.known = state.known.filter { !chunks.contains($0.key.chunk) }
         }
     }
 
-    /// Whether a repair for a replica that a write missed was dropped since the last call.
-    package func takeIncomplete() -> Bool {
-        self.state.withLock { state in
-            defer { state.isIncomplete = false }
-            return state.isIncomplete
+    /// The incomplete writes as ``NodeEvents`` and ``RedundancyReport`` have them.
+    package var incompleteWrites: (last: UInt64, lastDropped: UInt64, copysets: [Copyset: UInt64]) {
+        let state = self.state.withLock { $0 }
+        var copysets = state.dropped
+        for write in state.known.values.compactMap(\.self).sorted(by: { $0.number < $1.number }) {
+            copysets.record(write.number, for: write.copyset)
         }
+        return (state.lastWrite, state.lastDropped, copysets)
+    }
+
+    /// The waiting copies whose first repair has failed.
+    package var overdueCopies: Int { self.state.withLock { $0.entries.count { $0.attempts > 0 } } }
+
+    /// Makes those copies due now, so that they stop counting as missing if their cause has ended.
+    package func retryOverdue() {
+        let now = self.time.now
+        self.state.withLock { state in
+            for index in state.entries.indices where state.entries[index].attempts > 0 {
+                state.entries[index].due = now
+            }
+        }
+    }
+
+    /// Forgets the copysets of dropped writes that the surveys of all nodes have seen.
+    package func forgetDroppedWrites(upTo number: UInt64) {
+        self.state.withLock { $0.dropped = $0.dropped.filter { $0.value > number } }
     }
 
     package var status: Status {
@@ -119,13 +167,13 @@ package final class RepairQueue: Sendable {
         return self.state.withLock { state in
             if isRepaired { state.repaired += 1 }
             // The entry was removed while its repair was running.
-            guard state.known.contains(entry.copy) else { return false }
+            guard let write = state.known[entry.copy] else { return false }
             guard retry, entry.attempts + 1 < Self.attemptsMax else {
                 if retry {
                     state.givenUp += 1
-                    if entry.reason == .write { state.isIncomplete = true }
+                    state.drop(write)
                 }
-                state.known.remove(entry.copy)
+                state.known.removeValue(forKey: entry.copy)
                 return retry
             }
             var again = entry
@@ -134,5 +182,13 @@ package final class RepairQueue: Sendable {
             state.entries.append(again)
             return false
         }
+    }
+}
+
+extension [Copyset: UInt64] {
+    /// Raises the number of a copyset; beyond ``Copyset/countMax`` that of ``Copyset/any``.
+    fileprivate mutating func record(_ number: UInt64, for copyset: Copyset) {
+        let key = self.count < Copyset.countMax || self[copyset] != nil ? copyset : .any
+        self[key] = Swift.max(number, self[key] ?? 0)
     }
 }

@@ -1,11 +1,12 @@
+import Placement
 import Runtime
 import StoreModel
 
 /// Decides which node gets which chunk of a stripe, until the stripe may be acknowledged; pure.
 ///
-/// A chunk goes to its primary location. If that has failed or is late, it goes to the node with
-/// the fewest chunks of the stripe (hinted handoff). If the stripe would then depend on one node,
-/// others pull chunks from that one (rules E12 and E13).
+/// A chunk goes to its primary location. If that has failed or is late, it goes to a node that
+/// keeps the limits of nodes and zones (hinted handoff). If the stripe would then depend on one
+/// node, others pull chunks from that one (rules E12 and E13).
 ///
 /// Each request ends with a new copy, a failed node or a chunk without a source, so their number is
 /// bounded. Source: docs/protocol/erasure-coding.md, "Writing".
@@ -17,6 +18,8 @@ struct StripePlacement: Sendable {
 
     /// The primary location of each place.
     let locations: [NodeID]
+    private let parity: Int
+    private let layout: Layout
     /// The nodes that may get chunks, best first.
     private let candidates: [NodeID]
     /// Nodes that get a chunk only if no other can.
@@ -33,7 +36,15 @@ struct StripePlacement: Sendable {
     /// The places that a node has tried to pull in vain.
     private var sourceless: Set<Int> = []
 
-    init(locations: [NodeID], candidates: [NodeID], suspects: [NodeID]) {
+    init(
+        of code: ErasureCode,
+        by layout: Layout,
+        locations: [NodeID],
+        candidates: [NodeID],
+        suspects: [NodeID]
+    ) {
+        self.parity = code.parity
+        self.layout = layout
         self.locations = locations
         self.candidates = candidates
         // No stripe can be acknowledged by a single node.
@@ -93,16 +104,16 @@ struct StripePlacement: Sendable {
         where self.dataChunks == nil && !self.ready.contains(later) {
             planned.add(later, on: node)
         }
-        return Self.emptiest(of: usable, planned).map { Request(place: place, node: $0) }
+        return self.handoffNode(among: usable, planned).map { Request(place: place, node: $0) }
     }
 
     /// A request for a second copy of a chunk that only an indispensable node has.
     private func furtherCopy(_ expected: StripeCopies) -> Request? {
         guard let dataChunks = self.dataChunks else { return nil }
         for node in expected.indispensable(dataChunks: dataChunks) {
-            let wanted = self.durable.places().subtracting(expected.places(without: node))
+            let wanted = self.durable.places().subtracting(expected.places(without: [node]))
             guard let place = wanted.subtracting(self.sourceless).min(),
-                let target = Self.emptiest(of: self.usableNodes(besides: node), expected)
+                let target = self.handoffNode(among: self.usableNodes(besides: node), expected)
             else { continue }
             return Request(place: place, node: target)
         }
@@ -119,7 +130,7 @@ struct StripePlacement: Sendable {
         return trusted.isEmpty ? usable : trusted
     }
 
-    private static func emptiest(of nodes: [NodeID], _ copies: StripeCopies) -> NodeID? {
-        nodes.min { copies.count(on: $0) < copies.count(on: $1) }
+    private func handoffNode(among nodes: [NodeID], _ copies: StripeCopies) -> NodeID? {
+        copies.handoffNode(among: nodes, parity: self.parity, by: self.layout)
     }
 }

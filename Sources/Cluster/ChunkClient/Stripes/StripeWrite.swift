@@ -27,6 +27,8 @@ final class StripeWrite: Sendable {
         var errors: [PeerCallError] = []
         var hasTimer = false
         var isOver = false
+        /// Whether the stripe is acknowledged, and its missed locations are not queued yet.
+        var owesRepairs = false
     }
 
     private let stripe: Stripe
@@ -55,6 +57,8 @@ final class StripeWrite: Sendable {
         self.state = Mutex(
             State(
                 placement: StripePlacement(
+                    of: stripe.code,
+                    by: layout,
                     locations: locations,
                     candidates: candidates,
                     suspects: suspects
@@ -93,6 +97,7 @@ final class StripeWrite: Sendable {
     func end(_ error: ClusterError?) {
         let last: State? = self.state.withLock { state in
             guard !state.isOver else { return nil }
+            state.owesRepairs = error == nil
             defer { (state.isOver, state.chunks) = (true, [:]) }
             return state
         }
@@ -102,15 +107,27 @@ final class StripeWrite: Sendable {
         for (request, _) in placement.pending {
             self.replicas.stragglers.add(last.tasks[request], to: request.node)
         }
-        for place in placement.ready where error == nil {
-            let primary = Request(place: place, node: placement.locations[place])
-            guard !placement.durable.holders(of: place).contains(primary.node),
-                !placement.pending.contains(where: { $0.request == primary })
-            else { continue }
-            self.replicas.repairs.add(self.stripe.chunk(at: place), at: primary.node, .write)
-        }
+        self.queueMissed()
         self.result.fulfil(error)
         self.requests.leave()
+    }
+
+    /// Queues the primary locations that lack their chunk, once the last request has ended.
+    private func queueMissed() {
+        let placement: StripePlacement? = self.state.withLock { state in
+            guard state.owesRepairs, state.placement.pending.isEmpty else { return nil }
+            state.owesRepairs = false
+            return state.placement
+        }
+        guard let placement, let dataChunks = placement.dataChunks else { return }
+        for place in placement.ready
+        where !placement.durable.holders(of: place).contains(placement.locations[place]) {
+            self.replicas.repairs.add(
+                self.stripe.chunk(at: place),
+                missedAt: placement.locations[place],
+                by: placement.durable.copyset(dataChunks: dataChunks)
+            )
+        }
     }
 
     // MARK: - Requests
@@ -203,22 +220,16 @@ final class StripeWrite: Sendable {
         case .failure(.network(.timedOut)): self.replicas.health.suspect(request.node)
         case .failure: break
         }
-        let (held, isMissed): (WaitGroup?, Bool) = self.state.withLock { state in
+        let held: WaitGroup? = self.state.withLock { state in
             state.placement.record(reply, to: request)
             guard case .failure(let error) = result else {
-                return (state.chunks.removeValue(forKey: request.place)?.users, false)
+                return state.chunks.removeValue(forKey: request.place)?.users
             }
             state.errors.append(error)
-            return (nil, state.isOver && state.placement.locations[request.place] == request.node)
+            return nil
         }
         held?.leave()
-        if isMissed {
-            self.replicas.repairs.add(
-                self.stripe.chunk(at: request.place),
-                at: request.node,
-                .write
-            )
-        }
+        self.queueMissed()
     }
 
     /// Marks the requests to silent nodes as late, for as long as any request is in flight.
