@@ -24,7 +24,7 @@ package final class BucketCache: Sendable {
     private let names = Mutex(BoundedCache<BucketID, BucketName>(countMax: 10_000))
 
     /// The name that the bucket with this id had when it was read.
-    func name(of id: BucketID) -> BucketName? { self.names.withLock { $0.value(for: id) } }
+    package func name(of id: BucketID) -> BucketName? { self.names.withLock { $0.value(for: id) } }
 
     /// The bucket as last read, whatever its age and state.
     func value(for name: BucketName) -> BucketRecord? {

@@ -76,6 +76,10 @@ final class ObjectReader: ObjectHandle, ChunkedContent {
 
     var storageClass: StorageClass { self.version.storageClass }
 
+    func beginLongRead() -> (any ReadObserver)? {
+        self.manifests.beginLongRead(of: self.version, at: self.target)
+    }
+
     func segments() async throws(ClusterError) -> [SegmentRun] {
         try await self.manifests.segments(of: self.version)
     }

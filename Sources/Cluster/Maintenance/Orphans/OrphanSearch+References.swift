@@ -134,6 +134,8 @@ extension OrphanSearch {
             await self.environment.failpoint(.checkReference)
             let now = try await self.chosenState(of: key)
             if self.names(now, manifest: manifest, owner: reference.owner) { return .needed }
+            // The collector releases garbage after its grace, which readers rely on.
+            if sparingInFlight, Self.isGarbage(reference.owner, in: now) { return .undecided }
             if sparingInFlight, await self.isInFlight(reference, of: manifest) {
                 return .undecided
             }
@@ -193,6 +195,13 @@ extension OrphanSearch {
         #endif
         // A record that cannot be read is no evidence.
         return (try? state.value.names(manifest, entry: entry)) ?? true
+    }
+
+    private static func isGarbage(_ owner: ReferenceOwner, in state: RegisterState) -> Bool {
+        guard case .version(_, let id) = owner, let record = try? ObjectRecord(state.value) else {
+            return false
+        }
+        return record.garbage.contains { $0.entry == .version(id) }
     }
 
     private func isInFlight(_ reference: Reference, of manifest: ManifestID) async -> Bool {

@@ -93,13 +93,27 @@ package final class QuotaLedger: Sendable {
 
         let subjects: [QuotaSubject] = self.accounts.withLock { accounts in
             guard !accounts.isEmpty else { return [] }
-            return [.bucket(target.name.bucket), .user(target.bucket.settings.access.owner)].filter
-            { accounts[$0] != nil }
+            return Self.subjects(of: target).filter { accounts[$0] != nil }
         }
         guard !subjects.isEmpty else { return nil }
         let reservation = QuotaReservation(of: subjects, replacing: replaced, in: self)
         try reservation.add(amount)
         return reservation
+    }
+
+    /// The limits in bytes of the quotas that apply to an object.
+    package func byteLimits(at target: ObjectLocation) -> [QuotaSubject: UInt64] {
+        self.accounts.withLock { accounts in
+            var limits: [QuotaSubject: UInt64] = [:]
+            for subject in Self.subjects(of: target) {
+                limits[subject] = accounts[subject]?.quota.bytes
+            }
+            return limits
+        }
+    }
+
+    private static func subjects(of target: ObjectLocation) -> [QuotaSubject] {
+        [.bucket(target.name.bucket), .user(target.bucket.settings.access.owner)]
     }
 
     fileprivate func reserve(
