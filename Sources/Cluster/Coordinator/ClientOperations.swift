@@ -70,6 +70,7 @@ struct ClientOperations: Sendable {
                 shortPartBytes: settings.shortPartBytes
             ),
             idempotency: idempotency,
+            redundancy: maintenance.redundancy,
             partBytesMin: settings.partBytesMin,
             lifecycleDay: lifecycleDay
         )

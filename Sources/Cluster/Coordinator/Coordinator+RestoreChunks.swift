@@ -73,7 +73,7 @@ extension Coordinator {
     )? {
         var reference: ManifestReference?
         defer { if reference == nil { self.manifests.discard(writer) } }
-        let epoch = self.metadata.layouts.epoch
+        let epoch = self.manifests.chunks.placementEpoch
         try await self.manifests.open(writer)
 
         var place = ChunkPlace(manifest: writer.manifest, storageClass: writer.storageClass)

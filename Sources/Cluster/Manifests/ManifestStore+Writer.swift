@@ -118,20 +118,21 @@ extension ManifestStore {
         return ManifestReference(writer, to: segments)
     }
 
-    /// Layout changes during one upload, at most.
-    private static let layoutChangesMax = 20
+    /// The times that one upload verifies its chunks, at most.
+    private static let verificationsMax = 20
 
-    /// Restores the write quorum of chunks if the layout changed while they were being stored,
-    /// since nodes that counted toward the quorum may have left.
+    /// Restores the write quorum of chunks if the layout changed or a disk was lost while they were
+    /// being stored, since copies that counted toward the quorum may be gone.
     ///
-    /// Call it once the chunks are durable and the record that lists them is chosen. It sends no
-    /// message unless the layout has changed. Source: docs/protocol/layout.md, "Migrating content".
+    /// Call it once the chunks are durable and the record that lists them is chosen: from then on
+    /// migration and repair rounds find them. It sends no message unless the epoch has changed.
+    /// Source: docs/protocol/layout.md, "Migrating content"; docs/protocol/redundancy.md, rule F4.
     ///
     /// - Parameters:
     ///   - segments: runs of the operation's own manifest.
     ///   - storageClass: that of the manifest.
-    ///   - epoch: that of the layout before the first chunk was stored.
-    /// - Returns: the epoch of the layout under which enough nodes have the chunks.
+    ///   - epoch: ``ChunkReplicas/placementEpoch`` before the first chunk was stored.
+    /// - Returns: the placement epoch under which enough nodes have the chunks.
     /// - Throws: as a write of chunks; `busy` if the layout keeps changing.
     @discardableResult
     package func ensureReplicated(
@@ -141,13 +142,14 @@ extension ManifestStore {
     ) async throws(ClusterError) -> UInt64 {
         #if INJECTED_BUGS
         if self.settings.injects(.contentNotReplicated) { return epoch }
+        if self.settings.injects(.writeAcrossLossTrusted) { return epoch }
         #endif
         var ensured = epoch
-        for _ in 0..<Self.layoutChangesMax where ensured != self.metadata.layouts.epoch {
-            ensured = self.metadata.layouts.epoch
+        for _ in 0..<Self.verificationsMax where ensured != self.chunks.placementEpoch {
+            ensured = self.chunks.placementEpoch
             for run in segments { try await self.chunks.ensureReplicated(run, as: storageClass) }
         }
-        guard ensured == self.metadata.layouts.epoch else {
+        guard ensured == self.chunks.placementEpoch else {
             throw ClusterError(.busy, "ensure that chunks are replicated")
         }
         return ensured

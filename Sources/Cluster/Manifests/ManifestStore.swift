@@ -22,6 +22,7 @@ package final class ManifestStore: Sendable {
     let environment: Environment
     let settings: ManifestSettings
     let segmentLists = SegmentListCache()
+    let longReads: LongReads
     private let logger: Logger
 
     /// Without a logger nothing is logged.
@@ -42,6 +43,7 @@ package final class ManifestStore: Sendable {
         self.inFlightOperations = inFlightOperations
         self.environment = metadata.environment
         self.settings = settings
+        self.longReads = LongReads(time: metadata.environment.time)
         self.logger = logger
     }
 

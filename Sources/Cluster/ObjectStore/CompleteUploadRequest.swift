@@ -61,6 +61,8 @@ package enum PartRefusal: Hashable, Sendable {
     case notAscending
     /// The part does not exist, or has another ETag or checksum.
     case invalid(PartClaim)
+    /// The content of the part is lost, so the client has to upload it again.
+    case lost(PartClaim)
     /// A part that is not the last has fewer bytes than `least`.
     case tooSmall(PartClaim, size: UInt64, least: UInt64)
     /// The parts have this size together, not the one that the client sent.

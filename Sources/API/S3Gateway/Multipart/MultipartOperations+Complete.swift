@@ -249,6 +249,16 @@ extension S3Error {
                     Element("ETag", claim.etag),
                 ]
             )
+        case .lost(let claim):
+            self.init(
+                .invalidPart,
+                "The content of this part was lost with a disk. Upload the part again.",
+                [
+                    Element("UploadId", upload.description),
+                    Element("PartNumber", claim.number.description),
+                    Element("ETag", claim.etag),
+                ]
+            )
         case .tooSmall(let claim, let bytes, let least):
             self.init(
                 .entityTooSmall,

@@ -108,7 +108,7 @@ extension ObjectCopier {
         let bytes = pulls.contentBytes
         pulls.progress.plan(.independent, chunks: pulls.chunkCount, bytes: bytes)
         let isOpen = bytes > self.manifests.chunks.settings.openManifestBytes
-        let epoch = self.metadata.layouts.epoch
+        let epoch = self.manifests.chunks.placementEpoch
         do throws(ClusterError) {
             if isOpen { try await self.manifests.open(writer) }
             let moved = try await pulls.run().bytesMoved

@@ -25,7 +25,7 @@ final class PartCopier: Sendable {
         let target: ObjectLocation
         let upload: Upload
         let progress: CopyProgress
-        /// The epoch of the layout that was in force before anything was stored.
+        /// The placement epoch before anything was stored.
         let epoch: UInt64
         let keys: Keys
 
@@ -97,7 +97,7 @@ final class PartCopier: Sendable {
                 target: target,
                 upload: upload,
                 progress: progress,
-                epoch: self.metadata.layouts.epoch,
+                epoch: self.manifests.chunks.placementEpoch,
                 keys: try self.keys(from: version, to: upload, request)
             )
             let lender: ManifestID? =

@@ -228,7 +228,7 @@ final class ObjectWriter: Sendable {
                 try await self.manifests.finish(writer, segments, progress, parts: parts)
             }
         )
-        let epoch = self.metadata.layouts.epoch
+        let epoch = self.manifests.chunks.placementEpoch
         do {
             let stored = try await upload.run(body, announced: announced)
             if case .chunks(let segments, _) = stored.content {
@@ -263,7 +263,7 @@ final class ObjectWriter: Sendable {
         var stored = StoredBody(inline: bytes, encryption)
         guard bytes.count > writer.target.bucket.inlineBytes else { return stored }
         let run = SegmentRun(manifest: writer.manifest, length: size)
-        let epoch = self.metadata.layouts.epoch
+        let epoch = self.manifests.chunks.placementEpoch
         do throws(ClusterError) {
             let chunk = StoredChunk(inline: bytes, tag: encryption.tag)
             _ = try await self.manifests.chunks.store(

@@ -126,7 +126,7 @@ final class PartMaterializer: Sendable {
         target: ObjectLocation,
         pulls: inout ChunkPulls
     ) async throws(ClusterError) {
-        let epoch = self.metadata.layouts.epoch
+        let epoch = self.manifests.chunks.placementEpoch
         var changes: [RegisterKey: (place: ObjectLocation, change: MaterializePartChange)] = [:]
         for item in batch {
             pulls.move(to: self.place(of: item, in: upload, at: target))

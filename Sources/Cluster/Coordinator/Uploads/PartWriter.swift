@@ -87,7 +87,7 @@ final class PartWriter: Sendable {
         of upload: Upload,
         in bucket: BucketRecord
     ) async throws(ClusterError) -> (part: PartRecord, writes: ChunkWrites, epoch: UInt64) {
-        let epoch = self.metadata.layouts.epoch
+        let epoch = self.manifests.chunks.placementEpoch
         let place = self.manifests.place(ofNewAttemptAt: request.number, of: upload, in: bucket)
         let key = try self.metadata.keyring.key(of: upload, with: request.key)
         let content = try await self.store(

@@ -1,4 +1,6 @@
+import ChunkClient
 import Content
+import Maintenance
 import Manifests
 import MetadataClient
 import ObjectStore
@@ -41,6 +43,7 @@ final class UploadCompleter: Sendable {
     let manifests: ManifestStore
     private let materializer: PartMaterializer
     private let idempotency: Idempotency
+    private let redundancy: RedundancyMonitor
     private let partBytesMin: UInt64
     private let lifecycleDay: LifecycleDay
 
@@ -48,6 +51,7 @@ final class UploadCompleter: Sendable {
     init(
         materializer: PartMaterializer,
         idempotency: Idempotency,
+        redundancy: RedundancyMonitor,
         partBytesMin: UInt64,
         lifecycleDay: LifecycleDay
     ) {
@@ -55,6 +59,7 @@ final class UploadCompleter: Sendable {
         self.manifests = materializer.manifests
         self.materializer = materializer
         self.idempotency = idempotency
+        self.redundancy = redundancy
         self.partBytesMin = partBytesMin
         self.lifecycleDay = lifecycleDay
     }
@@ -136,6 +141,12 @@ final class UploadCompleter: Sendable {
         if request.condition != .none, upload.base.isOutdated(by: plan.record) {
             throw ClusterError(.keyChanged)
         }
+        if let claim = try await self.firstLostPart(of: request, plan: plan) {
+            // Chunks are also gone if their part was replaced, or their upload closed, meanwhile.
+            let now = try await self.plan(request)
+            let isSame = now.upload != nil && now.parts[claim.number] == plan.parts[claim.number]
+            return isSame ? .refused(.lost(claim)) : nil
+        }
         let checksums = try request.checksums(UploadSummary(upload), assembly.parts)
         // The parts have taken the room of the bytes.
         let room = try await self.metadata.admitVersion(of: 0, at: plan.target)
@@ -188,6 +199,25 @@ final class UploadCompleter: Sendable {
             }
             return nil
         }
+    }
+
+    /// The first part of which all members together lack a chunk (rule F6).
+    ///
+    /// It sends no message unless a loss is known that may concern the upload.
+    ///
+    /// - Throws: `quorumUnavailable` if only a node that does not respond may have such a chunk.
+    private func firstLostPart(of request: CompleteUploadRequest, plan: Plan)
+        async throws(ClusterError) -> PartClaim?
+    {
+        let contents = request.parts.map { plan.parts[$0.number]?.segments ?? [] }
+        guard self.redundancy.mayHaveLost(contents.lazy.joined().map(\.manifest)),
+            let members = self.metadata.layouts.layout?.members
+        else { return nil }
+        let (lost, isCertain) = await self.manifests.chunks.lost(among: contents, on: members)
+        guard isCertain || lost.isEmpty else {
+            throw ClusterError(.quorumUnavailable, "find the content of all parts")
+        }
+        return lost.first.map { request.parts[$0] }
     }
 
     /// Reads the upload and its parts while a ballot is promised: in one round trip if the bucket

@@ -104,7 +104,7 @@ final class PageWriter: MaintenancePart {
         async let borrowed = outcome { () throws(ClusterError) in
             try await self.reference(page.children, from: manifest)
         }
-        let epoch = self.metadata.layouts.epoch
+        let epoch = self.manifests.chunks.placementEpoch
         try await self.store(bytes, as: segment)
         try await self.manifests.create(manifest, record)
         try await borrowed.get()
