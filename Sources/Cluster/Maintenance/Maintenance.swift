@@ -14,6 +14,7 @@ package import StoreModel
 ///     AntiEntropy          fetches rows that the node has missed, repairs damaged ones
 ///     RecordCheck          reports records that no quorum can decode
 ///     ChunkRepair          replaces missing and damaged copies of chunks; scrubber
+///     RedundancyMonitor    answers what may fail, from the surveys of all repair rounds
 ///     LifecycleExpiration  deletes what the lifecycle rules of buckets expire
 ///     KeyRotation          rewraps content keys with the current cluster keys
 ///     RevisionPruner       removes what only deleted snapshots have kept
@@ -29,6 +30,7 @@ package final class Maintenance: Sendable {
     /// It changes nothing, so it runs with the workers that serve `triolet status`.
     package let records: RecordCheck
     package let repair: ChunkRepair
+    package let redundancy: RedundancyMonitor
     package let lifecycle: LifecycleExpiration
     package let uploads: UploadCleaner
     private let context: MaintenanceContext
@@ -59,14 +61,26 @@ package final class Maintenance: Sendable {
             antiEntropy: self.antiEntropy
         )
         self.records = RecordCheck(context)
-        self.repair = ChunkRepair(context, state: repairState)
-        self.lifecycle = LifecycleExpiration(context)
+        self.redundancy = RedundancyMonitor(context, repairState: repairState)
+        self.repair = ChunkRepair(
+            context,
+            state: repairState,
+            redundancy: self.redundancy,
+            antiEntropy: self.antiEntropy
+        )
+        self.lifecycle = LifecycleExpiration(context, redundancy: self.redundancy)
         manifests.metadata.writer.compactor = self
+    }
+
+    package var lostContent: LostContent {
+        LostContent(context: self.context, monitor: self.redundancy)
     }
 
     /// The background jobs of all parts.
     package var workers: [any Worker] {
         let settings = self.context.settings
+        // A read has its reference after half of the grace at the latest.
+        let readAge = max(settings.releaseGrace / 4, .milliseconds(100))
         return self.repair.workers + [
             self.antiEntropy,
             self.garbage,
@@ -75,7 +89,13 @@ package final class Maintenance: Sendable {
             PeriodicWorker("settle-tombstones", every: settings.settlingInterval) {
                 await self.tombstones.settle()
             },
-        ] + KeyRotation(self.context).workers
+            PeriodicWorker("protect-long-reads", every: readAge) {
+                #if INJECTED_BUGS
+                if settings.injects(.downloadWithoutReference) { return }
+                #endif
+                await self.context.manifests.protectLongReads(olderThan: readAge)
+            },
+        ] + KeyRotation(self.context, antiEntropy: self.antiEntropy).workers
     }
 }
 

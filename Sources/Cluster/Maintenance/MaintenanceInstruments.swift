@@ -57,7 +57,7 @@ struct MaintenanceInstruments: Sendable {
     private let repairBytes = Counter(label: "repair_bytes_total")
     private let repairRounds = Counter(label: "repair_rounds_total")
     private let chunksLost = Counter(label: "chunks_lost_total")
-    private let underReplicated = Gauge(label: "chunks_under_replicated")
+
     private let scrubBytes = Counter(label: "scrub_bytes_total")
     private let scrubChunks = Counter(label: "scrub_chunks_total")
     private let scrubPasses = Counter(label: "scrub_passes_total")
@@ -136,7 +136,6 @@ struct MaintenanceInstruments: Sendable {
     func recordRound(_ summary: RepairSummary) {
         self.repairRounds.increment()
         self.handoffsReturned.increment(by: summary.handoffsReturned)
-        self.underReplicated.record(summary.underReplicated)
         self.recordCopies(summary)
     }
 

@@ -27,6 +27,8 @@ package struct MaintenanceSettings: Sendable {
     package var repairInterval: Duration = .seconds(3_600)
     /// Pause between two checks of which nodes respond.
     package var probeInterval: Duration = .seconds(10)
+    /// Pause between two checks whether a probe or a round is wanted at once.
+    var pollInterval: Duration { self.probeInterval / 20 }
     /// Pause after a repair round that has postponed something.
     package var repairRetry: Duration = .seconds(60)
     /// The scrubber verifies every chunk of the node once in this period.

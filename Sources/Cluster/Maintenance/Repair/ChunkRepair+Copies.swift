@@ -20,7 +20,11 @@ extension ChunkRepair {
         case notNeeded
         /// No responding node has an intact copy.
         case withoutSource
+        /// The node has no room for it.
+        case full
         case postponed
+        /// It is left to the next pass of the round.
+        case deferred
 
         var isIntact: Bool { if case .intact = self { true } else { false } }
     }
@@ -50,7 +54,7 @@ extension ChunkRepair {
             for (index, reply) in outcomes {
                 let (entry, outcome) = (batch[index], reply ?? .postponed)
                 let isRepaired = outcome.isIntact
-                let hasFailed = outcome == .postponed || outcome == .withoutSource
+                let hasFailed = !isRepaired && outcome != .notNeeded
                 let isLast = self.queue.finish(entry, isRepaired: isRepaired, retry: hasFailed)
                 if hasFailed { failed.insert(entry.copy.node) }
                 if isLast, outcome == .withoutSource {
@@ -109,7 +113,7 @@ extension ChunkRepair {
 
     /// Whether the chunk may be one of a replaced part, which is freed while its manifest lives.
     ///
-    /// If an object gets it after all, the rounds over the manifests find it missing.
+    /// If its part or an object needs it after all, the next round finds it missing.
     private func mayBeFreed(_ chunk: ChunkName) async -> Bool {
         guard chunk.partNumber > 0 else { return false }
         let state = await self.logger.attempt("read manifest \(chunk.manifest)") {
@@ -151,6 +155,8 @@ extension ChunkRepair {
                 return .intact(bytes: try await send())
             } catch PeerCallError.failure(let failure) where failure.code == .sourceUnavailable {
                 return .withoutSource
+            } catch PeerCallError.failure(let failure) where failure.code == .full {
+                return .full
             }
         }
         return outcome ?? .postponed

@@ -15,11 +15,12 @@ import StoreModel
 /// The node has every primary replica pull the chunk, or verify its copy, and deletes its own once
 /// all of them have one that is intact and durable. Source: docs/protocol/content.md, "Repair".
 extension ChunkRepair {
-    /// Returns the handoffs among all chunks of the local node.
-    func returnHandoffs(into summary: inout RepairSummary) async {
+    /// Returns the handoffs among all chunks of the local node, until the placement epoch changes.
+    func returnHandoffs(under epoch: UInt64, into summary: inout RepairSummary) async {
         var after: ChunkName?
         repeat {
-            guard let layout = self.metadata.layouts.layout,
+            guard epoch == self.manifests.chunks.placementEpoch,
+                let layout = self.metadata.layouts.layout,
                 let chunks = await self.ownChunks(after: after)
             else {
                 summary.postponed += 1
@@ -80,11 +81,19 @@ extension ChunkRepair {
         self.state.remember(record.storageClass, of: chunk.manifest)
         let primaryReplicas = layout.primaryReplicas(of: chunk, as: record.storageClass)
         guard !primaryReplicas.contains(self.local.id) else { return }
+        guard !primaryReplicas.contains(where: summary.full.contains) else {
+            summary.postponed += 1
+            return
+        }
         #if INJECTED_BUGS
         if self.settings.injects(.handoffDroppedFirst) { await self.deleteOwnCopy(of: chunk) }
         #endif
         var intact = 0
-        for node in primaryReplicas where await self.makeIntact(chunk, on: node) { intact += 1 }
+        for node in primaryReplicas {
+            let outcome = await self.makeIntact(chunk, on: node)
+            if outcome.isIntact { intact += 1 }
+            if outcome == .full { summary.full.insert(node) }
+        }
         guard await self.isLive(chunk.manifest, afterCopiesTo: primaryReplicas) else { return }
         // A new layout may have made this node a primary replica.
         guard intact == primaryReplicas.count, self.metadata.layouts.epoch == layout.epoch,
@@ -96,12 +105,12 @@ extension ChunkRepair {
         summary.handoffsReturned += 1
     }
 
-    /// - Returns: whether the primary replica has an intact, durable copy.
-    private func makeIntact(_ chunk: ChunkName, on node: NodeID) async -> Bool {
+    /// Has a primary replica verify its copy, or pull the local one.
+    private func makeIntact(_ chunk: ChunkName, on node: NodeID) async -> CopyOutcome {
         #if INJECTED_BUGS
-        if await self.isInIndex(chunk, on: node) { return true }
+        if await self.isInIndex(chunk, on: node) { return .intact(bytes: 0) }
         #endif
-        return await self.pull(chunk, to: node, from: [self.local.id]).isIntact
+        return await self.pull(chunk, to: node, from: [self.local.id])
     }
 
     @discardableResult

@@ -6,66 +6,195 @@ import MetadataClient
 import ObjectStore
 import PeerProtocol
 import Placement
+import Register
 import Runtime
-package import StoreModel
+import StoreModel
 
-/// Repair of the copies that primary replicas lack.
+/// The passes of a repair round over the parts and manifests of this node's share.
 extension ChunkRepair {
-    /// Checks the chunks of all manifests that this node is responsible for.
-    ///
-    /// The first pass repairs no stripe that has a spare chunk, so that those without come first
-    /// (rule E18).
-    func repairMissing(up: Set<NodeID>, into summary: inout RepairSummary) async {
-        await self.repairMissing(up: up, isUrgentOnly: true, into: &summary)
-        guard summary.deferred > 0 else { return }
-        let urgent = summary
-        summary = RepairSummary()
-        (summary.repaired, summary.bytes) = (urgent.repaired, urgent.bytes)
-        await self.repairMissing(up: up, isUrgentOnly: false, into: &summary)
+    /// One pass in progress.
+    private struct Pass {
+        let redundancy: Redundancy
+        /// The ``ChunkReplicas/placementEpoch`` of the round; a later one ends the pass.
+        let epoch: UInt64
+        var survey: Survey
+        var summary: RepairSummary
+        var batch: RepairBatch
+        /// The rows that list the chunks of the batch, each with its own runs.
+        var rows: [ManifestID: [(key: RegisterKey, runs: [SegmentRun])]] = [:]
+        /// The storage class of the last upload, since the parts of an upload follow each other.
+        var upload: (manifest: ManifestID, storageClass: StorageClass?)?
+        /// Whether it has checked every row so far, so that its survey may be published.
+        var isWhole: Bool
     }
 
-    private func repairMissing(
-        up: Set<NodeID>,
-        isUrgentOnly: Bool,
-        into summary: inout RepairSummary
-    ) async {
-        var batch = RepairBatch(isUrgentOnly: isUrgentOnly)
-        func repairIfFull(upTo key: RegisterKey) async {
-            guard batch.isFull else { return }
-            await self.repair(batch, into: &summary)
-            batch = RepairBatch(isUrgentOnly: isUrgentOnly)
-            self.recordProgress(upTo: key, summary)
-        }
-        var after: [UInt8]?
-        repeat {
-            let scan = ScanRequest(.manifests, after: after, limit: Limit.scanRows)
-            guard let layout = self.metadata.layouts.layout, let page = await self.ownRows(scan)
-            else {
+    /// Checks and repairs the chunks of this node's share, and publishes a survey after each pass.
+    ///
+    /// After a loss the first pass only counts, so that operators have the figures early. The next
+    /// repairs no stripe that has a spare chunk, so that those without come first (rule E18).
+    func repairMissing(after redundancy: Redundancy, under epoch: UInt64) async -> RepairSummary {
+        let share = redundancy.share(of: self.local.id)
+        let hasRows = await self.antiEntropy.fetchContent(of: share, from: redundancy.up)
+        let isAfterLoss = !redundancy.followsLosses(
+            self.redundancy.lastSurvey ?? self.local.repairRow.record.fullSurvey
+        )
+        var summary = RepairSummary()
+        for mode in (isAfterLoss ? [.survey] : []) + [RepairBatch.Mode.urgent, .all] {
+            var pass = Pass(
+                redundancy: redundancy,
+                epoch: epoch,
+                survey: Survey(
+                    epoch: redundancy.layout.epoch,
+                    nodes: redundancy.reports.mapValues(\.events),
+                    partitions: share
+                ),
+                summary: RepairSummary(after: summary),
+                batch: RepairBatch(mode),
+                isWhole: hasRows
+            )
+            // Parts come first: an upload that is completed meanwhile is met among the manifests.
+            await self.scan(.partRows, in: &pass)
+            await self.scan(.manifests, in: &pass)
+            await self.finishBatch(of: &pass)
+            summary = pass.summary
+            guard !self.isOver(pass) else {
                 summary.postponed += 1
                 break
             }
-            for row in page.rows {
-                guard self.isResponsible(for: row.key, layout, up: up),
-                    let (manifest, record) = self.manifest(in: row), record.state == .sealed
-                else { continue }
-                summary.manifests += 1
-                let isShort = RepairBatch.isShort(record)
-                let runs = record.ownRuns(of: manifest)
-                for stripe in runs.stripes {
-                    guard let locations = layout.locations(of: stripe.stripe) else { continue }
-                    batch.add(stripe, at: locations)
-                    await repairIfFull(upTo: row.key)
-                }
-                for chunk in runs.replicatedChunks {
-                    let primaryReplicas = layout.primaryReplicas(of: chunk, as: record.storageClass)
-                    batch.add(chunk, as: record.storageClass, isShort: isShort, primaryReplicas)
-                    await repairIfFull(upTo: row.key)
-                }
+            if pass.isWhole {
+                pass.survey.deficit.stripes = summary.stripes
+                for node in summary.silent { pass.survey.nodes[node] = nil }
+                await self.redundancy.publish(pass.survey, by: redundancy.layout)
+            } else {
+                summary.postponed += 1
             }
-            if let last = page.rows.last { self.recordProgress(upTo: last.key, summary) }
+            if summary.deferred == 0 { break }
+        }
+        return summary
+    }
+
+    /// Whether the task is cancelled, or a new layout or a lost disk calls for another round.
+    private func isOver(_ pass: Pass) -> Bool {
+        Task.isCancelled || self.manifests.chunks.placementEpoch != pass.epoch
+            || self.metadata.layouts.epoch != pass.survey.epoch
+    }
+
+    private func scan(_ subject: ScanRequest.Subject, in pass: inout Pass) async {
+        #if INJECTED_BUGS
+        if subject == .partRows, self.settings.injects(.partsNotRepaired) { return }
+        #endif
+        var after: [UInt8]?
+        repeat {
+            let scan = ScanRequest(subject, after: after, limit: Limit.scanRows)
+            guard !self.isOver(pass), let page = await self.ownRows(scan) else {
+                pass.isWhole = false
+                return
+            }
+            for row in page.rows where pass.survey.partitions.contains(row.key.partition) {
+                await self.add(await self.replacingDamaged(row), to: &pass)
+            }
+            if subject == .manifests, let last = page.rows.last {
+                self.recordProgress(upTo: last.key, pass.summary)
+            }
             after = page.next
-        } while after != nil && !Task.isCancelled
-        await self.repair(batch, into: &summary)
+        } while after != nil
+    }
+
+    /// The chosen value in place of a damaged row, if a quorum has one.
+    private func replacingDamaged(_ row: ScannedRow) async -> ScannedRow {
+        guard row.content == .corrupt, let state = try? await self.metadata.read(row.key),
+            let body = state.body
+        else { return row }
+        return ScannedRow(key: row.key, accepted: state.ballot, content: .live(body))
+    }
+
+    /// Adds the own chunks of a sealed manifest, or of a part of an open upload.
+    private func add(_ row: ScannedRow, to pass: inout Pass) async {
+        if let (manifest, record) = self.manifest(in: row), record.state == .sealed {
+            pass.summary.manifests += 1
+            await self.add(
+                record.ownRuns(of: manifest),
+                of: row.key,
+                as: record.storageClass,
+                isShort: RepairBatch.isShort(record),
+                to: &pass
+            )
+        } else if let part = self.part(in: row),
+            let storageClass = await self.storageClass(ofUpload: part.manifest, in: &pass)
+        {
+            let runs = part.segments.filter { $0.manifest == part.manifest }
+            await self.add(runs, of: row.key, as: storageClass, isShort: false, to: &pass)
+        }
+    }
+
+    /// Nil unless the manifest still belongs to an upload.
+    private func storageClass(ofUpload manifest: ManifestID, in pass: inout Pass) async
+        -> StorageClass?
+    {
+        if let upload = pass.upload, upload.manifest == manifest { return upload.storageClass }
+        let state = await self.logger.attempt("read manifest \(manifest)") {
+            try await self.metadata.read(.manifest(manifest))
+        }
+        if state == nil { pass.isWhole = false }
+        let record = state?.body.flatMap { try? ManifestRecord(decoding: $0) }
+        let isOpen = record.map { $0.state != .deleted && !$0.isFinal } ?? false
+        pass.upload = (manifest, isOpen ? record?.storageClass : nil)
+        return pass.upload?.storageClass
+    }
+
+    private func add(
+        _ runs: [SegmentRun],
+        of key: RegisterKey,
+        as storageClass: StorageClass,
+        isShort: Bool,
+        to pass: inout Pass
+    ) async {
+        guard let manifest = runs.first?.manifest else { return }
+        let layout = pass.redundancy.layout
+        func finishBatchIfFull() async {
+            guard pass.batch.isFull else { return }
+            await self.finishBatch(of: &pass)
+            pass.rows[manifest] = [(key, runs)]
+            if case .manifest = key { self.recordProgress(upTo: key, pass.summary) }
+        }
+        pass.rows[manifest, default: []].append((key, runs))
+        for stripe in runs.stripes {
+            guard let locations = layout.locations(of: stripe.stripe) else { continue }
+            pass.batch.add(stripe, at: locations)
+            await finishBatchIfFull()
+        }
+        for chunk in runs.replicatedChunks {
+            let primaryReplicas = layout.primaryReplicas(of: chunk, as: storageClass)
+            pass.batch.add(chunk, as: storageClass, isShort: isShort, primaryReplicas)
+            await finishBatchIfFull()
+        }
+    }
+
+    /// Repairs the batch, and adds what stays incomplete to the survey.
+    private func finishBatch(of pass: inout Pass) async {
+        let (batch, rows) = (pass.batch, pass.rows)
+        pass.batch = RepairBatch(batch.mode)
+        pass.rows = [:]
+        guard !self.isOver(pass) else { return }
+        let up = pass.redundancy.up.subtracting(pass.summary.silent)
+        var isOpen: [RegisterKey: Bool] = [:]
+        for entry in await self.repair(batch, up: up, into: &pass.summary) {
+            let first = entry.chunk
+            let row = rows[first.manifest]?.first { $0.runs.contains { $0.contains(first) } }
+            if let row, case .part = row.key {
+                // A part that cannot be read again counts as open.
+                if isOpen[row.key] == nil {
+                    isOpen[row.key] = (try? await self.isOpen(row.runs, ofPart: row.key)) ?? true
+                }
+                guard isOpen[row.key] == true else { continue }
+            }
+            pass.survey.deficit.add(entry, in: row?.runs ?? [], up: up)
+            #if INJECTED_BUGS
+            if self.manifests.chunks.settings.stripeBugs.contains(.copysetsIgnored) {
+                pass.survey.deficit = Deficit()
+            }
+            #endif
+        }
     }
 
     private func recordProgress(upTo key: RegisterKey, _ summary: RepairSummary) {
@@ -73,176 +202,22 @@ extension ChunkRepair {
             ($0.repair.partitions, $0.repair.bytes) = (key.partition.index ?? 0, summary.bytes)
         }
     }
-
-    /// Whether this node is the first replica of a register that is up.
-    private func isResponsible(
-        for key: RegisterKey,
-        _ layout: Layout,
-        up: Set<NodeID>
-    ) -> Bool {
-        layout.replicaSet(of: key.partition).first(where: up.contains) == self.local.id
-    }
-
-    /// Has all primary replicas pull the chunks of a batch that they lack.
-    ///
-    /// With `up` no other node is called.
-    ///
-    /// - Returns: the chunks of live manifests that a primary replica still lacks.
-    @discardableResult
-    package func repair(
-        _ batch: RepairBatch,
-        up: Set<NodeID>? = nil,
-        into summary: inout RepairSummary
-    ) async -> [UnderReplicatedChunk] {
-        guard !batch.chunks.isEmpty else { return [] }
-        let (missing, unreachable) = await self.missingCopies(of: batch, up: up, into: &summary)
-        let stripes = await self.repairStripes(
-            of: batch,
-            missing: missing,
-            unreachable: unreachable,
-            up: up,
-            into: &summary
-        )
-        var pulls: [Pull] = []
-        var replicas: [ChunkName: Int] = [:]
-        for entry in batch.entries {
-            let targets = missing[entry.chunk] ?? []
-            let sources = entry.primaryReplicas.filter {
-                !targets.contains($0) && !unreachable.contains($0)
-            }
-            replicas[entry.chunk] = sources.count
-            pulls += targets.map {
-                Pull(chunk: entry.chunk, isShort: entry.isShort, node: $0, sources: sources)
-            }
-        }
-        let deleted = await self.execute(pulls, replicas: &replicas, into: &summary)
-        return stripes
-            + batch.entries.compactMap { entry in
-                let count = replicas[entry.chunk] ?? 0
-                guard count < entry.primaryReplicas.count, !deleted.contains(entry.chunk.manifest)
-                else { return nil }
-                return UnderReplicatedChunk(
-                    chunk: entry.chunk,
-                    storageClass: entry.storageClass,
-                    replicas: count
-                )
-            }
-    }
-
-    /// Requests of all primary replicas at once which of their chunks they lack.
-    ///
-    /// All copies of a node that does not respond count as missing in the summary.
-    private func missingCopies(
-        of batch: RepairBatch,
-        up: Set<NodeID>?,
-        into summary: inout RepairSummary
-    ) async -> (missing: [ChunkName: [NodeID]], unreachable: Set<NodeID>) {
-        let replies = await gather(
-            from: batch.chunks.keys.sorted(),
-            background: self.environment.background,
-            request: { node -> [ChunkName]? in
-                if up?.contains(node) == false { return nil }
-                return await self.missingChunks(among: batch.chunks[node] ?? [], on: node)
-            },
-            enough: { _ in false }
-        )
-        var missing: [ChunkName: [NodeID]] = [:]
-        var unreachable: Set<NodeID> = []
-        for (node, chunks) in replies.sorted(by: { $0.node < $1.node }) {
-            let copies = batch.chunks[node]?.count ?? 0
-            summary.copies += copies
-            if let chunks {
-                for chunk in chunks { missing[chunk, default: []].append(node) }
-            } else {
-                unreachable.insert(node)
-                summary.postponed += 1
-                summary.underReplicated += copies
-            }
-        }
-        return (missing, unreachable)
-    }
-
-    /// Nil if the node does not respond.
-    func missingChunks(among chunks: [ChunkName], on node: NodeID) async -> [ChunkName]? {
-        await self.logger.attempt("check chunks on \(node.short)") {
-            if node == self.local.id { return try await self.local.missingChunks(among: chunks) }
-            return try await self.metadata.caller.missingChunks(
-                among: chunks,
-                on: node,
-                within: self.chunkTimeout
-            )
-        }
-    }
-
-    /// Short chunks that are pulled at the same time: they share syncs.
-    private static let shortPullsMax = 64
-
-    /// A missing copy.
-    private struct Pull: Sendable {
-        let chunk: ChunkName
-        let isShort: Bool
-        let node: NodeID
-        /// Nodes that have the chunk by their index.
-        let sources: [NodeID]
-    }
-
-    /// Has nodes pull chunks, and counts the replicas that have them then.
-    ///
-    /// - Returns: the manifests that are deleted by now.
-    private func execute(
-        _ pulls: [Pull],
-        replicas: inout [ChunkName: Int],
-        into summary: inout RepairSummary
-    ) async -> Set<ManifestID> {
-        var deleted: Set<ManifestID> = []
-        for start in stride(from: 0, to: pulls.count, by: RequestBatcher.requestsMax) {
-            let pulled = await self.execute(
-                Array(pulls[start...].prefix(RequestBatcher.requestsMax))
-            )
-            let byManifest = Dictionary(grouping: pulled, by: \.pull.chunk.manifest)
-            let checks = await self.metadata.inBatches(byManifest.keys.sorted()) { manifest in
-                let nodes = Set(byManifest[manifest, default: []].map(\.pull.node))
-                return await self.isLive(manifest, afterCopiesTo: nodes.sorted())
-            }
-            for (manifest, isLive) in checks {
-                guard isLive else {
-                    deleted.insert(manifest)
-                    continue
-                }
-                for (pull, outcome) in byManifest[manifest, default: []] {
-                    summary.count(outcome)
-                    if case .intact = outcome { replicas[pull.chunk, default: 0] += 1 }
-                }
-            }
-        }
-        return deleted
-    }
-
-    private func execute(_ pulls: [Pull]) async -> [(pull: Pull, outcome: CopyOutcome)] {
-        var pulled: [(pull: Pull, outcome: CopyOutcome)] = []
-        for isShort in [true, false] {
-            let some = pulls.filter { $0.isShort == isShort }
-            let width = isShort ? Self.shortPullsMax : self.manifests.chunks.settings.parallelPulls
-            let outcomes = await self.environment.background.map(some, width: width) {
-                await self.pull($0.chunk, isShort: isShort, to: $0.node, from: $0.sources)
-            }
-            assert(outcomes.count == some.count, "Each pull has an outcome.")
-            pulled += zip(some, outcomes).map { ($0, $1 ?? .postponed) }
-        }
-        return pulled
-    }
 }
 
-extension RepairSummary {
-    mutating func count(_ outcome: ChunkRepair.CopyOutcome) {
-        switch outcome {
-        case .intact(let bytes):
-            self.repaired += 1
-            self.bytes += bytes
-        case .notNeeded: break
-        case .postponed, .withoutSource:
-            self.underReplicated += 1
-            self.postponed += 1
+extension Deficit {
+    /// Counts an incomplete chunk or stripe; `runs` include those that list it.
+    fileprivate mutating func add(
+        _ entry: UnderReplicatedChunk,
+        in runs: [SegmentRun],
+        up: Set<NodeID>
+    ) {
+        self.missingCopies += entry.missing
+        guard !entry.copyset.isReadable(on: up) else { return self.insert(entry.copyset) }
+        self.lostChunks += 1
+        self.insert(lost: entry.chunk.manifest)
+        for chunk in entry.stripe.map({ Array($0.chunks.prefix($0.dataChunks)) }) ?? [entry.chunk] {
+            guard let run = runs.first(where: { $0.contains(chunk) }) else { continue }
+            self.lostBytes += UInt64(run.bytes(ofChunk: Int(chunk.index - run.first)))
         }
     }
 }

@@ -74,6 +74,7 @@ extension ChunkRepair {
             }
             return state.scrub
         }
+        await self.storeScrubRequest()
         if page.isLast, page.passBytes > 0 {
             self.logger.info(
                 "scrub completed: all chunks of this node verified",
@@ -84,6 +85,11 @@ extension ChunkRepair {
             )
         }
         return page.isLast
+    }
+
+    /// Makes it durable whether a scrub at full speed is in progress, so that a restart resumes it.
+    package func storeScrubRequest() async {
+        await self.local.repairRow.change { $0.isScrubForced = self.scrubStatus.isForced }
     }
 
     /// The bytes to read in one step so that a pass takes half the period: a node that is down half

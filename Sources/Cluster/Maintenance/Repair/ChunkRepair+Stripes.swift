@@ -17,130 +17,182 @@ extension ChunkRepair {
     private struct Damage: Sendable {
         let sized: SizedStripe
         /// The responding nodes that have the chunk at each place, by their indexes.
-        var holders: [Int: [NodeID]]
+        var holders: [Int: [NodeID]] = [:]
+        /// The primary location of each place.
+        let locations: [NodeID]
         /// The primary locations that respond and lack their chunk, by place.
         let wanted: [Int: NodeID]
-        /// The places whose primary locations do not respond.
-        let unreachable: [Int]
+        /// Whether all primary locations respond.
+        let isReachable: Bool
 
         var spare: Int { self.holders.count - self.sized.dataChunks }
+
+        var result: UnderReplicatedChunk {
+            UnderReplicatedChunk(
+                chunk: self.sized.stripe.first,
+                storageClass: .standard,
+                replicas: 0,
+                missing: self.sized.places.count {
+                    self.holders[$0]?.contains(self.locations[$0]) != true
+                },
+                copyset: StripeCopies(self.holders).copyset(dataChunks: self.sized.dataChunks),
+                stripe: self.sized
+            )
+        }
     }
 
     /// Repairs the stripes of a batch, those with the fewest spare chunks first (rule E18).
     ///
-    /// `missing` and `unreachable` are the answers of the primary locations.
-    ///
     /// - Returns: the stripes of live manifests that are still incomplete.
-    func repairStripes(
-        of batch: RepairBatch,
-        missing: [ChunkName: [NodeID]],
-        unreachable: Set<NodeID>,
-        up: Set<NodeID>?,
-        into summary: inout RepairSummary
-    ) async -> [UnderReplicatedChunk] {
+    func repairStripes(of batch: RepairBatch, _ answers: Answers, into summary: inout RepairSummary)
+        async -> [UnderReplicatedChunk]
+    {
         var damaged: [Damage] = []
         for (sized, locations) in batch.stripes {
-            let lacking = sized.places.filter { missing[sized.stripe.chunk(at: $0)] != nil }
-            let silent = sized.places.filter { unreachable.contains(locations[$0]) }
-            guard !lacking.isEmpty || !silent.isEmpty else {
+            let lacking = sized.places.filter { answers.missing[sized.stripe.chunk(at: $0)] != nil }
+            let isReachable = sized.places.allSatisfy { answers.up.contains(locations[$0]) }
+            guard !lacking.isEmpty || !isReachable else {
                 summary.stripes[sized.stripe.code.parity, default: 0] += 1
                 continue
             }
             let wanted = Dictionary(uniqueKeysWithValues: lacking.map { ($0, locations[$0]) })
-            damaged.append(Damage(sized: sized, holders: [:], wanted: wanted, unreachable: silent))
-        }
-        guard !damaged.isEmpty else { return [] }
-        let members = up ?? Set(self.metadata.layouts.layout?.members ?? [])
-        let holders = await self.holders(
-            of: damaged.map(\.sized),
-            up: members.subtracting(unreachable)
-        )
-        for index in damaged.indices { damaged[index].holders = holders[index] }
-        damaged.sort { ($0.spare, $0.sized.stripe) < ($1.spare, $1.sized.stripe) }
-        if batch.isUrgentOnly {
-            summary.deferred += damaged.count { $0.spare > 0 && !$0.wanted.isEmpty }
-        }
-        let outcomes = await self.environment.background.map(
-            damaged,
-            width: self.manifests.chunks.settings.parallelPulls
-        ) {
-            [isUrgentOnly = batch.isUrgentOnly] damage -> [Int: CopyOutcome]? in
-            isUrgentOnly && damage.spare > 0 ? [:] : await self.repair(damage)
-        }
-        var incomplete: [UnderReplicatedChunk] = []
-        for (damage, outcome) in zip(damaged, outcomes) {
-            // The outer nil stands for a cancelled round, and the inner for a deleted manifest.
-            guard let copies = outcome ?? .some([:]) else { continue }
-            for place in damage.wanted.keys.sorted() { summary.count(copies[place] ?? .postponed) }
-            let repaired = copies.filter { $0.value.isIntact }.keys
-            let spare = Set(damage.holders.keys).union(repaired).count - damage.sized.dataChunks
-            summary.stripes[max(-1, spare), default: 0] += 1
-            if repaired.count < damage.wanted.count || !damage.unreachable.isEmpty {
-                incomplete.append(UnderReplicatedChunk(damage.sized))
-            }
-        }
-        return incomplete
-    }
-
-    /// For each stripe the responding nodes that have its chunks, by place; `up` limits the nodes.
-    package func holders(of stripes: [SizedStripe], up: Set<NodeID>?) async -> [[Int: [NodeID]]] {
-        let names = stripes.flatMap(\.chunks)
-        let nodes = (self.metadata.layouts.layout?.members ?? []).filter {
-            up?.contains($0) ?? true
-        }
-        var holders: [ChunkName: [NodeID]] = [:]
-        for start in stride(from: 0, to: names.count, by: Limit.chunkNames) {
-            let page = Array(names[start...].prefix(Limit.chunkNames))
-            let replies = await gather(
-                from: nodes,
-                background: self.environment.background,
-                request: { await self.missingChunks(among: page, on: $0) },
-                enough: { _ in false }
+            damaged.append(
+                Damage(sized: sized, locations: locations, wanted: wanted, isReachable: isReachable)
             )
-            for case (let node, let missing?) in replies {
-                for name in Set(page).subtracting(missing) {
-                    holders[name, default: []].append(node)
+        }
+        await self.findHolders(of: &damaged, answers, into: &summary)
+        damaged.sort { ($0.spare, $0.sized.stripe) < ($1.spare, $1.sized.stripe) }
+
+        var incomplete: [Damage] = []
+        let width = self.manifests.chunks.settings.parallelPulls
+        for start in stride(from: 0, to: damaged.count, by: RequestBatcher.requestsMax) {
+            let some = Array(damaged[start...].prefix(RequestBatcher.requestsMax))
+            let outcomes = await self.environment.background.map(some, width: width) {
+                [full = summary.full] in await self.repair($0, in: batch.mode, sparing: full)
+            }
+            let suspect = some.filter { !$0.wanted.isEmpty || $0.spare < 0 }
+            let deleted = await self.deleted(
+                among: suspect.map { ($0.sized.stripe.first, Array($0.wanted.values)) }
+            )
+            for (damage, copies) in zip(some, outcomes)
+            where !deleted.contains(damage.sized.stripe.first.manifest) {
+                // A cancelled round has no outcomes.
+                for (place, node) in damage.wanted {
+                    summary.count(copies?[place] ?? .postponed, on: node)
+                }
+                let isRepaired = damage.wanted.keys.allSatisfy { copies?[$0]?.isIntact == true }
+                if isRepaired, damage.isReachable {
+                    summary.stripes[damage.sized.stripe.code.parity, default: 0] += 1
+                } else {
+                    incomplete.append(damage)
                 }
             }
         }
-        return stripes.map { sized in
-            var found: [Int: [NodeID]] = [:]
-            for place in sized.places { found[place] = holders[sized.stripe.chunk(at: place)] }
-            return found
+        if batch.mode != .survey {
+            await self.findHolders(of: &incomplete, answers, into: &summary)
+            await self.handOff(&incomplete, in: batch.mode, answers, into: &summary)
+        }
+        for damage in incomplete { summary.stripes[max(-1, damage.spare), default: 0] += 1 }
+        return incomplete.map(\.result)
+    }
+
+    private func findHolders(
+        of damaged: inout [Damage],
+        _ answers: Answers,
+        into summary: inout RepairSummary
+    ) async {
+        let names = damaged.flatMap(\.sized.chunks)
+        let holders = await self.holders(of: names, answers, into: &summary)
+        for index in damaged.indices {
+            damaged[index].holders = damaged[index].sized.holders(among: holders)
         }
     }
 
-    /// - Returns: the outcome for each wanted place; nil if the manifest is deleted.
-    private func repair(_ damage: Damage) async -> [Int: CopyOutcome]? {
+    /// The responding nodes that have the chunks of a stripe, by place.
+    package func holders(of sized: SizedStripe) async -> [Int: [NodeID]] {
+        let members = self.metadata.layouts.layout?.members ?? []
+        return sized.holders(
+            among: await self.manifests.chunks.holders(of: sized.chunks, among: members).holders
+        )
+    }
+
+    /// - Returns: the outcome for each wanted place.
+    private func repair(_ damage: Damage, in mode: RepairBatch.Mode, sparing full: Set<NodeID>)
+        async -> [Int: CopyOutcome]
+    {
+        guard mode == .all || mode == .urgent && damage.spare <= 0 else {
+            return damage.wanted.mapValues { _ in .deferred }
+        }
         let stripe = damage.sized.stripe
-        guard !damage.wanted.isEmpty || damage.spare < 0 else { return [:] }
         var outcomes: [Int: CopyOutcome] = [:]
         for (place, node) in damage.wanted.sorted(by: { $0.key < $1.key }) {
             outcomes[place] =
-                if let sources = damage.holders[place] {
+                if full.contains(node) {
+                    .full
+                } else if let sources = damage.holders[place] {
                     await self.pull(stripe.chunk(at: place), to: node, from: sources)
                 } else { .withoutSource }
         }
         let lost = damage.wanted.filter { outcomes[$0.key] == .withoutSource }
-        if !lost.isEmpty, damage.spare >= 0 {
-            let outcome = await self.rebuild(
-                lost,
+        guard !lost.isEmpty, damage.spare >= 0 else { return outcomes }
+        let outcome = await self.rebuild(
+            lost,
+            of: stripe,
+            dataChunks: damage.sized.dataChunks,
+            from: damage.holders
+        )
+        for (number, place) in lost.keys.sorted().enumerated() {
+            outcomes[place] = number > 0 && outcome.isIntact ? .intact(bytes: 0) : outcome
+            // The failure does not say which of several nodes is full.
+            guard outcome == .full, Set(lost.values).count > 1, let node = lost[place] else {
+                continue
+            }
+            outcomes[place] = await self.rebuild(
+                [place: node],
                 of: stripe,
                 dataChunks: damage.sized.dataChunks,
                 from: damage.holders
             )
-            for (number, place) in lost.keys.sorted().enumerated() {
-                outcomes[place] = number > 0 && outcome.isIntact ? .intact(bytes: 0) : outcome
-            }
         }
-        let nodes = Set(damage.wanted.values).sorted()
-        return await self.isLive(stripe.first.manifest, afterCopiesTo: nodes) ? outcomes : nil
+        return outcomes
+    }
+
+    /// Has other nodes store the chunks for which their primary locations have no room.
+    private func handOff(
+        _ damaged: inout [Damage],
+        in mode: RepairBatch.Mode,
+        _ answers: Answers,
+        into summary: inout RepairSummary
+    ) async {
+        guard let layout = self.metadata.layouts.layout, !layout.isJoint else { return }
+        let full = summary.full
+        let indices = damaged.indices.filter { index in
+            let damage = damaged[index]
+            return damage.isReachable && damage.wanted.values.contains(where: full.contains)
+                && (0...(mode == .all ? .max : 0)).contains(damage.spare)
+        }
+        var some = indices.map { damaged[$0] }
+        let nodes = answers.up.subtracting(full)
+        let width = self.manifests.chunks.settings.parallelPulls
+        let results = await self.environment.background.map(some, width: width) {
+            await self.handOff($0.sized, from: $0.holders, to: nodes, by: layout)
+        }
+        var copied: [(chunk: ChunkName, nodes: [NodeID])] = []
+        for case (let damage, let result?) in zip(some, results) {
+            summary.add(result)
+            if !result.nodes.isEmpty { copied.append((damage.sized.stripe.first, result.nodes)) }
+        }
+        guard !copied.isEmpty else { return }
+        await self.findHolders(of: &some, answers, into: &summary)
+        for (index, damage) in zip(indices, some) { damaged[index] = damage }
+        let deleted = await self.deleted(among: copied)
+        damaged.removeAll { deleted.contains($0.sized.stripe.first.manifest) }
     }
 
     /// Has a node that has one of the sources reconstruct chunks and send them (rule E15).
     ///
     /// So all nodes share the repair of a lost disk, whose node receives each byte once.
-    private func rebuild(
+    func rebuild(
         _ wanted: [Int: NodeID],
         of stripe: Stripe,
         dataChunks: Int?,
@@ -175,7 +227,7 @@ extension ChunkRepair {
         let outcome = await self.pull(stripe.chunk(at: place), to: node)
         guard outcome == .withoutSource else { return outcome }
         let sized = SizedStripe(stripe, dataChunks: dataChunks ?? stripe.code.data)
-        let holders = await self.holders(of: [sized], up: nil)[0]
+        let holders = await self.holders(of: sized)
         return await self.rebuild([place: node], of: stripe, dataChunks: dataChunks, from: holders)
     }
 
@@ -202,6 +254,10 @@ extension ChunkRepair {
     func returnHandoffs(of stripe: Stripe, by layout: Layout, into summary: inout RepairSummary)
         async
     {
+        guard layout.locations(of: stripe)?.contains(where: summary.full.contains) != true else {
+            summary.postponed += 1
+            return
+        }
         // Chunks of an upload in progress stay; the orphan search deletes those without an owner.
         guard let locations = layout.locations(of: stripe), let sized = await self.listed(stripe)
         else { return }
@@ -214,6 +270,7 @@ extension ChunkRepair {
                 on: locations[place]
             )
             if outcome.isIntact { intact.append(place) }
+            if outcome == .full { summary.full.insert(locations[place]) }
         }
         guard await self.isLive(stripe.first.manifest, afterCopiesTo: Set(locations).sorted())
         else { return }
@@ -235,5 +292,14 @@ extension ChunkRepair {
             return
         }
         summary.handoffsReturned += count
+    }
+}
+
+extension SizedStripe {
+    /// The holders of this stripe's chunks by place; a chunk that no node has is left out.
+    fileprivate func holders(among all: [ChunkName: [NodeID]]) -> [Int: [NodeID]] {
+        var holders: [Int: [NodeID]] = [:]
+        for place in self.places { holders[place] = all[self.stripe.chunk(at: place)] }
+        return holders
     }
 }

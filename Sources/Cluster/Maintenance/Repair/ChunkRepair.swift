@@ -3,10 +3,11 @@ import Logging
 import Manifests
 import MetadataClient
 import PeerProtocol
+import Placement
 package import Runtime
 package import StoreModel
 
-/// Chunk repair: every chunk of every live manifest is intact on all of its primary replicas.
+/// Chunk repair: every chunk of live manifests and open uploads is intact on its primary replicas.
 ///
 ///     repair queue    copies that reads, writes and the scrubber have found damaged or missing
 ///     repair round    copies that any primary replica lacks; returns handoffs at the end
@@ -18,10 +19,19 @@ package final class ChunkRepair: MaintenancePart {
     let context: MaintenanceContext
     let state: RepairState
     package let queue: RepairQueue
+    package let redundancy: RedundancyMonitor
+    let antiEntropy: AntiEntropy
     /// Limits the warnings about copies that cannot be repaired.
     let failureLimiter: LogLimiter
 
-    init(_ context: MaintenanceContext, state: RepairState) {
+    init(
+        _ context: MaintenanceContext,
+        state: RepairState,
+        redundancy: RedundancyMonitor,
+        antiEntropy: AntiEntropy
+    ) {
+        self.redundancy = redundancy
+        self.antiEntropy = antiEntropy
         self.context = context
         self.state = state
         self.queue = context.manifests.chunks.repairs
@@ -30,6 +40,7 @@ package final class ChunkRepair: MaintenancePart {
             messagesMax: 1,
             interval: .seconds(600)
         )
+        state.update { $0.scrub.isForced = context.local.repairRow.record.isScrubForced }
     }
 
     /// The scrubber, the repair queue and repair rounds.
@@ -42,32 +53,33 @@ package final class ChunkRepair: MaintenancePart {
             PeriodicWorker("repair-queue", every: self.settings.repairPause) {
                 await self.drainQueue()
             },
-            RepairRoundWorker(self),
+            RepairRoundWorker(self), self.redundancy.worker,
         ]
     }
 
     /// One round: has missing copies made, then returns handoffs.
     ///
-    /// The first replica of a manifest that is up is responsible for its chunks. Two nodes that
-    /// disagree on which are up do the same work twice.
+    /// Each node is responsible for the manifests of its share. Two nodes that disagree on their
+    /// shares do the same work twice.
     package func runRound() async -> RepairSummary {
-        await self.runRound(up: await self.metadata.nodesUp())
+        guard let redundancy = await self.redundancy.check() else { return RepairSummary() }
+        return await self.runRound(after: redundancy)
     }
 
-    func runRound(up: Set<NodeID>) async -> RepairSummary {
+    /// `redundancy` is the result of a check that has just ended.
+    func runRound(after redundancy: Redundancy) async -> RepairSummary {
         self.state.update {
             ($0.repair.isRunning, $0.repair.partitions, $0.repair.bytes) = (true, 0, 0)
         }
-        var summary = RepairSummary()
-        await self.repairMissing(up: up, into: &summary)
-        await self.returnHandoffs(into: &summary)
+        let epoch = self.manifests.chunks.placementEpoch
+        var summary = await self.repairMissing(after: redundancy, under: epoch)
+        await self.returnHandoffs(under: epoch, into: &summary)
         let completed = summary
         self.state.update { state in
             state.repair.isRunning = false
             state.repair.rounds += 1
             state.repair.last = completed
             state.repair.lastEnd = self.environment.time.wallMicroseconds
-            if !state.mayHaveDegradedStripes { state.repair.isRepairingDisk = false }
         }
         self.instruments.recordRound(summary)
         return summary
@@ -78,11 +90,7 @@ package final class ChunkRepair: MaintenancePart {
 
 extension ChunkRepair {
     package var status: RepairStatus {
-        var status = self.state.update { state in
-            var status = state.repair
-            status.mayHaveDegradedStripes = state.mayHaveDegradedStripes
-            return status
-        }
+        var status = self.state.update { $0.repair }
         let queue = self.queue.status
         status.waiting = queue.waiting
         status.oldestSeconds = queue.oldest / .seconds(1)
@@ -122,11 +130,6 @@ extension ChunkRepair {
             state.incarnations[node] = incarnation
             state.requestedRound = .nodeRestarted
         }
-    }
-
-    /// Requests a round, because a member has lost the chunks of a disk.
-    package func foundLostDisk() {
-        self.state.update { ($0.requestedRound, $0.repair.isRepairingDisk) = (.diskLost, true) }
     }
 
     /// Queues a copy of the local node that a client's read has found damaged.

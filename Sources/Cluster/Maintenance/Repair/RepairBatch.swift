@@ -1,8 +1,18 @@
 import PeerProtocol
+import Placement
 package import StoreModel
 
 /// Copies of chunks to check together: one message to each node.
 package struct RepairBatch: Sendable {
+    /// Which of the missing copies are made.
+    package enum Mode: Sendable {
+        /// None; they are only counted.
+        case survey
+        /// All but those of stripes that have a spare chunk.
+        case urgent
+        case all
+    }
+
     /// A chunk and the nodes that are to have it.
     struct Entry: Sendable {
         let chunk: ChunkName
@@ -15,12 +25,11 @@ package struct RepairBatch: Sendable {
     private(set) var entries: [Entry] = []
     /// Each with the primary location of each place.
     private(set) var stripes: [(sized: SizedStripe, locations: [NodeID])] = []
-    /// Whether stripes that have a spare chunk are left to a second pass.
-    let isUrgentOnly: Bool
+    let mode: Mode
     /// The chunks of ``entries`` and ``stripes``, grouped by node.
     private(set) var chunks: [NodeID: [ChunkName]] = [:]
 
-    package init(isUrgentOnly: Bool = false) { self.isUrgentOnly = isUrgentOnly }
+    package init(_ mode: Mode = .all) { self.mode = mode }
 
     /// Whether all chunks of a manifest are short: see ``PullRequest/isShort``.
     package static func isShort(_ record: ManifestRecord) -> Bool {
@@ -64,12 +73,10 @@ package struct UnderReplicatedChunk: Hashable, Sendable {
     package let storageClass: StorageClass
     /// Primary replicas that have it.
     package let replicas: Int
+    /// The copies that primary replicas lack.
+    let missing: Int
+    /// The responding nodes that have it, handoff nodes included.
+    let copyset: Copyset
     /// The stripe, whose first chunk is ``chunk``; nil for a replicated chunk.
     package var stripe: SizedStripe?
-}
-
-extension UnderReplicatedChunk {
-    init(_ stripe: SizedStripe) {
-        self.init(chunk: stripe.stripe.first, storageClass: .standard, replicas: 0, stripe: stripe)
-    }
 }

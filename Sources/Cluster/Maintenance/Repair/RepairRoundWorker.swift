@@ -1,19 +1,19 @@
 import ChunkClient
 import MetadataClient
+import PeerProtocol
 import Placement
 import Runtime
+import StoreModel
 
 /// Probes the other nodes, and runs a repair round whenever ``RepairSchedule`` finds a reason.
 struct RepairRoundWorker: Worker {
-    /// Steps in one ``MaintenanceSettings/probeInterval``; each checks for a requested round.
-    private static let stepsPerProbe = 10
-
     let name = "repair-rounds"
     private let repair: ChunkRepair
     private var log: RepairLog
     private var schedule: RepairSchedule
-    private var hasQueueOverflown = false
-    private var stepsSinceProbe = 0
+
+    /// Nil before the first probe, which follows the first pause.
+    private var lastProbe: MonotonicInstant?
     private var lastStepEnd: MonotonicInstant
 
     init(_ repair: ChunkRepair) {
@@ -23,49 +23,75 @@ struct RepairRoundWorker: Worker {
         self.lastStepEnd = repair.environment.time.now
     }
 
-    var firstPause: Duration { self.repair.settings.probeInterval / Self.stepsPerProbe }
+    var firstPause: Duration { self.repair.settings.pollInterval }
+
     private var now: MonotonicInstant { self.repair.environment.time.now }
 
     mutating func step() async -> NextStep {
         // A process that stood still for longer than others wait for its replies has missed writes.
         let longest = self.firstPause + self.repair.metadata.settings.registerTimeout
         let wasSuspended = self.now.elapsed(since: self.lastStepEnd) > longest
-        let isRequested = self.repair.state.update { $0.requestedRound != nil }
-        self.stepsSinceProbe += 1
-        assert(self.stepsSinceProbe <= Self.stepsPerProbe, "No probe is skipped.")
-        if wasSuspended || isRequested || self.stepsSinceProbe == Self.stepsPerProbe {
-            self.stepsSinceProbe = 0
-            await self.probe(wasSuspended: wasSuspended)
+        let isRequested = self.repair.state.update {
+            $0.requestedRound != nil || $0.isProbeRequested || $0.isSurveyAwaited
         }
+        let interval = self.repair.settings.probeInterval
+        let isDue = self.lastProbe.map { self.now.elapsed(since: $0) >= interval } ?? true
+        if wasSuspended || isRequested || isDue { await self.probe(wasSuspended: wasSuspended) }
         self.lastStepEnd = self.now
         return .after(self.firstPause)
     }
 
     private mutating func probe(wasSuspended: Bool) async {
-        let layouts = self.repair.metadata.layouts
-        let epoch = layouts.epoch
-        let up = await self.repair.metadata.nodesUp()
-        if let layout = layouts.layout { self.log.record(up, of: layout) }
-        self.hasQueueOverflown = self.repair.queue.takeIncomplete() || self.hasQueueOverflown
-        let isQueueIncomplete = self.hasQueueOverflown
+        let isAwaited = self.repair.state.update { state in
+            defer { (state.isProbeRequested, state.isSurveyAwaited) = (false, false) }
+            return state.isSurveyAwaited
+        }
+        // A member that has just started reaches not even itself, and tries again at the next step.
+        guard let redundancy = await self.repair.redundancy.check(),
+            redundancy.up.contains(self.repair.local.id) || self.lastProbe != nil
+                || !redundancy.layout.members.contains(self.repair.local.id)
+        else { return }
+        self.lastProbe = self.now
+        self.log.record(redundancy.up, of: redundancy.layout)
+        let hasDropped = redundancy.hasDroppedWrite(after: self.repair.redundancy.lastSurvey)
+        let survey = self.surveyState(by: redundancy)
+        let isStale = survey == .hasOtherNodes || survey == .isCurrent && hasDropped
         let probe = self.repair.state.update { state in
-            let isNodeBack = !up.isSubset(of: state.up)
+            let isNodeBack = !redundancy.up.isSubset(of: state.up)
             // A node that did not respond has missed rows; so has this one if it was suspended.
             if isNodeBack || wasSuspended { state.isAntiEntropyRequested = true }
-            defer { (state.up, state.requestedRound) = (up, nil) }
+            defer { (state.up, state.requestedRound) = (redundancy.up, nil) }
             return RepairSchedule.Probe(
-                epoch: epoch,
+                epoch: redundancy.layout.epoch,
                 requested: state.requestedRound,
                 isNodeBack: isNodeBack,
                 wasSuspended: wasSuspended,
-                isIncomplete: isQueueIncomplete || state.repair.last.postponed > 0
+                isIncomplete: hasDropped || state.repair.last.postponed > 0,
+                survey: isAwaited && isStale ? .isOutdated : survey
             )
         }
         guard let reason = self.schedule.reason(for: probe, at: self.now) else { return }
-        self.hasQueueOverflown = false
         self.log.started(reason)
-        let summary = await self.repair.runRound(up: up)
+        if !reason.isFrequent { self.repair.queue.retryOverdue() }
+        let summary = await self.repair.runRound(after: redundancy)
         self.log.completed(summary, reason)
-        self.schedule.completed(at: self.now, under: epoch, manifests: summary.manifests)
+        self.schedule.completed(at: self.now, under: probe.epoch, manifests: summary.manifests)
+        // The next check shows the surveys of the other nodes, and what has happened meanwhile.
+        let isSurveyed = self.surveyState(by: redundancy) == .isCurrent
+        if isSurveyed { self.repair.state.update { $0.isProbeRequested = true } }
+    }
+
+    private func surveyState(by redundancy: Redundancy) -> RepairSchedule.SurveyState {
+        let survey = self.repair.redundancy.lastSurvey
+        guard redundancy.followsLosses(survey ?? self.repair.local.repairRow.record.fullSurvey)
+        else {
+            return .precedesLoss
+        }
+        if let survey, redundancy.isCurrent(survey),
+            survey.partitions == redundancy.share(of: self.repair.local.id)
+        {
+            return .isCurrent
+        }
+        return redundancy.up.count < redundancy.layout.members.count ? .hasOtherNodes : .isOutdated
     }
 }

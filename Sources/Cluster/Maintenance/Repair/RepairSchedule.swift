@@ -4,7 +4,8 @@ import Runtime
 enum RepairReason: String, Sendable {
     case requested = "requested by an operator"
     case nodeRestarted = "node restarted"
-    case diskLost = "a node has lost a disk"
+    case chunksLost = "a node has lost chunks"
+    case surveyOutdated = "the survey is out of date"
     case started = "this node started"
     case layoutChanged = "layout changed"
     case nodeResponds = "node responds again"
@@ -15,11 +16,22 @@ enum RepairReason: String, Sendable {
 
     /// Whether rounds for this reason follow each other so fast that the log has only those that
     /// repair something.
-    var isFrequent: Bool { self == .rowsFetched || self == .retry }
+    var isFrequent: Bool { [.rowsFetched, .retry, .surveyOutdated].contains(self) }
 }
 
 /// Decides when a repair round is due.
 struct RepairSchedule {
+    /// How this node's last survey compares with the cluster.
+    enum SurveyState {
+        case isCurrent
+        /// A node is down, and the survey was made with other nodes.
+        case hasOtherNodes
+        /// All nodes are up, or an operator waits, and the survey does not answer for them.
+        case isOutdated
+        /// A node has lost chunks since.
+        case precedesLoss
+    }
+
     /// What repair knows after it has probed the nodes.
     struct Probe {
         /// Of the present layout: it assigns chunks to primary replicas.
@@ -29,8 +41,9 @@ struct RepairSchedule {
         /// Whether a node responds that did not respond to the last probe.
         let isNodeBack: Bool
         let wasSuspended: Bool
-        /// Whether the last round, or the repair queue since then, has left copies out.
+        /// Whether the last round, or the repair queue of any node since then, has left copies out.
         let isIncomplete: Bool
+        var survey = SurveyState.isCurrent
     }
 
     /// Pause for each manifest of the last round, if that is longer than the interval.
@@ -43,13 +56,18 @@ struct RepairSchedule {
     let retryPause: Duration
     private var last: (end: MonotonicInstant, epoch: UInt64, manifests: Int)?
 
+    /// Since when the survey has had other nodes.
+    private var otherNodesSince: MonotonicInstant?
+
     init(_ settings: MaintenanceSettings) {
         self.interval = settings.repairInterval
         self.retryPause = settings.repairRetry
     }
 
     /// The reason for a round now; nil if none is due.
-    func reason(for probe: Probe, at now: MonotonicInstant) -> RepairReason? {
+    mutating func reason(for probe: Probe, at now: MonotonicInstant) -> RepairReason? {
+        self.otherNodesSince = probe.survey == .hasOtherNodes ? self.otherNodesSince ?? now : nil
+        if probe.survey == .precedesLoss { return .chunksLost }
         if let requested = probe.requested, !requested.isFrequent { return requested }
         guard let last = self.last else { return .started }
         if probe.epoch != last.epoch { return .layoutChanged }
@@ -58,6 +76,9 @@ struct RepairSchedule {
         let waited = now.elapsed(since: last.end)
         if waited >= max(self.interval, Self.manifestPause * last.manifests) { return .interval }
         if let requested = probe.requested { return requested }
+        // A node that only restarts is back before a round without it would be of any use.
+        let isDownForLong = self.otherNodesSince.map { now.elapsed(since: $0) >= self.retryPause }
+        if probe.survey == .isOutdated || isDownForLong == true { return .surveyOutdated }
         return probe.isIncomplete && waited >= self.retryPause ? .retry : nil
     }
 

@@ -1,4 +1,5 @@
 import MetadataClient
+import PeerProtocol
 import Runtime
 import StoreModel
 import Synchronization
@@ -14,6 +15,15 @@ final class RepairState: Sendable {
         var isScrubRequested = false
         /// Whether anti-entropy is to run now.
         var isAntiEntropyRequested = false
+        /// Whether the other nodes are to be probed now.
+        var isProbeRequested = false
+        /// Whether an operator waits for a survey.
+        var isSurveyAwaited = false
+        /// The state of the local disk when the last pass of anti-entropy began.
+        var wasFullAtComparison = false
+        var refusalsAtComparison = 0
+        /// The refused rows before the last pass that was complete; nil before the first.
+        var refusalsFetched: Int?
         /// The members that responded to the last probe, this node included.
         var up: Set<NodeID> = []
         /// The newest incarnation of each other member that has announced one.
@@ -21,19 +31,21 @@ final class RepairState: Sendable {
         /// Storage classes of manifests whose chunks are here: they never change.
         var storageClasses = BoundedCache<ManifestID, StorageClass>(countMax: 65_536)
 
-        /// Whether the last round has left a readable stripe incomplete, or another round is due.
-        var mayHaveDegradedStripes: Bool {
-            self.repair.isRunning || self.repair.rounds == 0 || self.requestedRound != nil
-                || (0..<ErasureCode.standard.parity).contains {
-                    self.repair.last.stripes[$0] != nil
-                }
-        }
     }
 
     private let state = Mutex(State())
 
     func update<Value: Sendable>(_ body: (inout State) -> Value) -> Value {
         self.state.withLock { body(&$0) }
+    }
+
+    /// Whether the node may lack rows because its disk is or was full (rule F7).
+    func lacksRows(_ condition: StorageCondition) -> Bool {
+        guard let fetched = self.state.withLock({ $0.refusalsFetched }) else {
+            // The refusals before the node's start are not known.
+            return condition.isFull || condition.refusedRows > 0
+        }
+        return condition.refusedRows != fetched
     }
 
     /// Requests a round now; an earlier request stays.

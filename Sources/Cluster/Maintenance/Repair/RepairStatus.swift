@@ -1,3 +1,5 @@
+import StoreModel
+
 /// What one repair round did on behalf of one node.
 package struct RepairSummary: Hashable, Sendable {
     /// Sealed manifests that this node is responsible for.
@@ -16,10 +18,21 @@ package struct RepairSummary: Hashable, Sendable {
     package var postponed = 0
     /// The stripes of the manifests by their spare chunks; under -1 those that cannot be read.
     package var stripes: [Int: Int] = [:]
-    /// Stripes that the first pass has left to the second.
+    /// Copies that a pass has left to the next one.
     var deferred = 0
+    /// The nodes that have not answered a request of the pass.
+    var silent: Set<NodeID> = []
+    /// The nodes that have refused a chunk for lack of room; the round sends them no further one.
+    var full: Set<NodeID> = []
 
     package init() {}
+
+    /// The summary with which the next pass of a round begins.
+    init(after last: RepairSummary) {
+        self.repaired = last.repaired
+        self.bytes = last.bytes
+        self.full = last.full
+    }
 }
 
 /// The state of a node's repair, with counts since its start.
@@ -45,11 +58,6 @@ package struct RepairStatus: Hashable, Sendable {
     package var givenUp = 0
     /// Chunks that no responding node had when a layout change completed without them.
     package var lost = 0
-    /// Whether a stripe that this node is responsible for may be readable but lack a chunk.
-    package var mayHaveDegradedStripes = false
-    /// Whether a member has reported a lost disk, and no round has left all stripes complete since.
-    package var isRepairingDisk = false
-
     package init() {}
 }
 

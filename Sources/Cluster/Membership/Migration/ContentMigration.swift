@@ -369,7 +369,7 @@ extension Membership {
         }
         if stored != nil { return .enough }
         var intact = 0
-        for (place, nodes) in await self.repair.holders(of: [sized], up: nil)[0].sorted(by: {
+        for (place, nodes) in await self.repair.holders(of: sized).sorted(by: {
             $0.key < $1.key
         }) {
             for node in nodes

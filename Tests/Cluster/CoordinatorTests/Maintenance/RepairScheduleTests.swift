@@ -34,16 +34,16 @@ struct RepairScheduleTests {
 
     @Test("The first round runs at once, the next ones hourly")
     func interval() {
-        let first = RepairSchedule(MaintenanceSettings())
+        var first = RepairSchedule(MaintenanceSettings())
         #expect(first.reason(for: Self.probe(), at: Self.at(0)) == .started)
-        let schedule = Self.afterRound()
+        var schedule = Self.afterRound()
         #expect(schedule.reason(for: Self.probe(), at: Self.at(3_699)) == nil)
         #expect(schedule.reason(for: Self.probe(), at: Self.at(3_700)) == .interval)
     }
 
     @Test("With millions of manifests rounds without a cause are rarer, and others are not")
     func large() {
-        let schedule = Self.afterRound(manifests: 10_000_000)
+        var schedule = Self.afterRound(manifests: 10_000_000)
         #expect(schedule.reason(for: Self.probe(), at: Self.at(30_099)) == nil)
         #expect(schedule.reason(for: Self.probe(), at: Self.at(30_100)) == .interval)
         #expect(schedule.reason(for: Self.probe(isNodeBack: true), at: Self.at(101)) != nil)
@@ -51,7 +51,8 @@ struct RepairScheduleTests {
 
     @Test("A new layout, a node that is back and a suspension start a round at once")
     func events() {
-        let (schedule, now) = (Self.afterRound(), Self.at(101))
+        var schedule = Self.afterRound()
+        let now = Self.at(101)
         #expect(schedule.reason(for: Self.probe(epoch: 2), at: now) == .layoutChanged)
         #expect(schedule.reason(for: Self.probe(isNodeBack: true), at: now) == .nodeResponds)
         #expect(schedule.reason(for: Self.probe(wasSuspended: true), at: now) == .suspended)
@@ -59,9 +60,21 @@ struct RepairScheduleTests {
         #expect(schedule.reason(for: Self.probe(requested: .rowsFetched), at: now) == .rowsFetched)
     }
 
+    @Test("A loss starts a round at once, and a node that is down only after a minute")
+    func surveys() {
+        var schedule = Self.afterRound()
+        var probe = Self.probe()
+        probe.survey = .precedesLoss
+        #expect(schedule.reason(for: probe, at: Self.at(101)) == .chunksLost)
+        probe.survey = .hasOtherNodes
+        #expect(schedule.reason(for: probe, at: Self.at(500)) == nil)
+        #expect(schedule.reason(for: probe, at: Self.at(560)) == .surveyOutdated)
+    }
+
     @Test("An incomplete round is repeated after a minute")
     func retry() {
-        let (schedule, probe) = (Self.afterRound(), Self.probe(isIncomplete: true))
+        var schedule = Self.afterRound()
+        let probe = Self.probe(isIncomplete: true)
         #expect(schedule.reason(for: probe, at: Self.at(159)) == nil)
         #expect(schedule.reason(for: probe, at: Self.at(160)) == .retry)
     }

@@ -1,6 +1,7 @@
 import ChunkClient
 import ChunkStore
 import Maintenance
+import Membership
 import NIOCore
 import Node
 import Placement
@@ -58,7 +59,7 @@ struct ReturnTests {
         }
     }
 
-    @Test("Chunks are repaired for manifests that a node receives after its first round")
+    @Test("A round fetches the manifests that its node has missed, without anti-entropy")
     func lateRows() throws {
         try TestCluster.run { cluster in
             Self.start(0...1, of: cluster)
@@ -72,13 +73,22 @@ struct ReturnTests {
                 await node.composed.runner.run(node.coordinator.maintenance.repair.workers)
             }
             await cluster.wait(.seconds(25))
-            #expect(Self.chunks(cluster)[2] < Self.objects)
-            node.machine.environment.background.run {
-                await node.composed.runner.run(node.coordinator.maintenance.antiEntropy)
-            }
-            await cluster.wait(.seconds(60))
             #expect(Self.chunks(cluster) == Array(repeating: Self.objects, count: 3))
-            #expect(Set(Self.rows(cluster)).count == 1)
+        }
+    }
+
+    @Test("A former member that has restarted returns its chunks")
+    func formerMember() throws {
+        try TestCluster.run(4) { cluster in
+            try await Self.put(0..<Self.objects, through: 0, cluster)
+            _ = try await cluster[0].membership.changeLayout(.remove(cluster.nodes[3].storage.id))
+            await cluster.wait()
+            #expect(Self.chunks(cluster)[3] > 0)
+            cluster.nodes[3].machine.crash()
+            let cluster = try await cluster.restarted(3)
+            Self.start([3], of: cluster)
+            await cluster.wait(.seconds(30))
+            #expect(Self.chunks(cluster) == Array(repeating: Self.objects, count: 3) + [0])
         }
     }
 
@@ -114,20 +124,23 @@ struct ReturnTests {
             try await Self.put(0..<Self.objects, through: 0, cluster)
             await cluster.wait()
             let repairs = cluster[0].maintenance.repair.queue
-            #expect(!repairs.takeIncomplete())
+            let monitor = cluster[2].maintenance.redundancy
             let manifest = ManifestID(
                 partition: PartitionID(index: 1),
                 creationBallot: cluster.ballot()
             )
             for number in 0...RepairQueue.entriesMax {
-                #expect(!repairs.takeIncomplete())
+                #expect(repairs.incompleteWrites.lastDropped == 0)
                 repairs.add(
                     ChunkName(manifest: manifest, part: 0, attempt: 0, index: UInt32(number)),
-                    at: cluster.nodes[1].storage.id,
-                    .write
+                    missedAt: cluster.nodes[1].storage.id,
+                    by: Copyset(needed: 1, among: [[cluster.nodes[0].storage.id]])
                 )
             }
-            #expect(repairs.takeIncomplete())
+            #expect(
+                await monitor.check()?.hasDroppedWrite(after: nil) == true,
+                "Every node learns it."
+            )
         }
     }
 }

@@ -119,7 +119,7 @@ final class Ledger: Sendable {
         case .pullChunk: return "pull chunk"
         case .composeChunk: return "compose chunk"
         case .rebuildChunks: return "rebuild chunks"
-        case .diskLost: return "disk lost"
+        case .redundancy: return "redundancy"
         case .dropManifest: return "drop manifest"
         case .pushLayout: return "push layout"
         case .describe: return "describe"
@@ -229,6 +229,8 @@ struct CountingStorage: LocalStorage {
     var blockCodec: BlockCodec { self.node.blockCodec }
     var rowsScrubbed: HybridTime? { self.node.rowsScrubbed }
     var suspects: SuspectRecords { self.node.suspects }
+    var condition: StorageCondition { self.node.condition }
+    var repairRow: RepairRow { self.node.repairRow }
 
     func fence(of bucket: BucketID) -> UInt64 { self.node.fence(of: bucket) }
 

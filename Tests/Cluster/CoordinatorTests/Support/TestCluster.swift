@@ -51,8 +51,12 @@ struct TestCluster: Sendable {
     let log: NodeLog?
 
     /// Runs `body` on a cluster of `count` nodes that has formed, with a bucket "photos".
+    ///
+    /// `zones` has a letter for each node, and each has `disks` further disks.
     static func run(
         _ count: Int = 3,
+        zones: String? = nil,
+        disks: Int = 0,
         seed: UInt64 = 1,
         countsRoundTrips: Bool = false,
 
@@ -87,7 +91,9 @@ struct TestCluster: Sendable {
                 in: simulator,
                 settings,
                 rows,
-                log
+                log,
+                zones: zones,
+                disks: disks
             )
             try await cluster.form()
             try await cluster[0].createBucket(photos)
@@ -117,12 +123,16 @@ struct TestCluster: Sendable {
         in simulator: Simulator,
         _ settings: CoordinatorSettings,
         _ rows: RowSettings,
-        _ log: NodeLog?
+        _ log: NodeLog?,
+        zones: String? = nil,
+        disks: Int = 0
     ) async throws -> TestCluster {
         var nodes: [Node] = []
         for number in 1...count {
             let machine = simulator.machine("n\(number)")
-            nodes.append(try await Self.open(machine, on: network, settings, log, rows))
+            machine.addDisks(disks)
+            let zone = zones.map { "\(Array($0)[number - 1])" }
+            nodes.append(try await Self.open(machine, on: network, settings, log, rows, zone: zone))
         }
         return TestCluster(
             simulator: simulator,
@@ -138,11 +148,12 @@ struct TestCluster: Sendable {
         on network: SimulatedNetwork,
         _ settings: CoordinatorSettings,
         _ log: NodeLog?,
-        _ rows: RowSettings = RowSettings()
+        _ rows: RowSettings = RowSettings(),
+        zone: String? = nil
     ) async throws -> Node {
         var own = StorageNodeSettings(
             name: machine.name,
-            zone: machine.name,
+            zone: zone ?? machine.name,
             capacityBytes: 1 << 40,
             address: "\(machine.name):7332"
         )
@@ -151,8 +162,12 @@ struct TestCluster: Sendable {
         own.rows.detachedListBytes = settings.metadata.detachedListBytes
         // Little space is preallocated, so that a disk without space is full at once.
         own.chunks.preallocationBytes = 1 << 20
+        own.addsDisks = true
         let storage = try await StorageNode.open(
             disk: machine.disk,
+            further: machine.furtherDisks.enumerated().map { index, disk in
+                DiskLocation(path: "/\(index)") { _ in disk }
+            },
             engine: machine.engine,
             environment: machine.environment,
             settings: own,

@@ -1,0 +1,203 @@
+import ChunkClient
+import Logging
+import Manifests
+import MetadataClient
+import ObjectStore
+import PeerProtocol
+import Placement
+import Runtime
+package import StoreModel
+
+/// Repair of the copies that primary replicas lack, one batch at a time.
+extension ChunkRepair {
+    /// Has all primary replicas pull the chunks of a batch that they lack.
+    ///
+    /// With `up` no other node is called.
+    ///
+    /// - Returns: the chunks of live manifests that a primary replica still lacks.
+    @discardableResult
+    package func repair(
+        _ batch: RepairBatch,
+        up: Set<NodeID>? = nil,
+        into summary: inout RepairSummary
+    ) async -> [UnderReplicatedChunk] {
+        guard !batch.chunks.isEmpty else { return [] }
+        let (missing, unreachable) = await self.missingCopies(of: batch, up: up, into: &summary)
+        let members = Set(self.metadata.layouts.layout?.members ?? [])
+        let answers = Answers(missing: missing, up: (up ?? members).subtracting(unreachable))
+        return await self.repairStripes(of: batch, answers, into: &summary)
+            + self.repairReplicas(of: batch, answers, into: &summary)
+    }
+
+    /// What the primary replicas of a batch have answered.
+    struct Answers: Sendable {
+        /// The primary replicas that lack each chunk.
+        let missing: [ChunkName: [NodeID]]
+        /// The nodes that may be called.
+        let up: Set<NodeID>
+    }
+
+    /// Requests of all primary replicas at once which of their chunks they lack.
+    ///
+    /// All copies of a node that does not respond count as missing in the summary.
+    private func missingCopies(
+        of batch: RepairBatch,
+        up: Set<NodeID>?,
+        into summary: inout RepairSummary
+    ) async -> (missing: [ChunkName: [NodeID]], unreachable: Set<NodeID>) {
+        let replies = await gather(
+            from: batch.chunks.keys.sorted(),
+            background: self.environment.background,
+            request: { node -> [ChunkName]? in
+                if up?.contains(node) == false { return nil }
+                return await self.missingChunks(among: batch.chunks[node] ?? [], on: node)
+            },
+            enough: { _ in false }
+        )
+        var missing: [ChunkName: [NodeID]] = [:]
+        var unreachable: Set<NodeID> = []
+        for (node, chunks) in replies.sorted(by: { $0.node < $1.node }) {
+            let copies = batch.chunks[node]?.count ?? 0
+            summary.copies += copies
+            if let chunks {
+                for chunk in chunks { missing[chunk, default: []].append(node) }
+            } else {
+                unreachable.insert(node)
+                summary.postponed += 1
+                summary.underReplicated += copies
+            }
+        }
+        summary.silent.formUnion(unreachable)
+        return (missing, unreachable)
+    }
+
+    /// Nil if the node does not respond.
+    private func missingChunks(among chunks: [ChunkName], on node: NodeID) async -> [ChunkName]? {
+        await self.logger.attempt("check chunks on \(node.short)") {
+            if node == self.local.id { return try await self.local.missingChunks(among: chunks) }
+            return try await self.metadata.caller.missingChunks(
+                among: chunks,
+                on: node,
+                within: self.chunkTimeout
+            )
+        }
+    }
+
+    /// Short chunks that are pulled at the same time: they share syncs.
+    private static let shortPullsMax = 64
+
+    /// A missing copy.
+    private struct Pull: Sendable {
+        let chunk: ChunkName
+        let isShort: Bool
+        let node: NodeID
+        /// Nodes that have the chunk by their index.
+        let sources: [NodeID]
+    }
+
+    /// Repairs the replicated chunks of a batch, and returns those that stay incomplete.
+    private func repairReplicas(
+        of batch: RepairBatch,
+        _ answers: Answers,
+        into summary: inout RepairSummary
+    ) async -> [UnderReplicatedChunk] {
+        var pulls: [Pull] = []
+        var replicas: [ChunkName: Int] = [:]
+        for entry in batch.entries {
+            let targets = answers.missing[entry.chunk] ?? []
+            let sources = entry.primaryReplicas.filter {
+                !targets.contains($0) && answers.up.contains($0)
+            }
+            replicas[entry.chunk] = sources.count
+            pulls += targets.map {
+                Pull(chunk: entry.chunk, isShort: entry.isShort, node: $0, sources: sources)
+            }
+        }
+        var deleted: Set<ManifestID> = []
+        for start in stride(from: 0, to: pulls.count, by: RequestBatcher.requestsMax) {
+            let some = Array(pulls[start...].prefix(RequestBatcher.requestsMax))
+            let pulled = await self.execute(some, in: batch.mode, sparing: summary.full)
+            deleted.formUnion(await self.deleted(among: some.map { ($0.chunk, [$0.node]) }))
+            for (pull, outcome) in pulled where !deleted.contains(pull.chunk.manifest) {
+                summary.count(outcome, on: pull.node)
+                if outcome.isIntact { replicas[pull.chunk, default: 0] += 1 }
+            }
+        }
+        let incomplete = batch.entries.filter {
+            replicas[$0.chunk, default: 0] < $0.primaryReplicas.count
+                && !deleted.contains($0.chunk.manifest)
+        }
+        var holders = await self.holders(of: incomplete.map(\.chunk), answers, into: &summary)
+        if batch.mode != .survey {
+            await self.handOff(incomplete, holders: &holders, up: answers.up, into: &summary)
+        }
+        return incomplete.map { entry in
+            UnderReplicatedChunk(
+                chunk: entry.chunk,
+                storageClass: entry.storageClass,
+                replicas: replicas[entry.chunk, default: 0],
+                missing: entry.primaryReplicas.count - replicas[entry.chunk, default: 0],
+                copyset: Copyset(needed: 1, among: [holders[entry.chunk] ?? []])
+            )
+        }
+    }
+
+    /// The responding nodes whose indexes have each of some chunks.
+    func holders(of chunks: [ChunkName], _ answers: Answers, into summary: inout RepairSummary)
+        async -> [ChunkName: [NodeID]]
+    {
+        let nodes = answers.up.subtracting(summary.silent).sorted()
+        let (holders, silent) = await self.manifests.chunks.holders(of: chunks, among: nodes)
+        summary.silent.formUnion(silent)
+        return holders
+    }
+
+    /// The manifests that are deleted by now, of chunks that these nodes were to copy.
+    func deleted(among copies: [(chunk: ChunkName, nodes: [NodeID])]) async -> Set<ManifestID> {
+        let byManifest = Dictionary(grouping: copies, by: \.chunk.manifest)
+        let checks = await self.metadata.inBatches(byManifest.keys.sorted()) { manifest in
+            let nodes = Set(byManifest[manifest, default: []].flatMap(\.nodes))
+            return await self.isLive(manifest, afterCopiesTo: nodes.sorted())
+        }
+        return Set(checks.filter { !$0.outcome }.map(\.key))
+    }
+
+    /// Has nodes pull chunks, except for those that are known to be `full`.
+    private func execute(_ pulls: [Pull], in mode: RepairBatch.Mode, sparing full: Set<NodeID>)
+        async -> [(pull: Pull, outcome: CopyOutcome)]
+    {
+        guard mode != .survey else { return pulls.map { ($0, .deferred) } }
+        var pulled: [(pull: Pull, outcome: CopyOutcome)] = []
+        for isShort in [true, false] {
+            let some = pulls.filter { $0.isShort == isShort }
+            let width = isShort ? Self.shortPullsMax : self.manifests.chunks.settings.parallelPulls
+            let outcomes = await self.environment.background.map(some, width: width) {
+                full.contains($0.node)
+                    ? .full
+                    : await self.pull($0.chunk, isShort: isShort, to: $0.node, from: $0.sources)
+            }
+            assert(outcomes.count == some.count, "Each pull has an outcome.")
+            pulled += zip(some, outcomes).map { ($0, $1 ?? .postponed) }
+        }
+        return pulled
+    }
+}
+
+extension RepairSummary {
+    /// Counts the outcome for the copy of a primary replica.
+    mutating func count(_ outcome: ChunkRepair.CopyOutcome, on node: NodeID) {
+        switch outcome {
+        case .intact(let bytes):
+            self.repaired += 1
+            self.bytes += bytes
+        case .notNeeded: break
+        case .deferred:
+            self.underReplicated += 1
+            self.deferred += 1
+        case .postponed, .withoutSource, .full:
+            self.underReplicated += 1
+            self.postponed += 1
+            if outcome == .full { self.full.insert(node) }
+        }
+    }
+}
