@@ -16,8 +16,10 @@ def start_again(cluster, *nodes):
 
 
 @contextlib.contextmanager
-def with_disks(directory, count, environment, image_size=None):
-    """Three nodes with `count` further disks each: folders, or ext4 on loop devices of `image_size`, such as "1G"."""
+def with_disks(directory, count, environment, image_size=None, adding=(1, 2, 3)):
+    """Three nodes with `count` further disks each: folders, or ext4 on loop devices of `image_size`, such as "1G".
+
+    The disks of the nodes in `adding` are in service."""
     with contextlib.ExitStack() as stack:
         disks = {node: [directory / f"disks/n{node}-{number}" for number in range(1, count + 1)] for node in (1, 2, 3)}
         stack.callback(shutil.rmtree, directory / "disks", ignore_errors=True)
@@ -37,7 +39,8 @@ def with_disks(directory, count, environment, image_size=None):
         for node in disks:
             cluster.kill(node)
         start_again(cluster, *disks)
-        for node, paths in disks.items():
+        for node in adding:
+            paths = disks[node]
             # A new cluster learns its format shortly after it has formed.
             wait_until(
                 lambda: (
@@ -73,8 +76,9 @@ def wait_for_repair(cluster, within=120):
         cluster.command("repair", "start", "--wait", "2m")
         rounds = [json.loads(cluster.admin(node, "/v1/repairs/repair")) for node in (1, 2, 3)]
         counts = stripes(cluster)
-        is_idle = not any(
-            last["copies_missing"] + last["copies_repaired"] + last["handoffs_returned"] for last in rounds
+        is_idle = all(
+            (last.get("copies_missing"), last["copies_repaired"], last["handoffs_returned"]) == (0, 0, 0)
+            for last in rounds
         )
         return is_idle and counts["two_spares"] == sum(counts.values()) > 0
 

@@ -3,11 +3,13 @@
 import hashlib
 import json
 import os
+import re
 import shutil
 import subprocess
 
 import pytest
-from lib.cluster import QUICK, Cluster, code, content, small_disks, started, wait_until
+from lib.cluster import QUICK, REPOSITORY, Cluster, code, content, new_key, small_disks, started, wait_until
+from lib.disks import start_again, with_disks
 
 MIB = 1 << 20
 POLICY = {
@@ -333,3 +335,90 @@ def test_salvage_names_a_volume_that_it_cannot_read(backup, cluster, tmp_path):
     volume.symlink_to("absent")
     done = cluster.run("salvage", str(tmp_path / "n1"), "--to", str(tmp_path / "out"), check=False)
     assert done.returncode == 3 and f"Unreadable in {tmp_path}/n1/chunks: {volume.name}" in done.stdout
+
+
+def run_block(name, cluster, node, backup, suffix=""):
+    """Runs a block of commands of the page as on the machine of a node; only the paths and systemd differ."""
+    page = (REPOSITORY / "docs/operate/backup.md").read_text()
+    script = re.search(rf"```sh {name}\n(.*?)\n *```", page, re.S)[1] + suffix
+    paths = {
+        "/backup/n1": f"{backup}/n{node}",
+        "/backup/": f"{backup}/",
+        "/var/lib/triolet": cluster.data(node),
+        "/srv/disk*": " ".join(map(str, cluster.disks[node])),
+        "/etc/triolet/keys": cluster.environment["TRIOLET_ENCRYPTION_KEY_FILE"],
+        "/etc/triolet/": f"{cluster.directory}/n{node}/",
+        "sudo -u triolet ": "",
+    }
+    script = re.sub("|".join(map(re.escape, paths)), lambda match: str(paths[match[0]]), script)
+    (program := backup.parent / "triolet").write_text(f"""#!/bin/sh
+    case $1 in salvage | recover) exec {cluster.binary} "$@" ;; esac
+    exec {cluster.binary} "$@" --admin 127.0.0.1:{cluster.base_port + 10 * (node - 1) + 1}
+    """)
+    program.chmod(0o755)
+    prelude = f'set -e -o pipefail; PATH={program.parent}:$PATH; systemctl() {{ echo "systemctl $1"; read -r; }}\n'
+    variables = cluster.variables() | {"TRIOLET_NODE_DISKS": ",".join(map(str, cluster.disks[node]))}
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
+    with subprocess.Popen(["bash", "-c", prelude + script], env=variables, text=True, bufsize=1, **pipes) as shell:
+        lines = []
+        for line in shell.stdout:
+            lines.append(line)
+            if line == "systemctl stop\n":
+                cluster.served[node].terminate()
+                cluster.served.pop(node).wait()
+            elif line == "systemctl start\n":
+                cluster.serve(node)
+            if line.startswith("systemctl "):
+                shell.stdin.write("\n")
+    return shell.returncode, "".join(lines)
+
+
+def test_the_commands_of_the_page_restore_coded_encrypted_objects_that_changed_meanwhile(tmp_path):
+    settings = QUICK | {
+        "TRIOLET_ENCRYPTION_KEY_FILE": new_key(tmp_path / "keys"),
+        "TRIOLET_TUNING_DISK_RESERVE": "16MiB",
+    }
+    (backup := tmp_path / "backup").mkdir()
+    keys = [(bucket, f"k{number}") for bucket in ("first", "second") for number in range(4)]
+
+    def write(generation):
+        for index, (bucket, key) in enumerate(keys):
+            old.s3(1).put_object(Bucket=bucket, Key=key, Body=content(10 * generation + index, MIB))
+
+    def succeed(*arguments):
+        status, output = run_block(*arguments)
+        assert status == 0, output
+
+    with with_disks(tmp_path / "old", 2, settings) as old:
+        old.command("code", "enable", "4+2", "--default")
+        for bucket in ("first", "second"):
+            wait_until(lambda: not old.command("bucket", "create", bucket, "--encrypt", check=False).returncode, bucket)
+        write(0)
+        old.s3(1).put_object(Bucket="first", Key="still", Body=content(99, 3 * MIB))
+        succeed("before", old, 1, backup)
+        for node in (1, 2, 3):
+            write(node)
+            # Only the snapshot keeps replaced content, so each later generation is in one copy. An object has 6 chunks.
+            chunks = 6 * (2 * len(keys) + 1)
+            wait_until(lambda: old.total("triolet_chunks_stored") == chunks, "replaced content is deleted")
+            succeed("node", old, node, backup)
+        status, output = run_block("after", old, 1, backup)
+        assert output.count("missing:") == output.count("takes its place") == len(keys), output
+        assert old.command("snapshot", "list", "first", "--json").stdout == ""
+
+    with with_disks(tmp_path / "new", 2, settings, adding=[2]) as new:
+        new.kill(1)
+        status, plan = run_block("restore", new, 1, backup)
+        assert status == 2 and plan.count("takes its place") == len(keys), plan
+        status, refusal = run_block("restore", new, 1, backup, " --accept-data-loss")
+        assert status == 2 and f"{new.disks[3][0]} of n3" in refusal, refusal
+        new.command("disk", "add", *map(str, new.disks[3]), node=3)
+        status, output = run_block("restore", new, 1, backup, " --accept-data-loss")
+        assert output.count("missing:") == output.count("takes its place"), output
+        start_again(new, 1)
+        s3 = new.s3(2)
+        assert s3.get_object(Bucket="first", Key="still")["Body"].read() == content(99, 3 * MIB)
+        for index, (bucket, key) in enumerate(keys):
+            got = s3.get_object(Bucket=bucket, Key=key)
+            assert got["ServerSideEncryption"] == "AES256" and got["Body"].read() == content(index, MIB)
+        assert not any(list((new.data(node) / "chunks").glob("volume-*")) for node in (1, 2, 3))

@@ -33,7 +33,7 @@ package struct SalvageLoss: Hashable, Sendable {
     package enum Reason: Hashable, Sendable {
         /// No directory has an intact copy of a chunk of this version.
         case content(VersionName)
-        /// The null version's content is lost, and an earlier null version takes its place.
+        /// The newest version's content is lost, and the version of this time takes its place.
         case replacedByOlder(HybridTime)
         /// The version needs a cluster key that was not given, or a customer's key.
         case encrypted(VersionName, isCustomer: Bool)
@@ -84,8 +84,12 @@ extension Salvage {
         for version in versions {
             if let whole = await self.whole(version) {
                 found.versions.append(whole)
-            } else if version.isNull, versions.count == 1,
-                let older = await self.olderNull(in: values)
+            } else if version.id == versions.last?.id,
+                let older = await self.older(
+                    than: version,
+                    after: found.versions.last?.version,
+                    in: values
+                )
             {
                 found.versions.append(older)
                 found.losses.append(SalvageLoss(name, .replacedByOlder(older.version.modified)))
@@ -184,11 +188,20 @@ extension Salvage {
         )
     }
 
-    private func olderNull(in values: [RegisterValue]) async -> SalvagedVersion? {
-        for value in values.dropFirst() {
-            guard let version = value.record(ObjectRecord.self)?.current, version.isNull else {
-                continue
-            }
+    /// The newest whole version that a directory or a snapshot has between two others.
+    ///
+    /// Coded content that was written during a backup has too few chunks in the copies.
+    private func older(than lost: Version, after kept: Version?, in values: [RegisterValue]) async
+        -> SalvagedVersion?
+    {
+        let records = values.compactMap { $0.record(ObjectRecord.self) }
+        let versions = records.flatMap {
+            [$0.current].compactMap(\.self) + $0.revisions.map(\.version)
+        }
+        for version in versions.sorted(by: { $0.modified > $1.modified })
+        where !version.isMarker && version.id != lost.id && version.modified <= lost.modified
+            && kept.map({ $0.id != version.id && $0.modified <= version.modified }) ?? true
+        {
             if let whole = await self.whole(version) { return whole }
         }
         return nil

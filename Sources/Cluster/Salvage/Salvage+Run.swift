@@ -19,6 +19,15 @@ extension SalvageTarget {
     package var keepsCustomerKeys: Bool { false }
 }
 
+/// Writes nothing, so that a run into it only finds out what is missing.
+package struct DryRun: SalvageTarget {
+    package let keepsCustomerKeys = true
+
+    package init() {}
+
+    package func store(_ key: SalvagedKey, from salvage: Salvage) async -> [SalvageLoss] { [] }
+}
+
 /// What a salvage has read so far.
 package struct SalvageSummary: Hashable, Sendable {
     package var keys = 0

@@ -9,6 +9,7 @@ import MetadataStore
 import Node
 import NodeProcess
 import ObjectStore
+import Platform
 import Salvage
 import StorageNode
 import StoreModel
@@ -52,12 +53,27 @@ struct RecoverCommand: AsyncParsableCommand {
             snapshots: self.snapshot
         )
         for line in salvage.statement { Terminal.print(line) }
+        if !configuration.node.disks.isEmpty {
+            Terminal.print(
+                "- This node adds its empty disks, which must be mounted: "
+                    + configuration.node.disks.joined(separator: ", ") + "."
+            )
+        }
         guard self.acceptDataLoss else {
+            let output = SalvageOutput()
+            let summary = try await salvage.run(
+                into: DryRun(),
+                background: TaskBackground(),
+                report: output.report
+            )
+            do { try output.finish(summary) } catch { Terminal.print("\(error)") }
             throw Failure("nothing was changed (add --accept-data-loss to go on)", .usage)
         }
         try await Self.checkIsNew(directory: configuration.node.data, salvage)
         // They would take the names of the old ones.
         configuration.buckets = []
+        // No operator can add the disks of this node while it takes its share of the content.
+        configuration.node.addsDisks = true
         if configuration.log.level == "info" { configuration.log.level = "warning" }
         configuration.log.bootstrap(node: configuration.node.name)
         try await NodeProcess.run(configuration) { try await Self.recover(salvage, on: $0) }
@@ -65,6 +81,15 @@ struct RecoverCommand: AsyncParsableCommand {
 
     private static func recover(_ salvage: Salvage, on startup: NodeStartup) async throws {
         try await self.waitUntilReady(startup, salvage)
+        let unused = await startup.unusedDisks()
+        guard unused.isEmpty else {
+            throw Failure(
+                "nothing was restored, since content would fill node.data in place of these disks: "
+                    + unused.joined(separator: "; ")
+                    + ". Mount them empty, run triolet disk add on the other nodes, and retry",
+                .usage
+            )
+        }
         let output = SalvageOutput()
         do {
             let summary = try await ClusterRecovery(into: startup.node.coordinator).run(

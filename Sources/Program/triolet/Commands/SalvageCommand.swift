@@ -24,8 +24,13 @@ struct SalvageCommand: AsyncParsableCommand {
     @Argument(help: "Data directories and disks of one cluster.")
     var directories: [String]
 
-    @Option(help: "A new folder, or s3://BUCKET[/PREFIX] of an existing bucket.")
-    var to: String
+    @Option(
+        help: """
+            A new folder, or s3://BUCKET[/PREFIX] of an existing bucket. Without it the command \
+            only lists what is missing.
+            """
+    )
+    var to: String?
 
     @Option(help: "The URL of the server of s3://. Default: AWS_ENDPOINT_URL.")
     var endpoint: String?
@@ -41,7 +46,7 @@ struct SalvageCommand: AsyncParsableCommand {
     var partSize = "1GiB"
 
     func run() async throws {
-        let bucket = self.to.hasPrefix("s3://") ? try self.bucket() : nil
+        let bucket = try self.to.flatMap { $0.hasPrefix("s3://") ? try self.bucket(at: $0) : nil }
         var keys = ClusterKeys()
         do throws(SecretFile.Refused) {
             if let path = self.keyFile { keys = try KeyFile.read(path) }
@@ -51,7 +56,8 @@ struct SalvageCommand: AsyncParsableCommand {
             keys: keys,
             snapshots: self.snapshot
         )
-        let target: any SalvageTarget = if let bucket { bucket } else { try FolderTarget(self.to) }
+        let target: any SalvageTarget =
+            if let bucket { bucket } else if let to { try FolderTarget(to) } else { DryRun() }
         for line in salvage.statement { Terminal.print(line) }
         let output = SalvageOutput()
         let summary = try await salvage.run(
@@ -59,20 +65,20 @@ struct SalvageCommand: AsyncParsableCommand {
             background: TaskBackground(),
             report: output.report
         )
-        if let folder = target as? FolderTarget {
+        if let to, let folder = target as? FolderTarget {
             let settings = SettingsDocument(
                 salvage.accessKeys,
                 salvage.buckets.map { ($0.name, $0.record.settings) },
                 salvage.quotas
             )
-            try settings.write(to: self.to + "/settings.json")
+            try settings.write(to: to + "/settings.json")
             folder.finish()
         }
         try output.finish(summary)
     }
 
-    private func bucket() throws(Failure) -> BucketTarget {
-        let path = self.to.dropFirst(5).split(separator: "/")
+    private func bucket(at url: String) throws(Failure) -> BucketTarget {
+        let path = url.dropFirst(5).split(separator: "/")
         guard let bucket = path.first else {
             throw Failure("invalid --to (expected s3://BUCKET)", .usage)
         }

@@ -121,7 +121,7 @@ extension Salvage {
         let coverage = self.coverage
         var lines = TextTable.lines([["directory", "node", "last write", "chunks"]] + rows)
         lines.append(
-            "found: \(self.buckets.count) buckets, \(self.accessKeys.count) keys,"
+            "found: \(self.buckets.count) buckets, \(self.accessKeys.count) access keys,"
                 + " \(self.quotas.count) quotas"
         )
         lines.append(
@@ -170,10 +170,16 @@ extension Salvage {
         for (name, record) in self.buckets where !record.snapshots.isEmpty {
             let labels = record.snapshots.filter(\.isSealed).map(\.label)
             let chosen = self.snapshots[record.id].flatMap(record.snapshot(closing:))?.label
-            if let chosen { lines.append("- \(name) is taken from its snapshot \(chosen).") }
+            if let chosen {
+                lines.append(
+                    "- \(name) is taken from its snapshot \(chosen), without old versions."
+                )
+            }
             let others = labels.filter { $0 != chosen }.joined(separator: ", ")
             if !others.isEmpty {
-                lines.append("- Not restored, but see --snapshot: of \(name) \(others).")
+                lines.append(
+                    "- The snapshots of \(name) are not restored (see --snapshot): \(others)."
+                )
             }
         }
         for (name, record) in self.buckets where record.state == .filling {
