@@ -3,6 +3,8 @@ import ChunkStore
 import Configuration
 import Coordinator
 import Membership
+import MetadataClient
+import Node
 import ObjectStore
 import Placement
 import Runtime
@@ -31,6 +33,7 @@ extension NodeAdmin {
                 (report.sizeBytes, report.freeBytes) = space
             }
             (report.chunks, report.chunkBytes) = (disk.chunks, disk.chunkBytes)
+            report.sharesFileSystemWith = disk.sharesFileSystemWith
             return report
         }
     }
@@ -42,7 +45,7 @@ extension NodeAdmin {
             switch action {
             case .add: try await self.node.disks.add(path)
             case .drain: try await self.node.disks.store.drain(path)
-            case .forget: try await self.node.disks.forget(path)
+            case .forget: try await self.node.disks.store.forget(path)
             }
         } catch { throw AdminError(.conflict, error.text) }
     }
@@ -137,13 +140,36 @@ extension NodeStatus {
     mutating func add(_ disks: [DiskReport], reserveBytes: UInt64) {
         guard disks.count > 1 else { return }
         self.disks = disks
-        let further = disks.dropFirst().filter { $0.state != .unused }
+        let further = disks.dropFirst().filter {
+            $0.state != .unused && $0.sharesFileSystemWith == nil
+        }
         guard !further.isEmpty else { return }
         self.diskBytes = further.reduce(0) { $0 + $1.sizeBytes }
         // A node whose metadata has no room is full, whatever its other disks have.
         guard self.freeBytes > 0 else { return }
-        self.freeBytes = further.filter { $0.state == .active }.reduce(0) {
+        let active = disks.filter { $0.state == .active }.map { $0.sharesFileSystemWith ?? $0.path }
+        self.freeBytes = further.filter { active.contains($0.path) }.reduce(0) {
             $0 + $1.freeBytes - min($1.freeBytes, reserveBytes)
         }
+    }
+}
+
+extension NodeStartup {
+    /// Describes each directory in the `node.disks` of a responding member that is not in service.
+    package func unusedDisks() async -> [String] {
+        let caller = self.node.coordinator.metadata.caller
+        var texts: [String] = []
+        for node in self.node.coordinator.layout?.nodes ?? [] where node.capacityBytes > 0 {
+            let disks: [DiskReport]? = try? await NodeRelay.send(
+                .disks(change: nil),
+                to: node,
+                by: caller
+            )
+            for disk in disks ?? [] {
+                guard let reason = disk.reason else { continue }
+                texts.append("\(disk.path) of \(node.name): \(reason)")
+            }
+        }
+        return texts
     }
 }

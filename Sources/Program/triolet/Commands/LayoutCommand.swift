@@ -40,9 +40,23 @@ struct LayoutCommand: AsyncParsableCommand {
             help: "The waiting node: name, prefix of its id or peer address. Default: same name."
         )
         var new: String?
+
+        @Flag(
+            help: "Also replace a member that is down and may have the only copy of some content."
+        )
+        var yes = false
+
         @OptionGroup var change: LayoutChangeOptions
 
         func run() async throws {
+            let port = self.change.port
+            if try await port.isDown(self.old) {
+                if !self.change.plan {
+                    try await port.confirmLoss(of: self.old, isConfirmed: self.yes)
+                } else if let loss = try await port.lossText() {
+                    Terminal.printError("warning: \(self.old) is down, and \(loss)")
+                }
+            }
             try await self.change.run(.init(replace: .init(old: self.old, new: self.new)))
         }
     }
@@ -136,8 +150,12 @@ struct LayoutCommand: AsyncParsableCommand {
 
         func run() async throws {
             guard self.yes || self.change.plan else {
+                let port = self.change.port
+                // The question is the same without a cluster that responds.
+                let loss = try? await port.isDown(self.node) ? await port.lossText() : nil
                 throw Failure(
-                    "this removes \(self.node) from the cluster (add --yes to confirm)",
+                    "this removes \(self.node) from the cluster" + (loss.map { "; \($0)" } ?? "")
+                        + " (add --yes to confirm)",
                     .usage
                 )
             }
@@ -149,6 +167,14 @@ struct LayoutCommand: AsyncParsableCommand {
 extension AdminOptions {
     fileprivate func layout() async throws -> LayoutReport {
         try await self.call(Endpoints.layout)
+    }
+
+    /// Whether a member with this name, prefix of its id or address does not respond.
+    fileprivate func isDown(_ node: String) async throws -> Bool {
+        try await self.call(Endpoints.nodes).nodes.contains {
+            !$0.up && $0.capacityBytes > 0
+                && ($0.name == node || $0.address == node || $0.id.hasPrefix(node))
+        }
     }
 }
 

@@ -50,12 +50,26 @@ struct DiskCommand: AsyncParsableCommand {
 
     struct Forget: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Give up disks that have failed or are drained; their chunks never return."
+            abstract: "Give up disks that have failed or are drained."
         )
+
+        @Flag(help: "Also give up a failed disk that may have the only copy of some content.")
+        var yes = false
 
         @OptionGroup var disks: Selection
 
-        func run() async throws { try await self.disks.run(.forget) }
+        func run() async throws {
+            let port = self.disks.port
+            // A node may be named by its id, so a disk of any node with that path counts.
+            let failed = try await port.call(Endpoints.disks).disks.first { disk in
+                disk.state == .failed
+                    && self.disks.paths.contains {
+                        NodeConfiguration.diskPath($0) == disk.path || Int($0) == disk.number
+                    }
+            }
+            if let failed { try await port.confirmLoss(of: failed.path, isConfirmed: self.yes) }
+            try await self.disks.run(.forget)
+        }
     }
 
     /// Some disks of one node.
@@ -97,5 +111,6 @@ struct DiskCommand: AsyncParsableCommand {
             "node", "disk", "path", "state", "chunks", "stored", "free", "size", "reason",
         ]
         try port.print(disks, [header] + rows, empty: "no node responds")
+        for text in disks.compactMap(\.sharingWarning) { Terminal.printError("warning: \(text)") }
     }
 }
