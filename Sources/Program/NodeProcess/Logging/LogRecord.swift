@@ -94,7 +94,14 @@ package struct LogRecord {
 
     /// Replaces control characters: names of objects must not contain terminal escape sequences.
     package static func printable(_ text: String) -> String {
-        let scalars = text.unicodeScalars.map { $0.value < 0x20 || $0.value == 0x7F ? "?" : $0 }
+        let scalars = text.unicodeScalars.map { scalar -> Unicode.Scalar in
+            switch scalar.value {
+            // C0 and C1 controls, separators of lines, and controls of the direction of text.
+            case 0..<0x20, 0x7F...0x9F, 0x2028...0x202E, 0x061C, 0x200E, 0x200F, 0x2066...0x2069:
+                "?"
+            default: scalar
+            }
+        }
         return String(String.UnicodeScalarView(scalars))
     }
 }

@@ -1,4 +1,5 @@
 import Configuration
+import NodeProcess
 import S3Protocol
 
 /// A job as the S3 port reports it; its JSON is the output of `--json`.
@@ -105,7 +106,7 @@ struct JobStatus: Encodable {
     /// The lines that say what the job has left undone, and why.
     var report: [String] {
         var lines = self.problems.map {
-            "\(Self.printable($0.key ?? "")): \($0.code): \($0.message)"
+            "\(LogRecord.printable($0.key ?? "")): \($0.code): \($0.message)"
         }
         if self.leftKeys > lines.count {
             lines.append("and \(self.leftKeys - UInt64(lines.count)) more keys")
@@ -124,22 +125,10 @@ struct JobStatus: Encodable {
             self.id, self.user, self.state, self.operation + (self.isDryRun ? " (dry run)" : ""),
             self.source, self.target ?? "",
             self.hasEnded ? self.result : self.progress,
-        ].map(Self.printable)
+        ].map(LogRecord.printable)
     }
 
     private static func text(_ count: Count) -> String {
         "\(count.keys) \(count.keys == 1 ? "key" : "keys") (\(ByteSize.text(bytes: count.bytes)))"
-    }
-
-    /// Replaces control characters, with which another user's key could command the terminal.
-    private static func printable(_ text: String) -> String {
-        String(
-            String.UnicodeScalarView(
-                text.unicodeScalars.map {
-                    $0.properties.generalCategory == .control || $0.properties.isBidiControl
-                        ? "?" : $0
-                }
-            )
-        )
     }
 }

@@ -3,6 +3,7 @@ import Administration
 import ArgumentParser
 import Configuration
 import FoundationEssentials
+import NodeProcess
 
 /// The copies of single objects that nodes coordinate, from the admin port.
 extension NodeSelection {
@@ -44,8 +45,8 @@ extension NodeSelection {
 enum CopyText {
     static func line(_ copy: CopiesReport.Copy) -> String {
         let part = copy.part.map { " part \($0)" } ?? ""
-        var text =
-            "\(copy.id.prefix(8))  \(copy.source) -> \(copy.target)\(part)  \(copy.state.rawValue)"
+        let names = LogRecord.printable("\(copy.source) -> \(copy.target)")
+        var text = "\(copy.id.prefix(8))  \(names)\(part)  \(copy.state.rawValue)"
         if let mode = copy.mode { text += ", \(mode)" }
         if copy.chunks > 0 { text += ", \(copy.chunksDone) of \(copy.chunks) chunks" }
         text += ", \(ByteSize.text(bytes: copy.bytesDone)) of \(ByteSize.text(bytes: copy.bytes))"
