@@ -118,14 +118,24 @@ tests:
             exp_annotations: { summary: The disk has returned wrong bytes }
   - interval: 1m
     input_series:
-      - { series: 'triolet_chunks_lost_total{instance="n1"}', values: 0 0 1x30 }
+      - { series: 'triolet_chunks_unreadable{instance="n1"}', values: 0 0 1x30 }
     alert_rule_test:
       - { alertname: TrioletChunksLost, eval_time: 1m }
       - alertname: TrioletChunksLost
         eval_time: 10m
         exp_alerts:
           - exp_labels: { instance: n1, severity: critical }
-            exp_annotations: { summary: A layout change found chunks on no running node }
+            exp_annotations: { summary: Some content is on no running node }
+  - interval: 1m
+    input_series:
+      - { series: 'triolet_cluster_redundancy_known{instance="n1"}', values: 1 1 0x150 }
+    alert_rule_test:
+      - { alertname: TrioletRedundancyUnknown, eval_time: 1m }
+      - alertname: TrioletRedundancyUnknown
+        eval_time: 130m
+        exp_alerts:
+          - exp_labels: { instance: n1, severity: warning }
+            exp_annotations: { summary: The check after a loss does not end }
   - interval: 1m
     input_series:
       - { series: 'triolet_records_undecodable{instance="n1"}', values: 0 0 1x30 }

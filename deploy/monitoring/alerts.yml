@@ -56,9 +56,15 @@ groups:
         labels: { severity: warning }
         annotations: { summary: The disk has returned wrong bytes }
       - alert: TrioletChunksLost
-        expr: increase(triolet_chunks_lost_total[1d]) > 0
+        expr: triolet_chunks_unreadable > 0
+        for: 1m
         labels: { severity: critical }
-        annotations: { summary: A layout change found chunks on no running node }
+        annotations: { summary: Some content is on no running node }
+      - alert: TrioletRedundancyUnknown
+        expr: triolet_cluster_redundancy_known == 0
+        for: 2h
+        labels: { severity: warning }
+        annotations: { summary: The check after a loss does not end }
       - alert: TrioletRecordUndecodable
         expr: triolet_records_undecodable > 0
         for: 1m

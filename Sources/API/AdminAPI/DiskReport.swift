@@ -23,12 +23,24 @@ package struct DiskReport: Hashable, Sendable, Codable {
     package var freeBytes: UInt64 = 0
     package var chunks = 0
     package var chunkBytes: UInt64 = 0
+    /// The path of another disk of the node on the same file system, whose space counts for both.
+    package var sharesFileSystemWith: String?
 
     package init(node: String, number: Int?, path: String, state: State) {
         self.node = node
         self.number = number
         self.path = path
         self.state = state
+    }
+}
+
+extension DiskReport {
+    /// The warning about a disk that shares its file system; nil for any other.
+    package var sharingWarning: String? {
+        self.sharesFileSystemWith.map {
+            "\(self.node) has the disks \($0) and \(self.path) on one file system:"
+                + " they fail together, and their space counts once"
+        }
     }
 }
 

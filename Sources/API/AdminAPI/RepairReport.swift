@@ -19,8 +19,9 @@ package struct RepairReport: Hashable, Sendable, Codable {
         package var copiesChecked = 0
         package var copiesRepaired = 0
         package var handoffsReturned = 0
-        package var copiesMissing = 0
         package var bytesMoved: UInt64 = 0
+        /// Copies that are missing in the node's share now; null while that is being checked.
+        package var copiesMissing: Int?
         /// Length of the repair queue, and the age of its oldest entry.
         package var waiting = 0
         package var oldestSeconds: Double = 0
@@ -29,7 +30,7 @@ package struct RepairReport: Hashable, Sendable, Codable {
         package var givenUp = 0
         /// Chunks without any replica, which layout changes left behind since the node's start.
         package var chunksLost = 0
-        /// The stripes that the last round has checked; null if there were none.
+        /// The stripes of that share; null if there are none, or while they are being checked.
         package var stripes: StripeReport?
 
         package init() {}
@@ -57,7 +58,7 @@ package struct RepairReport: Hashable, Sendable, Codable {
     package init() {}
 }
 
-/// Stripes of coded content by their spare chunks, at the end of a repair round.
+/// Stripes of coded content by their spare chunks.
 package struct StripeReport: Hashable, Sendable, Codable {
     /// With two spare chunks or more, with one, and with none.
     package var twoSpares: Int

@@ -23,6 +23,8 @@ package struct StatusReport: Hashable, Sendable, Codable {
         package var text: String
         /// What to run or do.
         package var cure: String
+        /// True if the warning is about a set-up that works, and so leaves the health `ok`.
+        package var isAdvice: Bool?
 
         package init(_ text: String, cure: String) {
             self.text = text
@@ -33,6 +35,8 @@ package struct StatusReport: Hashable, Sendable, Codable {
     package var health = Health.ok
     package var epoch: UInt64 = 0
     package var tolerance = ToleranceReport()
+    /// Null from a node of an older release, and before the cluster has formed.
+    package var content: ContentReport?
     /// Members, including those that join and leave.
     package var nodes: [Node] = []
     package var tasks: [TaskReport] = []
@@ -43,6 +47,17 @@ package struct StatusReport: Hashable, Sendable, Codable {
     package var savedBytes: Int64?
     /// The cluster keys; null if the cluster has none.
     package var encryptionKeys: [EncryptionKeyReport]?
+
+    package init() {}
+}
+
+/// What the repair rounds of all nodes have found; a count is null while it is being checked.
+package struct ContentReport: Hashable, Sendable, Codable {
+    /// Replicas of chunks that are not on their nodes, or on one that is down.
+    package var missingReplicas: Int?
+    /// Chunks and stripes that the responding nodes cannot deliver, and the bytes of their content.
+    package var lostChunks: Int?
+    package var lostBytes: UInt64?
 
     package init() {}
 }
@@ -79,6 +94,10 @@ package struct ToleranceReport: Hashable, Sendable, Codable {
     package var nodes = 0
     /// By name, whether the whole zone may fail.
     package var zones: [String: Bool] = [:]
+    /// True while a loss is being checked; no failure counts as tolerated meanwhile.
+    package var isChecking: Bool?
+    /// The zones that count as not tolerated only because they are being checked.
+    package var checkingZones: [String]?
     /// Partitions with a replica that is down, and those of them without a quorum.
     package var degradedPartitions = 0
     package var unavailablePartitions = 0
@@ -120,15 +139,16 @@ package struct NodeStatus: Hashable, Sendable, Codable {
     /// Seconds by which the clock is ahead; null unless that is a warning.
     package var clockSkew: Double?
     package var certificateExpires: Double?
-    /// Replicas of chunks that the last repair round could not restore, or that wait in its queue.
-    package var missingReplicas = 0
-    /// Chunks of which no intact copy was found since the node's start.
-    package var lostChunks = 0
+    /// Replicas of chunks that are missing in the node's share, or overdue in its repair queue;
+    /// null while that is being checked.
+    package var missingReplicas: Int? = 0
+    /// Chunks and stripes of that share that cannot be read; null likewise.
+    package var lostChunks: Int? = 0
     /// The names of records that no quorum can decode; null from a node of an older release.
     package var undecodableRecords: [String]?
     /// Null from a node of an older release.
     package var failingWorkers: [FailingWorker]?
-    /// The stripes that the node is responsible for; null if there are none.
+    /// The stripes of that share; null if there are none, or while they are being checked.
     package var stripes: StripeReport?
     /// Null unless the node has further disks.
     package var disks: [DiskReport]?

@@ -66,7 +66,7 @@ package struct Administrator: Sendable {
         )
     }
 
-    /// Renews the gauges of disks and of stripes, whose series come and go.
+    /// Renews the gauges of disks and of redundancy, whose series come and go.
     private func recordStorage() {
         let disks = self.local.disks().filter { $0.state != .unused }
         func series(_ disks: [DiskReport], _ value: (DiskReport) -> Double) -> [(
@@ -81,12 +81,9 @@ package struct Administrator: Sendable {
             "disk_in_service",
             by: series(disks) { $0.state == .failed ? 0 : 1 }
         )
-        let stripes = self.local.coordinator.maintenance.repair.status.last.stripes
-        let spares = -1...ErasureCode.standard.parity
-        self.registry.replaceGauge(
-            "stripes",
-            by: spares.map { ([("spare", $0 < 0 ? "lost" : "\($0)")], Double(stripes[$0] ?? 0)) }
-        )
+        if let redundancy = self.local.redundancy.last {
+            self.registry.record(redundancy, on: self.local.node.id)
+        }
     }
 
     /// The health checks for rollouts, besides those that ``AdminServer`` has.
@@ -96,9 +93,8 @@ package struct Administrator: Sendable {
                 await self.local.startup.serving().response
             },
             AdminRoute(.GET, "/health/may-stop", access: .open) { _ in
-                guard let reason = await self.cluster.mayStop().reason else {
-                    return .text("may stop\n")
-                }
+                let report = await self.cluster.mayStop()
+                guard let reason = report.reason else { return .text(report.permission + "\n") }
                 return .text("must not stop: \(reason)\n", .serviceUnavailable)
             },
         ]

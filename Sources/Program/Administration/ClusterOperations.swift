@@ -3,6 +3,7 @@ import Configuration
 import Coordinator
 import Encryption
 import FoundationEssentials
+import Maintenance
 import MetadataClient
 import Placement
 import StorageNode
@@ -28,13 +29,23 @@ struct ClusterOperations: Sendable {
     }
 
     func status() async -> StatusReport {
-        let replies = await self.statuses()
-        guard let layout = self.admin.node.layouts.layout else {
+        async let statuses = self.statuses()
+        // With a node down the answer is rarely in doubt, and waiting would delay the warning.
+        let monitor = self.admin.redundancy
+        var redundancy = await monitor.check(within: NodeAdmin.checkTimeout) {
+            $0.isCounted && $0.isCurrent || $0.up.count < $0.layout.members.count
+        }
+        if redundancy?.isCurrent == false, redundancy?.up.isEmpty == false {
+            redundancy = await monitor.check(isUrgent: true)
+        }
+        let replies = await statuses
+        guard let redundancy else {
             return StatusReport(forming: self.admin.node.description, replies.values.first ?? nil)
         }
-        let hasQuorum = FaultTolerance(of: layout, up: Set(replies.keys)).nodes >= 0
+        let layout = redundancy.layout
+        let hasQuorum = FaultTolerance(of: layout, up: redundancy.up).nodes >= 0
         let sizes = hasQuorum ? try? await self.access.sizes() : nil
-        var report = StatusReport(layout, replies, sizes, now: Date().timeIntervalSince1970)
+        var report = StatusReport(redundancy, replies, sizes, now: Date().timeIntervalSince1970)
         let keyring = self.admin.coordinator.metadata.keyring
         if let keys = keyring.lastRecord {
             report.addKeys(keys, own: keyring.keys.versions, layout)
@@ -73,6 +84,14 @@ struct ClusterOperations: Sendable {
         -> RepairReport
     {
         try await self.relay.send(.repairs(start: work), to: try self.member(node))
+    }
+
+    func lost(of node: String, after: String?) async throws(AdminError) -> LostReport {
+        try await self.relay.send(
+            .lost(after: after),
+            to: try self.member(node),
+            within: .seconds(25)
+        )
     }
 
     func disks() async -> DiskList {

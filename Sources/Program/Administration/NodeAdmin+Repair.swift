@@ -1,9 +1,46 @@
 package import AdminAPI
 import Coordinator
 import Maintenance
+import ObjectStore
+import PeerProtocol
+import Placement
+import StorageNode
+import StoreModel
 
 extension NodeAdmin {
+    /// The longest wait of a report for a check; one of a small cluster ends sooner.
+    static let checkTimeout = Duration.seconds(3)
+
+    var redundancy: RedundancyMonitor { self.coordinator.maintenance.redundancy }
+
+    /// One page of the lost content in this node's share; `after` is the `next` of the last page.
+    func lost(after: String?) async throws(AdminError) -> LostReport {
+        let marker = after.flatMap { Hexadecimal.bytes($0) }
+        guard after == nil || marker?.count ?? .max <= ScanRequest.longestMarker else {
+            throw AdminError(.invalid, "invalid after (expected the value of next)")
+        }
+        do throws(ClusterError) {
+            let page = try await self.coordinator.maintenance.lostContent.page(after: marker)
+            let items = page.items.map { lost in
+                var item = LostReport.Item(
+                    bucket: lost.bucket,
+                    key: "\(lost.key)",
+                    bytes: lost.bytes
+                )
+                item.version = lost.version.map { "\($0)" }
+                item.inSnapshots = lost.isInSnapshots
+                item.upload = lost.part.map { "\($0.upload)" }
+                item.part = lost.part.map { Int($0.number.value) }
+                return item
+            }
+            return LostReport(items: items, next: page.next.map { Hexadecimal.text($0) })
+        } catch { throw AdminError(error) }
+    }
+
     package func repairs() async -> RepairReport {
+        let deficit = await self.redundancy.check(within: .zero, until: \.isCounted)?.deficit(
+            of: self.node.id
+        )
         let (repair, scrub) = (
             self.coordinator.maintenance.repair.status,
             self.coordinator.maintenance.repair.scrubStatus
@@ -19,14 +56,14 @@ extension NodeAdmin {
         report.repair.copiesChecked = repair.last.copies
         report.repair.copiesRepaired = repair.last.repaired
         report.repair.handoffsReturned = repair.last.handoffsReturned
-        report.repair.copiesMissing = repair.last.underReplicated
+        report.repair.copiesMissing = deficit?.missingCopies
         report.repair.bytesMoved = repair.last.bytes
         report.repair.waiting = repair.waiting
         report.repair.oldestSeconds = repair.oldestSeconds
         report.repair.replaced = repair.repaired
         report.repair.givenUp = repair.givenUp
         report.repair.chunksLost = repair.lost
-        report.repair.stripes = StripeReport(repair.last.stripes)
+        report.repair.stripes = StripeReport(deficit?.stripes ?? [:])
         report.scrub.running = scrub.isForced
         report.scrub.passes = scrub.passes
         report.scrub.lastEnd = seconds(scrub.lastEnd)
@@ -39,7 +76,9 @@ extension NodeAdmin {
     package func start(_ work: RepairWork) async {
         switch work {
         case .repair: _ = self.coordinator.maintenance.repair.startRepair()
-        case .scrub: _ = self.coordinator.maintenance.repair.startScrub()
+        case .scrub:
+            _ = self.coordinator.maintenance.repair.startScrub()
+            await self.coordinator.maintenance.repair.storeScrubRequest()
         }
     }
 }

@@ -21,6 +21,7 @@ struct NodeRelay: Sendable {
         case reachable
         case stopIntent
         case repairs(start: RepairWork?)
+        case lost(after: String?)
         /// The disks of the receiver, after the change if there is one.
         case disks(change: DiskRequest?)
         case secret(
@@ -45,15 +46,28 @@ struct NodeRelay: Sendable {
     /// Sends a request to a member, which may be this node.
     ///
     /// - Throws: `unavailable` if it does not respond; `conflict` if it refuses the request.
-    func send<Value: Codable>(_ request: Request, to node: LayoutNode) async throws(AdminError)
+    func send<Value: Codable>(
+        _ request: Request,
+        to node: LayoutNode,
+        within timeout: Duration = Self.timeout
+    ) async throws(AdminError)
         -> Value
     {
+        try await Self.send(request, to: node, by: self.monitor.admin.caller, within: timeout)
+    }
+
+    static func send<Value: Codable>(
+        _ request: Request,
+        to node: LayoutNode,
+        by caller: PeerCaller,
+        within timeout: Duration = Self.timeout
+    ) async throws(AdminError) -> Value {
         let bytes: [UInt8]
         do throws(PeerCallError) {
-            bytes = try await self.monitor.admin.caller.relay(
+            bytes = try await caller.relay(
                 Self.encode(request),
                 to: node.id,
-                within: Self.timeout
+                within: timeout
             )
         } catch {
             throw AdminError(.unavailable, "\(node.name) does not respond")
@@ -129,6 +143,8 @@ struct NodeRelay: Sendable {
             case .repairs(let work)?:
                 if let work { await admin.start(work) }
                 return Self.encode(Reply(value: await admin.repairs()))
+            case .lost(let after)?:
+                return Self.encode(Reply(value: try await admin.lost(after: after)))
             case .disks(let change)?:
                 if let change { try await admin.changeDisk(change.action, at: change.path) }
                 return Self.encode(Reply(value: admin.disks()))

@@ -423,8 +423,8 @@ extension Setting {
             "tuning.release_grace",
             .duration(.seconds(1)...(.seconds(86_400))),
             DurationText.setting(CoordinatorSettings().maintenance.releaseGrace),
-            "Time before deleted content is removed, for reads in progress. Longer than a "
-                + "download."
+            "Time before deleted content is removed, for reads in progress. Long downloads keep "
+                + "their content anyway."
         ),
         Setting(
             "tuning.collection_interval",

@@ -79,6 +79,17 @@ struct DataDirectory: Sendable {
     /// Size and free space of the file system.
     func space() throws -> (sizeBytes: UInt64, freeBytes: UInt64) { try Self.space(of: self.path) }
 
+    /// The bytes of the file systems of some directories; each counts once, and a missing one as 0.
+    static func sizeBytes(ofFileSystemsAt paths: [String]) -> UInt64 {
+        var sizes: [dev_t: UInt64] = [:]
+        for path in paths {
+            var status = stat()
+            guard unsafe stat(path, &status) == 0 else { continue }
+            sizes[status.st_dev] = try? Self.space(of: path).sizeBytes
+        }
+        return sizes.values.reduce(0, +)
+    }
+
     static func space(of path: String) throws -> (sizeBytes: UInt64, freeBytes: UInt64) {
         var found = statvfs()
         guard unsafe statvfs(path, &found) == 0 else { throw SystemError() }

@@ -21,8 +21,7 @@ import StoreModel
 /// Settings of the parts of a node.
 extension NodeConfiguration {
     func storageNode(in directory: DataDirectory) throws -> StorageNodeSettings {
-        let sizes = self.node.disks.compactMap { try? DataDirectory.space(of: $0).sizeBytes }
-            .reduce(0, +)
+        let sizes = DataDirectory.sizeBytes(ofFileSystemsAt: self.node.disks)
         var settings = StorageNodeSettings(
             name: self.node.name,
             zone: self.node.zone,

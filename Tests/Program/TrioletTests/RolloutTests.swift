@@ -47,9 +47,8 @@ struct RolloutTests {
             }
             return StopReport(
                 of: self.nodes[0].id,
-                in: layout,
+                by: Redundancy(layout, reports: self.reports(of: others.count + 1)),
                 replies: Dictionary(uniqueKeysWithValues: replies),
-                local: .init(isReady: true, intent: .claiming),
                 orAll: orAll
             ).mayStop
         }
@@ -62,47 +61,42 @@ struct RolloutTests {
         #expect(try mayStop(of: 1, []) && mayStop(of: 2, [.staying]))
     }
 
-    @Test("With a code, a node waits until the stripes of another node's failed disk are repaired")
-    func mayStopWithFailedDisk() throws {
-        let plain = try LayoutPlan.first(nodes: self.nodes)
-        let coded = LayoutPlan.stable(
-            after: try MembershipChange.enable(.standard, isDefault: true).joint(after: plain)
-        )
-        // The numbers are indices of nodes, of which node 0 asks.
-        func mayStop(_ record: LayoutRecord, failed: Int?, degraded: Int?, isReported: Bool = false)
-            -> Bool
+    /// The reports of the first nodes, none of which has ever lost a chunk.
+    private func reports(of count: Int) -> [NodeID: RedundancyReport] {
+        Dictionary(uniqueKeysWithValues: self.nodes[..<count].map { ($0.id, .ofOlderRelease) })
+    }
+
+    @Test(
+        "While a loss is checked only a small cluster, or all nodes together, stop, with a warning"
+    )
+    func mayStopAfterLoss() throws {
+        func report(of count: Int, _ intent: StopClaim.Intent, orAll: Bool = false) throws
+            -> StopReport
         {
-            let reports = (0...2).map { index in
-                StopClaim.Report(
-                    isReady: true,
-                    intent: .staying,
-                    hasFailedDisk: failed == index,
-                    mayHaveDegradedStripes: degraded == index,
-                    isRepairingDisk: isReported && degraded == index
-                )
+            var reports = self.reports(of: count)
+            reports[self.nodes[0].id]?.events.diskLoss = 1
+            let others = self.nodes[1..<count].map {
+                ($0.id, StopClaim.Report?(.init(isReady: true, intent: intent)))
             }
             return StopReport(
                 of: self.nodes[0].id,
-                in: Layout(record),
-                replies: [self.nodes[1].id: reports[1], self.nodes[2].id: reports[2]],
-                local: reports[0],
-                orAll: false
-            ).mayStop
-        }
-        for index in 0...2 {
-            #expect(!mayStop(coded, failed: 1, degraded: index))
-            #expect(
-                !mayStop(coded, failed: nil, degraded: index, isReported: true),
-                "The disk was forgotten."
+                by: Redundancy(
+                    Layout(try LayoutPlan.first(nodes: Array(self.nodes[..<count]))),
+                    reports: reports
+                ),
+                replies: Dictionary(uniqueKeysWithValues: others),
+                orAll: orAll
             )
         }
         #expect(
-            mayStop(coded, failed: 0, degraded: 2, isReported: true),
-            "A restart may bring the disk back."
+            try report(of: 3, .staying, orAll: true).reason?.hasSuffix("unknown, checking") == true
         )
-        #expect(mayStop(coded, failed: 1, degraded: nil))
-        #expect(mayStop(coded, failed: nil, degraded: 2))
-        #expect(mayStop(plain, failed: 1, degraded: 2))
+        for allowed in [
+            try report(of: 3, .waiting, orAll: true), try report(of: 2, .staying),
+            try report(of: 1, .staying),
+        ] {
+            #expect(allowed.mayStop && allowed.warning != nil)
+        }
     }
 
     @Test("The variables of Services are ignored, and no setting has such a name")

@@ -1,5 +1,6 @@
 package import AdminAPI
 import NIOHTTP1
+import S3Protocol
 
 // swift-format-ignore
 /// Copies, repair and scrub: of the node that answers, or of a member that the path names.
@@ -7,19 +8,19 @@ extension Endpoints {
     static let ofNodes: [any AnyEndpoint] =
         [
             Self.copies, Self.copy, Self.copiesOfNode, Self.repairs, Self.repair, Self.scrub,
-            Self.repairsOfNode,
+            Self.repairsOfNode, Self.lostOfNode,
         ]
         + RepairWork.allCases.flatMap { work -> [any AnyEndpoint] in
             [Self.start(work), Self.startOnNode(work)]
         }
 
     package static let copies = Endpoint<EmptyBody, CopiesReport>(
-        .GET, "/v1/copies", access: .localReads,
+        .GET, "/v1/copies", access: .token,
         .init("listCopies", "List the present and recent copies of this node.")
     ) { admin, _ in await admin.local.copies() }
 
     package static let copy = Endpoint<EmptyBody, CopiesReport.Copy>(
-        .GET, "/v1/copies/{id}", access: .localReads,
+        .GET, "/v1/copies/{id}", access: .token,
         .init("getCopy", "Get one copy of this node.")
     ) { admin, call in
         let id = call.names[0]
@@ -36,7 +37,7 @@ extension Endpoints {
     }
 
     package static let copiesOfNode = Endpoint<EmptyBody, CopiesReport>(
-        .GET, "/v1/nodes/{node}/copies", access: .localReads,
+        .GET, "/v1/nodes/{node}/copies", access: .token,
         .init("listCopiesOfNode", "List the present and recent copies of a member.")
     ) { admin, call in try await admin.cluster.copies(of: call.names[0]) }
 
@@ -59,6 +60,14 @@ extension Endpoints {
         .GET, "/v1/nodes/{node}/repairs", access: .localReads,
         .init("getRepairsOfNode", "Get the progress of repair and scrub on a member.")
     ) { admin, call in try await admin.cluster.repairs(of: call.names[0], starting: nil) }
+
+    package static let lostOfNode = Endpoint<EmptyBody, LostReport>(
+        .GET, "/v1/nodes/{node}/lost", access: .token,
+        .init(
+            "listLostOfNode", "List the objects and parts of a member's share that cannot be read.",
+            query: [.init("after", "The next of the last response; by default the beginning.")]
+        )
+    ) { admin, call in try await admin.cluster.lost(of: call.names[0], after: call.query["after"]) }
 
     static func start(_ work: RepairWork) -> Endpoint<EmptyBody, RepairReport> {
         Endpoint(

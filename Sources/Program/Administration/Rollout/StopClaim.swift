@@ -14,11 +14,16 @@ package struct StopRequest: Codable, Sendable {
     package init(orAll: Bool) { self.orAll = orAll }
 }
 
-/// Whether a node may stop without costing a partition its quorum, or a stripe too many chunks.
+/// Whether a node may stop without making anything unavailable.
 package struct StopReport: Codable, Equatable, Sendable {
     package let mayStop: Bool
     /// Why it may not; null if it may.
     package var reason: String?
+    /// What its stop costs, if it may stop only because waiting would not help; otherwise null.
+    package var warning: String?
+
+    /// The line for a node that may stop.
+    package var permission: String { "may stop" + (self.warning.map { "; warning: \($0)" } ?? "") }
 }
 
 /// A node's intent to stop, by which nodes that want to stop at the same time take turns.
@@ -38,10 +43,6 @@ final class StopClaim: Sendable {
     struct Report: Codable, Sendable {
         let isReady: Bool
         let intent: Intent
-        var hasFailedDisk = false
-        /// As in the node's `RepairStatus`.
-        var mayHaveDegradedStripes = false
-        var isRepairingDisk = false
     }
 
     private let state = Mutex((intent: Intent.staying, expiry: ContinuousClock.now))
@@ -55,58 +56,58 @@ final class StopClaim: Sendable {
 }
 
 extension StopReport {
-    /// Judges by the layout; `replies` has the other members that respond, nil for an old release.
-    ///
-    /// `local` is the report of the node itself.
+    /// `replies` has the other members that respond, nil for an old release.
     init(
         of own: NodeID,
-        in layout: Layout,
+        by redundancy: Redundancy,
         replies: [NodeID: StopClaim.Report?],
-        local: StopClaim.Report,
         orAll: Bool
     ) {
-        let staying = Set(
-            replies.filter { $0.value.map { $0.isReady && $0.intent != .claiming } ?? true }.keys
-        )
+        let layout = redundancy.layout
+        let staying = Self.staying(among: replies)
         let missing = layout.nodes(besides: own).filter { !staying.contains($0.id) }
+        // A member that is starting counts for no quorum yet, and is worth waiting for.
         let before = FaultTolerance(of: layout, up: Set(replies.keys).union([own]))
         let after = FaultTolerance(of: layout, up: staying)
         let lost = after.unavailablePartitions - before.unavailablePartitions
+        let verdict =
+            lost > 0
+            ? .losesQuorum(partitions: lost)
+            : redundancy.verdict(without: redundancy.up.subtracting(staying))
+
+        func names(_ nodes: [LayoutNode]) -> String {
+            nodes.map(\.name).sorted().joined(separator: ", ")
+        }
+        let absent = missing.isEmpty ? "" : " (down, not ready or stopping: \(names(missing)))"
+        let cost: String? =
+            switch verdict {
+            case .safe: nil
+            case .unknown: "whether all content is readable without this node is unknown, checking"
+            case .losesQuorum(let count): "\(count) partitions would lose their quorum"
+            case .needsImpaired(let nodes):
+                "a quorum would need " + names(layout.record.nodes.filter { nodes.contains($0.id) })
+                    + ", which is full or has damaged rows"
+            case .losesContent: "some content is unreadable without this node until it is repaired"
+            }
         let areAllStopping = replies.values.allSatisfy { $0.map { $0.intent != .staying } ?? false }
-        // A stripe that has lost a chunk with another node's disk may need those of this node.
-        let others = replies.values.compactMap { $0 }
-        let all = others + [local]
-        let isOtherDiskLost =
-            others.contains(where: \.hasFailedDisk)
-            || !local.hasFailedDisk && all.contains(where: \.isRepairingDisk)
-        let reason: String? =
-            if orAll && areAllStopping {
-                nil
-            } else if !missing.isEmpty, lost != 0 {
-                // One or two nodes always lose a quorum: only a missing node is a reason to wait.
-                "\(lost) partitions would lose their quorum (down, not ready or stopping: "
-                    + missing.map(\.name).sorted().joined(separator: ", ") + ")"
-            } else if !layout.record.codes.isEmpty, isOtherDiskLost,
-                all.contains(where: \.mayHaveDegradedStripes)
-            {
-                "coded objects may be unreadable without this node until a lost disk is repaired:"
-                    + " see triolet repair status"
-            } else { nil }
-        self.init(mayStop: reason == nil, reason: reason)
+        // One or two nodes always lose a quorum: only a missing node is a reason to wait.
+        guard let cost, !(orAll && areAllStopping), !(missing.isEmpty && lost > 0) else {
+            self.init(mayStop: true, warning: cost)
+            return
+        }
+        self.init(mayStop: false, reason: cost + absent)
+    }
+
+    /// The members that are ready, and not about to stop.
+    static func staying(among replies: [NodeID: StopClaim.Report?]) -> Set<NodeID> {
+        Set(replies.filter { $0.value.map { $0.isReady && $0.intent != .claiming } ?? true }.keys)
     }
 }
 
 extension StopClaim.Report {
     /// The report of the local node.
     init(of admin: NodeAdmin) async {
-        let repair = admin.coordinator.maintenance.repair.status
-        self.init(
-            isReady: await admin.readiness() == .ready,
-            intent: admin.stopClaim.intent,
-            hasFailedDisk: admin.disks().contains { $0.state == .failed },
-            mayHaveDegradedStripes: repair.mayHaveDegradedStripes,
-            isRepairingDisk: repair.isRepairingDisk
-        )
+        self.init(isReady: await admin.readiness() == .ready, intent: admin.stopClaim.intent)
     }
 }
 
@@ -119,8 +120,14 @@ extension ClusterOperations {
         }
         let replies: [NodeID: StopClaim.Report?] =
             await self.relay.gather(.stopIntent, from: layout.nodes(besides: node.id))
-        let local = await StopClaim.Report(of: self.relay.monitor.admin)
-        return StopReport(of: node.id, in: layout, replies: replies, local: local, orAll: orAll)
+        let staying = StopReport.staying(among: replies)
+        let redundancy = await self.relay.monitor.admin.redundancy.check(
+            within: NodeAdmin.checkTimeout
+        ) {
+            $0.verdict(without: $0.up.subtracting(staying)) != .unknown
+        }
+        guard let redundancy else { return StopReport(mayStop: true) }
+        return StopReport(of: node.id, by: redundancy, replies: replies, orAll: orAll)
     }
 
     /// Like ``mayStop(orAll:)``; if the node may stop, the others count it as down from now on.

@@ -29,7 +29,8 @@ struct ClusterGauges: Worker {
         await self.relay.introduce()
         let status = await self.monitor.status()
         self.record(status)
-        await self.recordTolerance()
+        // Each scrape shows the last check.
+        _ = await self.monitor.admin.redundancy.check()
         guard status.notReady == nil else {
             self.record(nil)
             self.readySteps = 0
@@ -70,21 +71,6 @@ struct ClusterGauges: Worker {
         )
     }
 
-    private func recordTolerance() async {
-        let admin = self.monitor.admin
-        guard let layout = admin.node.layouts.layout else { return }
-        let up = await admin.coordinator.metadata.nodesUp().intersection(layout.members)
-        let tolerance = FaultTolerance(of: layout, up: up)
-        self.setGauge("cluster_nodes_up", value: Double(up.count))
-        self.setGauge("cluster_tolerated_failures", value: Double(tolerance.nodes))
-        self.setGauge("cluster_partitions_degraded", value: Double(tolerance.degradedPartitions))
-        self.setGauge("layout_changing", value: layout.isJoint ? 1 : 0)
-        self.registry.replaceGauge(
-            "cluster_zone_tolerated",
-            by: tolerance.zones.map { ([("zone", $0.name)], $0.isTolerated ? 1 : 0) }
-        )
-    }
-
     /// Without `sizes` the series disappear.
     private func record(_ sizes: ClusterSizes?) {
         let accounts = (sizes?.accounts ?? []).sorted { $0.used.bytes > $1.used.bytes }
@@ -121,5 +107,36 @@ extension ClusterSizes.Account {
             ("scope", quota.bucket == nil ? "user" : "bucket"),
             ("name", quota.bucket ?? quota.user ?? ""),
         ]
+    }
+}
+
+extension MetricsRegistry {
+    /// Renews the gauges of what may fail; a count that is being checked has no series.
+    ///
+    /// The counts are those of the share of `node`, so their sum over all nodes is the cluster's.
+    func record(_ redundancy: Redundancy, on node: NodeID) {
+        func setGauge(_ name: String, _ value: Int?) {
+            self.replaceGauge(name, by: value.map { [([], Double($0))] } ?? [])
+        }
+        let tolerance = FaultTolerance(redundancy)
+        setGauge("cluster_nodes_up", redundancy.up.count)
+        setGauge("cluster_tolerated_failures", tolerance.nodes)
+        setGauge("cluster_partitions_degraded", tolerance.degradedPartitions)
+        setGauge("cluster_redundancy_known", redundancy.isKnown ? 1 : 0)
+        setGauge("layout_changing", redundancy.layout.isJoint ? 1 : 0)
+        self.replaceGauge(
+            "cluster_zone_tolerated",
+            by: tolerance.zones.map { ([("zone", $0.name)], $0.isTolerated ? 1 : 0) }
+        )
+        let deficit = redundancy.deficit(of: node)
+        setGauge("chunks_under_replicated", deficit?.missingCopies)
+        setGauge("chunks_unreadable", deficit?.lostChunks)
+        let spares = deficit == nil ? [] : Array(-1...ErasureCode.standard.parity)
+        self.replaceGauge(
+            "stripes",
+            by: spares.map {
+                ([("spare", $0 < 0 ? "lost" : "\($0)")], Double(deficit?.stripes[$0] ?? 0))
+            }
+        )
     }
 }

@@ -60,12 +60,6 @@ final class NodeMonitor: Sendable {
         let coordinator = self.admin.coordinator
         let repair = coordinator.maintenance.repair.status
         status.chunkBytes = self.admin.node.chunkStatistics.recordBytes
-        status.missingReplicas = max(
-            repair.last.underReplicated,
-            repair.oldestSeconds > 5 ? repair.waiting : 0
-        )
-        status.lostChunks = repair.givenUp + repair.lost
-        status.stripes = StripeReport(repair.last.stripes)
         status.undecodableRecords = Array(
             coordinator.maintenance.records.undecodable.prefix(NodeStatus.recordsMax)
         )

@@ -14,24 +14,23 @@ extension StatusReport {
     private static let quotaRatio = 0.9
 
     /// `replies` has the members that respond; `now` is in seconds since 1970.
-    init(_ layout: Layout, _ replies: [NodeID: NodeStatus?], _ sizes: ClusterSizes?, now: Double) {
+    init(
+        _ redundancy: Redundancy,
+        _ replies: [NodeID: NodeStatus?],
+        _ sizes: ClusterSizes?,
+        now: Double
+    ) {
         self.init()
+        let layout = redundancy.layout
         self.epoch = layout.epoch
-        self.tolerance = ToleranceReport(FaultTolerance(of: layout, up: Set(replies.keys)))
+        self.tolerance = ToleranceReport(FaultTolerance(redundancy))
+        self.tolerance.isChecking = !redundancy.isKnown
+        self.content = ContentReport(redundancy)
         self.nodes = zip(layout.record.nodes, layout.reports(up: Set(replies.keys))).filter {
             $1.state != .left
         }
-        .map { Node($1, replies[$0.id] ?? nil) }.sorted { $0.layout.name < $1.layout.name }
-        // The quorums do not matter to a stripe that the next failure destroys.
-        let stripes = self.nodes.compactMap(\.status?.stripes)
-        let hasTwoOnOneNode = layout.record.codes.flatMap(\.lists).contains {
-            Set($0).count < $0.count
-        }
-        if stripes.contains(where: {
-            $0.noSpare + $0.lost > 0 || hasTwoOnOneNode && $0.oneSpare > 0
-        }) {
-            self.tolerance.nodes = min(0, self.tolerance.nodes)
-            self.tolerance.zones = self.tolerance.zones.mapValues { _ in false }
+        .map { Node($1, replies[$0.id]??.adding(redundancy.deficit(of: $0.id))) }.sorted {
+            $0.layout.name < $1.layout.name
         }
         let tasks = self.nodes.flatMap { $0.status?.tasks ?? [] }
         self.tasks =
@@ -41,10 +40,10 @@ extension StatusReport {
         self.savedBytes = sizes?.savedBytes
         self.warnings =
             self.quorumWarnings() + self.nodes.flatMap { self.warnings(of: $0, now: now) }
-            + self.recordWarnings() + self.clusterWarnings()
+            + self.recordWarnings() + self.contentWarnings(redundancy) + self.clusterWarnings()
             + Self.warnings(of: sizes)
-        self.health =
-            self.tolerance.nodes < 0 ? .unavailable : self.warnings.isEmpty ? .ok : .degraded
+        let isOK = self.warnings.allSatisfy { $0.isAdvice == true }
+        self.health = self.tolerance.nodes < 0 ? .unavailable : isOK ? .ok : .degraded
     }
 
     /// The state of a node without a layout.
@@ -147,11 +146,10 @@ extension StatusReport {
                 )
             }
         }
-        if status.lostChunks > 0 {
-            add(
-                "has found no intact copy of \(status.lostChunks) chunks",
-                "start all nodes, then: triolet repair start"
-            )
+        for text in (status.disks ?? []).compactMap(\.sharingWarning) {
+            var warning = Warning(text, cure: "give each disk a device of its own")
+            warning.isAdvice = true
+            warnings.append(warning)
         }
         return warnings
     }
@@ -188,27 +186,60 @@ extension StatusReport {
         ]
     }
 
+    /// The warnings about chunks and rows; each ends with the first survey after its cause.
+    private func contentWarnings(_ redundancy: Redundancy) -> [Warning] {
+        guard redundancy.isKnown else {
+            return [
+                Warning(
+                    "whether chunks are missing is unknown, checking: a disk or a node is gone",
+                    cure: "stop no node until the repair round has counted them"
+                )
+            ]
+        }
+        var warnings: [Warning] = []
+        let deficit = redundancy.deficit
+        let missing = deficit.missingCopies
+        if missing > 0 {
+            warnings.append(
+                Warning(
+                    "\(missing) replicas of chunks are missing",
+                    cure:
+                        "start all nodes and make room, then wait: triolet repair status"
+                )
+            )
+        }
+        if let bare = deficit.stripes[0] {
+            warnings.append(
+                Warning(
+                    "\(bare) stripes of coded objects have no spare chunk",
+                    cure: "stop no node; bring nodes and disks back"
+                )
+            )
+        }
+        if deficit.lostChunks > 0 {
+            warnings.append(
+                Warning(
+                    "\(ByteSize.text(bytes: deficit.lostBytes)) in \(deficit.lostChunks) chunks"
+                        + " cannot be read",
+                    cure: "bring nodes and disks back; otherwise write again, or delete, what"
+                        + " triolet repair lost lists"
+                )
+            )
+        }
+        for node in redundancy.layout.record.nodes
+        where redundancy.reports[node.id]?.damagedPartitions.isEmpty == false {
+            warnings.append(
+                Warning(
+                    "\(node.name) has damaged rows",
+                    cure: "with the other nodes up it repairs them; check its disk"
+                )
+            )
+        }
+        return warnings
+    }
+
     private func clusterWarnings() -> [Warning] {
         var warnings: [Warning] = []
-        if self.missingReplicas > 0 {
-            warnings.append(
-                Warning(
-                    "\(self.missingReplicas) replicas of chunks are missing",
-                    cure: "with all nodes up and not full: triolet repair start"
-                )
-            )
-        }
-        let stripes = self.nodes.compactMap(\.status?.stripes)
-        let (bare, lost) = (stripes.map(\.noSpare).reduce(0, +), stripes.map(\.lost).reduce(0, +))
-        for (count, text) in [(bare, "have no spare chunk"), (lost, "cannot be read")]
-        where count > 0 {
-            warnings.append(
-                Warning(
-                    "\(count) stripes of coded objects \(text)",
-                    cure: "stop no node; bring nodes and disks back, then: triolet repair start"
-                )
-            )
-        }
         let statuses = self.nodes.compactMap(\.status)
         for kind in SecretKind.allCases
         where statuses.contains(where: { $0.rotating.contains(kind) }) {
@@ -247,8 +278,26 @@ extension StatusReport {
         }
     }
 
-    package var missingReplicas: Int {
-        self.nodes.reduce(0) { $0 + ($1.status?.missingReplicas ?? 0) }
+}
+
+extension ContentReport {
+    init(_ redundancy: Redundancy) {
+        self.init()
+        if redundancy.isCounted { self.missingReplicas = redundancy.deficit.missingCopies }
+        guard redundancy.isKnown else { return }
+        self.lostChunks = redundancy.deficit.lostChunks
+        self.lostBytes = redundancy.deficit.lostBytes
+    }
+}
+
+extension NodeStatus {
+    /// Adds what the survey of the node's share has found; nil while that is being checked.
+    fileprivate func adding(_ deficit: Deficit?) -> NodeStatus {
+        var status = self
+        status.missingReplicas = deficit?.missingCopies
+        status.lostChunks = deficit?.lostChunks
+        status.stripes = StripeReport(deficit?.stripes ?? [:])
+        return status
     }
 }
 
@@ -257,6 +306,7 @@ extension ToleranceReport {
         self.init()
         self.nodes = tolerance.nodes
         for zone in tolerance.zones { self.zones[zone.name] = zone.isTolerated }
+        self.checkingZones = tolerance.zones.filter(\.isUnknown).map(\.name)
         self.degradedPartitions = tolerance.degradedPartitions
         self.unavailablePartitions = tolerance.unavailablePartitions
     }

@@ -4,18 +4,19 @@ import ArgumentParser
 import Configuration
 import FoundationEssentials
 import NIOHTTP1
+import NodeProcess
 
 /// Starts and monitors the repair of missing chunk replicas.
 struct RepairCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "repair",
         abstract: "Restore missing replicas of chunks; show the progress.",
-        subcommands: [Start.self, Status.self]
+        subcommands: [Start.self, Status.self, Lost.self]
     )
 
     struct Start: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Start a repair round: each node checks the chunks of its manifests."
+            abstract: "Start a repair round: each node checks the chunks of its share."
         )
 
         @Option(help: "Show the progress for at most this time, for example 1h.")
@@ -28,19 +29,65 @@ struct RepairCommand: AsyncParsableCommand {
 
     struct Status: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Show the last repair round. Exit code 3 if replicas are missing."
+            abstract: "Show the last repair round. Exit code 3 if replicas are or may be missing."
         )
 
         @OptionGroup var port: NodeSelection
 
         func run() async throws {
-            let (reports, isComplete) = try await self.port.repairs()
+            var (reports, isComplete) = try await self.port.repairs()
+            // The check of a small cluster ends in a moment.
+            let deadline = ContinuousClock.now + .seconds(3)
+            while isComplete, ContinuousClock.now < deadline,
+                reports.contains(where: { $0.report.repair.copiesMissing == nil })
+            {
+                try await Task.sleep(for: .milliseconds(250))
+                (reports, isComplete) = try await self.port.repairs()
+            }
             for (node, report) in reports {
                 try self.port.print(report.repair, of: node, RepairText.lines(report.repair))
             }
             guard isComplete, reports.allSatisfy({ $0.report.repair.copiesMissing == 0 }) else {
                 throw ExitCode(Failure.Kind.degraded.rawValue)
             }
+        }
+    }
+
+    struct Lost: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract:
+                "List the objects and parts whose content is lost. Exit code 3 if there are any.",
+            discussion: "Content that only nodes have which are down is listed, too."
+        )
+
+        @OptionGroup var port: AdminOption
+
+        func run() async throws {
+            let members = try await self.port.call(Endpoints.nodes).nodes
+            var count = 0
+            for member in members.filter(\.up).sorted(by: { $0.name < $1.name }) {
+                var query = ""
+                repeat {
+                    let page = try await self.port.call(
+                        Endpoints.lostOfNode,
+                        of: member.id,
+                        query: query
+                    )
+                    for item in page.items { try self.port.print(item, [RepairText.line(item)]) }
+                    count += page.items.count
+                    query = page.next.map { "?after=\($0)" } ?? ""
+                } while !query.isEmpty
+            }
+            let down = members.filter { !$0.up && $0.capacityBytes > 0 }.map(\.name).sorted()
+            guard try await self.port.status().tolerance.nodes >= 0 else {
+                throw Failure("the list is incomplete: some partitions have no quorum", .degraded)
+            }
+            guard count > 0 else { return Terminal.printError("no content is lost") }
+            throw Failure(
+                "\(count) versions and parts cannot be read"
+                    + (down.isEmpty ? "" : " without \(down.joined(separator: ", "))"),
+                .degraded
+            )
         }
     }
 }
@@ -126,6 +173,17 @@ extension RepairReport {
 
 /// Text output of repair reports.
 enum RepairText {
+    /// "photos/cat.jpg  3.0 MiB  version null"; a client has chosen the key, so it is escaped.
+    static func line(_ item: LostReport.Item) -> String {
+        let what =
+            item.part.map { "part \($0) of upload \(item.upload ?? "")" }
+            ?? item.version.map {
+                "version \($0)" + (item.inSnapshots ? ", in snapshots only" : "")
+            }
+            ?? "a list of old versions"
+        let name = LogRecord.printable("\(item.bucket)/\(item.key)")
+        return "\(name)  \(ByteSize.text(bytes: item.bytes))  \(what)"
+    }
     static func lines(_ repair: RepairReport.Repair) -> [String] {
         [
             "round:     " + (repair.running ? "in progress" : "not running")
@@ -134,7 +192,8 @@ enum RepairText {
             "last:      \(repair.copiesChecked) replicas of \(repair.manifests) manifests checked, "
                 + "\(repair.copiesRepaired) repaired "
                 + "(\(ByteSize.text(bytes: repair.bytesMoved)) sent), "
-                + "\(repair.handoffsReturned) handoffs returned, \(repair.copiesMissing) missing",
+                + "\(repair.handoffsReturned) handoffs returned",
+            "replicas:  " + (repair.copiesMissing.map { "\($0) missing" } ?? "unknown, checking"),
             "queue:     \(repair.waiting) waiting"
                 + (repair.waiting > 0 ? ", the oldest for \(Int(repair.oldestSeconds)) s" : ""),
             "total:     \(repair.replaced) repaired, \(repair.givenUp) without an intact copy, "

@@ -87,13 +87,7 @@ enum StatusText {
                     + " copies by reference save \(self.size(report.savedBytes ?? 0))"
             )
         }
-        let (degraded, missing) = (report.tolerance.degradedPartitions, report.missingReplicas)
-        lines.append(
-            "replicas:  "
-                + (degraded + missing == 0
-                    ? "complete"
-                    : "missing for \(degraded) partitions and \(missing) chunks")
-        )
+        lines.append("replicas:  \(self.replicas(report))")
         if let first = report.nodes.filter({ $0.status?.fullAt != nil }).min(by: {
             $0.status?.fullAt ?? 0 < $1.status?.fullAt ?? 0
         }) {
@@ -131,9 +125,26 @@ enum StatusText {
         return lines
     }
 
+    private static func replicas(_ report: StatusReport) -> String {
+        let degraded = report.tolerance.degradedPartitions
+        let counts = report.nodes.compactMap(\.status?.missingReplicas)
+        guard report.content == nil || report.content?.missingReplicas != nil else {
+            return (degraded == 0 ? "" : "missing for \(degraded) partitions; chunks ")
+                + "unknown, checking"
+        }
+        let missing = max(report.content?.missingReplicas ?? 0, counts.reduce(0, +))
+        return degraded + missing == 0
+            ? "complete" : "missing for \(degraded) partitions and \(missing) chunks"
+    }
+
     /// "tolerates the failure of 1 node; zone A may fail, but not zone B".
     static func sentence(_ tolerance: ToleranceReport) -> String {
         guard tolerance.nodes >= 0 else { return "no quorum, requests fail" }
+        let checking = tolerance.checkingZones ?? []
+        // A node that is down may rule out further failures, whatever the check finds.
+        if tolerance.isChecking == true, tolerance.degradedPartitions == 0 {
+            return "what may fail is unknown, checking"
+        }
         let nodes =
             switch tolerance.nodes {
             case 0: "tolerates no further node failure"
@@ -142,12 +153,18 @@ enum StatusText {
             }
         guard tolerance.zones.count > 1 else { return nodes }
         func names(tolerated: Bool) -> String {
-            tolerance.zones.filter { $0.value == tolerated }.keys.sorted().joined(separator: " or ")
+            tolerance.zones.filter { $0.value == tolerated && !checking.contains($0.key) }.keys
+                .sorted().joined(separator: " or ")
         }
+        let unknown =
+            checking.isEmpty
+            ? "" : "; zone \(checking.joined(separator: " or ")): unknown, checking"
         let (tolerated, others) = (names(tolerated: true), names(tolerated: false))
-        guard !tolerated.isEmpty else { return nodes + "; no zone may fail" }
+        guard !tolerated.isEmpty else {
+            return nodes + (checking.isEmpty ? "; no zone may fail" : unknown)
+        }
         return nodes + "; zone \(tolerated) may fail"
-            + (others.isEmpty ? "" : ", but not zone \(others)")
+            + (others.isEmpty ? "" : ", but not zone \(others)") + unknown
     }
 
     private static func row(_ node: StatusReport.Node) -> [String] {

@@ -8,7 +8,7 @@ import Platform
 struct MayStopCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "may-stop",
-        abstract: "Check whether a node may stop without a loss of quorum. Exit code 3 if not."
+        abstract: "Check whether a node may stop and leave all data available. Exit code 3 if not."
     )
 
     @Flag(help: "Wait until it may. The other nodes then count it as down, and so take turns.")
@@ -36,10 +36,12 @@ struct MayStopCommand: AsyncParsableCommand {
         let port = AdminTarget(admin: self.node.text, tokenFile: self.tokenFile)
         let deadline = ContinuousClock.now + .seconds(Int(self.timeout))
         var shown: String?
-        while let reason = try await port.send(
-            StopRequest(orAll: self.orAll),
-            to: Endpoints.claimStop
-        ).response.reason {
+        while true {
+            let report = try await port.send(
+                StopRequest(orAll: self.orAll),
+                to: Endpoints.claimStop
+            ).response
+            guard let reason = report.reason else { return Terminal.print(report.permission) }
             guard ContinuousClock.now < deadline else {
                 throw Failure("must not stop: \(reason)", .degraded)
             }
@@ -48,7 +50,6 @@ struct MayStopCommand: AsyncParsableCommand {
             // Random, so that two nodes that have refused each other do not meet again.
             try await Task.sleep(for: .milliseconds(Int.random(in: 200...1_200)))
         }
-        Terminal.print("may stop")
     }
 }
 
