@@ -79,12 +79,13 @@ async function maintenance() {
         if (!report) return [node.name, badge("down", "bad"), null, null];
         const { repair, scrub } = report;
         const last = (work) => work.running ? "running" : work.last_end ? `ended ${time(work.last_end)}` : "none since the start";
+        const missing = Number.isInteger(repair.copies_missing) ? `${number(repair.copies_missing + repair.waiting)} missing` : "missing: unknown, checking";
         const start = (work, label) => button(label, () => call("POST", `/v1/nodes/${node.id}/repairs/${work}`), {
             label: `${label} ${node.name}`, disabled: report[work].running,
         });
         return [
             node.name,
-            [last(repair), h("br"), h("small", null, `${number(repair.copies_repaired)} repaired, ${number(repair.copies_missing + repair.waiting)} missing`)],
+            [last(repair), h("br"), h("small", null, `${number(repair.copies_repaired)} repaired, ${missing}`)],
             [last(scrub), h("br"), h("small", null, scrub.bytes_read > 0 && `${bytes(scrub.bytes_read)} of ${bytes(scrub.bytes_total)} read, `, `${number(scrub.damaged)} damaged`)],
             row(start("repair", "Repair"), start("scrub", "Scrub")),
         ];

@@ -26,11 +26,18 @@ async function change(title, action, request, loss) {
     });
 }
 
-const lossOf = (node) => node.up ? `${node.name} leaves the cluster once the others have its data. Stop it only then.`
-    : `${node.name} leaves the cluster, and its disk is no longer used. Content that no other node has is lost.`;
+/** What the departure of a node costs. */
+async function lossOf(node) {
+    if (node.up) return `${node.name} leaves the cluster once the others have its data. Stop it only then.`;
+    const { content } = await call("GET", "/v1/status");
+    const loss = content?.lost_chunks === 0 ? "The other nodes have all content."
+        : content?.lost_chunks ? `It may have the only copy of ${bytes(content.lost_bytes)}, which is then lost.`
+        : "Whether it has the only copy of some content is unknown, checking.";
+    return `${node.name} leaves the cluster, and its disk is no longer used. ${loss}`;
+}
 
 const add = (node, title) => change(`Add ${title}?`, "Add", { add: node });
-const remove = (node) => change(`Remove ${node.name}?`, "Remove", { remove: node.id }, lossOf(node));
+const remove = async (node) => change(`Remove ${node.name}?`, "Remove", { remove: node.id }, await lossOf(node));
 
 async function replace(node, waiting) {
     if (!waiting.length) {
@@ -41,7 +48,7 @@ async function replace(node, waiting) {
     const options = waiting.map((other) => [other.id, `${other.name} at ${other.address}`]);
     const choice = field("New node", { name: "node", options, value: waiting.find((other) => other.name === node.name)?.id });
     if (!await dialog(`Replace ${node.name}`, choice, { action: "Show plan", submit: (values) => successor = values.node })) return;
-    await change(`Replace ${node.name}?`, "Replace", { replace: { old: node.id, new: successor } }, lossOf(node));
+    await change(`Replace ${node.name}?`, "Replace", { replace: { old: node.id, new: successor } }, await lossOf(node));
 }
 
 async function addByAddress() {
@@ -71,7 +78,7 @@ function codes(report, status) {
     return report.codes.length > 0 && card("Erasure coding", facts([
         ...report.codes.map((code) => [`Code ${code.name}`, `survives the loss of any ${count(code.nodes, "node")}${code.survives_zone ? " or of any zone" : ""}`]),
         ["Buckets without a setting", report.default_code],
-        ["Stripes at the last repair", `${sum("two_spares")} with 2 spares, ${sum("one_spare")} with 1, ${sum("no_spare")} with none, ${sum("lost")} lost`],
+        ["Stripes", !Number.isInteger(status.content?.missing_replicas) ? "unknown, checking" : `${sum("two_spares")} with 2 spares, ${sum("one_spare")} with 1, ${sum("no_spare")} with none, ${sum("lost")} lost`],
     ]));
 }
 

@@ -12,7 +12,8 @@ const TASKS = { "migrate-rows": "Migrating metadata", "migrate-chunks": "Migrati
 export const isFull = (status) => status?.free_bytes < 8 << 20;
 
 /** The health of the cluster in one sentence. */
-function health({ health, tolerance, nodes, warnings }) {
+function health({ health, tolerance, content, nodes, warnings: all }) {
+    const warnings = all.filter((warning) => !warning.is_advice);
     function those(condition, state) {
         const names = nodes.filter(condition).map((node) => node.layout.name);
         return names.length ? `${new Intl.ListFormat("en").format(names)} ${names.length > 1 ? "are" : "is"} ${state}` : null;
@@ -22,11 +23,16 @@ function health({ health, tolerance, nodes, warnings }) {
     if (health === "unavailable") {
         return h("h1.notice.bad", null, `Data is unavailable: ${absence ?? "the cluster has not formed yet"}.`);
     }
+    if (content?.lost_chunks > 0) {
+        return h("h1.notice.bad", null, `${bytes(content.lost_bytes)} of content cannot be read${absence ? `, and ${absence}` : ""}.`);
+    }
+    if (tolerance.is_checking && !absence) return h("h1.notice.warn", null, "What may fail is unknown, checking: stop no node.");
     const spare = tolerance.nodes > 0 ? `${count(tolerance.nodes, absence ? "more node" : "node")} may fail`
-        : absence ? "no further node may fail" : "with so few nodes none may fail";
+        : nodes.length > 2 ? "no further node may fail" : "with so few nodes none may fail";
     if (health === "ok") return h("h1.notice.good", null, `All is well: all data is available, and ${spare}.`);
     const problem = [absence, fullness].filter(Boolean).join(" and ") || `${count(warnings.length, "warning")} ${warnings.length > 1 ? "need" : "needs"} attention`;
-    return h("h1.notice.warn", null, `All data is available, but ${problem}; ${spare}.`);
+    const state = tolerance.is_checking ? "The content is being checked, since" : "All data is available, but";
+    return h("h1.notice.warn", null, `${state} ${problem}; ${spare}.`);
 }
 
 /** The progress of migrations, repairs and scrubs; nothing if there are none. */
