@@ -58,6 +58,7 @@ final class ChaosCluster: Sendable {
     let links: Links
     let networks: Networks
     let environment: [String: String]
+    private let furtherDiskCount: Int
     private let portGuard: any Channel
     private let state = Mutex(State())
 
@@ -72,6 +73,7 @@ final class ChaosCluster: Sendable {
     ) async throws {
         self.binary = binary
         self.directory = directory
+        self.furtherDiskCount = scenario.furtherDisks.count
         self.links = Links()
         self.networks = Networks(scenario, self.links)
         let (base, portGuard) = try await Self.reservePorts()
@@ -85,7 +87,10 @@ final class ChaosCluster: Sendable {
             all[Self.variable(setting.key)] = setting.value
         }
         for number in self.numbers {
-            try self.write(number, isSmall: scenario.disks[number] != nil)
+            try self.write(
+                number,
+                isSmall: scenario.disks[number] != nil || self.furtherDiskCount > 0
+            )
         }
     }
 
@@ -115,6 +120,10 @@ final class ChaosCluster: Sendable {
 
     func node(_ number: Int) -> String { self.directory + "/n\(number)" }
     func data(_ number: Int) -> String { self.node(number) + "/data" }
+    func furtherDisks(_ number: Int) -> [String] {
+        (0..<self.furtherDiskCount).map { self.node(number) + "/disk\($0 + 1)" }
+    }
+
     func log(_ number: Int) -> String { self.node(number) + "/log" }
 
     /// The address for other nodes: the proxy, or the node itself with network namespaces.
@@ -131,12 +140,14 @@ final class ChaosCluster: Sendable {
         let port = self.ports[number - 1]
         let host = self.networks.host(number)
         let seeds = self.numbers.map { "\"\(self.address($0))\"" }.joined(separator: ", ")
+        let disks = self.furtherDisks(number).map { "\"\($0)\"" }.joined(separator: ", ")
         let small = isSmall ? "tuning: { disk_reserve: 16MiB }\n" : ""
         let settings = """
             node:
               name: n\(number)
               zone: n\(number)
               data: "\(self.data(number))"
+              disks: [\(disks)]
               capacity: 1GiB
             s3: { listen: "\(host):\(port.s3)" }
             admin: { listen: "\(host):\(port.admin)", token: "\(Self.adminToken)" }

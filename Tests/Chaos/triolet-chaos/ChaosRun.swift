@@ -35,6 +35,7 @@ struct ChaosRun: Sendable {
                 try await self.play(on: cluster, disks)
             }
         } catch {
+            disks.thawAll()
             await cluster.end()
             disks.unmount()
             cluster.networks.tearDown()
@@ -75,14 +76,15 @@ struct ChaosRun: Sendable {
         )
         let begin = recorder.now
         let memory = MemoryWatch(cluster)
+        let snapshots = SnapshotWatch(cluster, recorder)
         let readyAfter = try await memory.watching {
-            try await self.work(recorder, clients, injector)
+            try await self.work(recorder, clients, injector, snapshots)
         }
         var summary = RunSummary()
         summary.seconds = Double(recorder.now - begin) / 1e9
         summary.take(recorder, injector.windows.all)
         summary.memory = memory.nodes
-        (summary.checked, summary.gaveUp) = try await self.check(recorder, cluster) {
+        (summary.checked, summary.gaveUp) = try await self.check(recorder, cluster, snapshots) {
             try await injector.endFaults()
         }
         summary.scenario = self.name
@@ -97,7 +99,7 @@ struct ChaosRun: Sendable {
     }
 
     private func createBucket(on cluster: ChaosCluster) async throws {
-        // A new cluster refuses codes and encryption until all nodes know its format and its key.
+        // A new cluster refuses disks, codes and encryption until all know its format and its key.
         func runWhenAccepted(_ command: [String]) async throws {
             let admin = ["--admin", "\(cluster.networks.host(1)):\(cluster.ports[0].admin)"]
             for _ in 0..<300 {
@@ -105,6 +107,11 @@ struct ChaosRun: Sendable {
                 try await Task.sleep(for: .milliseconds(200))
             }
             _ = try await cluster.run(command + admin)
+        }
+        for node in cluster.numbers where !self.scenario.furtherDisks.isEmpty {
+            try await runWhenAccepted(
+                ["disk", "add", "--node", "n\(node)"] + cluster.furtherDisks(node)
+            )
         }
         if self.scenario.isCoded {
             try await runWhenAccepted(["code", "enable", "4+2", "--default"])
@@ -119,7 +126,8 @@ struct ChaosRun: Sendable {
     private func work(
         _ recorder: Recorder,
         _ clients: [S3Client],
-        _ injector: Injector
+        _ injector: Injector,
+        _ snapshots: SnapshotWatch
     ) async throws -> [Duration] {
         try await withThrowingTaskGroup(of: [Duration].self) { group in
             for number in 0..<self.scenario.clients {
@@ -136,6 +144,16 @@ struct ChaosRun: Sendable {
                 }
             }
             group.addTask { try await injector.run() }
+            if let interval = self.scenario.snapshotInterval {
+                group.addTask {
+                    let count = try await snapshots.run(every: interval, for: self.scenario.lasts)
+                    self.say("  created \(count) snapshots")
+                    if count == 0 {
+                        recorder.history.report(Violation(.noProgress, "no snapshot was created"))
+                    }
+                    return []
+                }
+            }
             return try await group.reduce(into: []) { $0 += $1 }
         }
     }
@@ -146,6 +164,7 @@ struct ChaosRun: Sendable {
     private func check(
         _ recorder: Recorder,
         _ cluster: ChaosCluster,
+        _ snapshots: SnapshotWatch,
         endFaults: () async throws -> Void
     ) async throws -> (checked: Int, gaveUp: Int) {
         let history = recorder.history
@@ -156,6 +175,7 @@ struct ChaosRun: Sendable {
             let checker = StoreChecker(
                 cluster: cluster,
                 recorder: recorder,
+                snapshots: snapshots,
                 skew: self.scenario.skew,
                 say: self.say
             )
@@ -198,7 +218,7 @@ extension ChaosScenario {
             switch event.action {
             case .kill(let nodes), .stop(let nodes), .pause(let nodes), .empty(let nodes),
                 .skew(let nodes, _), .fill(let nodes), .slowDisk(let nodes, _),
-                .cutPower(let nodes):
+                .hangDisk(let nodes), .cutPower(let nodes):
                 sum + nodes.count
             case .flip(let bits, _, let nodes): sum + bits * nodes.count
             case .link(let links, _): sum + links.count

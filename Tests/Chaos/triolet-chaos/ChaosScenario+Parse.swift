@@ -56,6 +56,13 @@ extension ChaosScenario {
             self.hasNetworks = true
         case "coded": self.isCoded = true
         case "encrypted": self.isEncrypted = true
+        case "snapshots":
+            try words.expect("every")
+            self.snapshotInterval = try words.duration()
+        case "further-disks":
+            let count = try words.number(in: 1...8)
+            try words.expect("of")
+            self.furtherDisks = Array(repeating: try words.bytes(), count: count)
         case "set": self.settings[try words.next()] = try words.next()
         case "expect": self.expectations.append(try self.expectation(&words))
         case "disk":
@@ -109,6 +116,9 @@ extension ChaosScenario {
         case "empty": return .empty(try words.nodes(of: self.nodes))
         case "replace": return .replace(try words.node(of: self.nodes))
         case "fill": return .fill(try words.nodes(of: self.nodes))
+        case "hang-disk":
+            guard !self.furtherDisks.isEmpty else { throw .init("expected after further-disks") }
+            return .hangDisk(try words.nodes(of: self.nodes))
         case "cut-power": return .cutPower(try words.nodes(of: self.nodes))
         case "write-back": return .writeBack(try words.nodes(of: self.nodes))
         case "skew":

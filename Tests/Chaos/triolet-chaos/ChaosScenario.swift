@@ -19,11 +19,15 @@ struct ChaosScenario: Hashable, Sendable {
     var isCoded = false
     /// Whether the bucket encrypts its objects.
     var isEncrypted = false
+    /// The pause between two snapshots of the bucket; nil for none.
+    var snapshotInterval: Duration?
     /// Settings of all nodes, by name.
     var settings: [String: String] = [:]
     var expectations: [Expectation] = []
     /// Nodes whose data directory is a separate file system.
     var disks: [Int: DiskKind] = [:]
+    /// The sizes in bytes of the further disks that each node has, in image files.
+    var furtherDisks: [Int] = []
     var events: [Event] = []
     /// Whether each node has a network namespace, so that packets can be dropped.
     var hasNetworks = false
@@ -70,6 +74,8 @@ struct ChaosScenario: Hashable, Sendable {
         case skew([Int], seconds: Int)
         case fill([Int])
         case slowDisk([Int], bytesPerSecond: Int)
+        /// Writes to the first further disk do not return.
+        case hangDisk([Int])
         case cutPower([Int])
         case writeBack([Int])
 
@@ -78,7 +84,8 @@ struct ChaosScenario: Hashable, Sendable {
             switch self {
             case .kill(let nodes), .start(let nodes), .stop(let nodes), .pause(let nodes),
                 .flip(_, _, let nodes), .empty(let nodes), .skew(let nodes, _), .fill(let nodes),
-                .slowDisk(let nodes, _), .cutPower(let nodes), .writeBack(let nodes):
+                .slowDisk(let nodes, _), .hangDisk(let nodes), .cutPower(let nodes),
+                .writeBack(let nodes):
                 nodes
             case .replace(let node): [node]
             case .link: []

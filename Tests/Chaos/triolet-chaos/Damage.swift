@@ -6,8 +6,10 @@ enum Damage {
     ///
     /// Only in bytes other than 0: preallocated space of volumes is unused.
     /// - Returns: The number of flipped bits.
-    static func flip(_ bits: Int, in files: ChaosScenario.Files, of data: String) throws -> Int {
-        let paths = Self.paths(files, in: data)
+    static func flip(_ bits: Int, in files: ChaosScenario.Files, of directories: [String]) throws
+        -> Int
+    {
+        let paths = directories.flatMap { Self.paths(files, in: $0) }
         guard !paths.isEmpty else { return 0 }
         var turned = 0
         for _ in 0..<(bits * 200) where turned < bits {

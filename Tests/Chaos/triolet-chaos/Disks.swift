@@ -5,6 +5,7 @@ import Synchronization
 final class Disks: Sendable {
     private let scenario: ChaosScenario
     private let mounted = Mutex<[String]>([])
+    private let frozen = Mutex<Set<String>>([])
     private let groups = Mutex<[Int: String]>([:])
 
     init(_ scenario: ChaosScenario) { self.scenario = scenario }
@@ -14,7 +15,9 @@ final class Disks: Sendable {
 
     /// Why the scenario cannot run on this machine; nil if it can.
     static func obstacle(to scenario: ChaosScenario) -> String? {
-        if !scenario.disks.isEmpty, geteuid() != 0 { return "file systems need root" }
+        if scenario.disks.count + scenario.furtherDisks.count > 0, geteuid() != 0 {
+            return "file systems need root"
+        }
         for event in scenario.events {
             switch event.action {
             case .skew:
@@ -33,7 +36,7 @@ final class Disks: Sendable {
 
     // MARK: Mounts
 
-    /// Mounts the file systems at the nodes' data directories.
+    /// Mounts the file systems at the nodes' data directories and further disks.
     func mount(_ cluster: ChaosCluster) throws {
         Children.atEnd { self.unmount() }
         for (node, kind) in self.scenario.disks.sorted(by: { $0.key < $1.key }) {
@@ -41,17 +44,30 @@ final class Disks: Sendable {
             switch kind {
             case .small(let bytes):
                 try Command.run("mount", "-t", "tmpfs", "-o", "size=\(bytes)", "tmpfs", data)
-            case .image(let bytes):
-                let image = cluster.node(node) + "/image"
-                try Command.run("truncate", "-s", "\(bytes)", image)
-                try Command.run("mkfs.ext4", "-q", "-F", image)
-                try Command.run("mount", "-o", "loop", image, data)
+            case .image(let bytes): try Self.mountImage(at: data, bytes: bytes)
             }
             self.mounted.withLock { $0.append(data) }
         }
+        for node in cluster.numbers {
+            for (disk, bytes) in zip(cluster.furtherDisks(node), self.scenario.furtherDisks) {
+                try FileManager.default.createDirectory(
+                    atPath: disk,
+                    withIntermediateDirectories: true
+                )
+                try Self.mountImage(at: disk, bytes: bytes)
+                self.mounted.withLock { $0.append(disk) }
+            }
+        }
+    }
+
+    private static func mountImage(at path: String, bytes: Int) throws {
+        try Command.run("truncate", "-s", "\(bytes)", path + ".image")
+        try Command.run("mkfs.ext4", "-q", "-F", path + ".image")
+        try Command.run("mount", "-o", "loop", path + ".image", path)
     }
 
     func unmount() {
+        self.thawAll()
         let paths = self.mounted.withLock { mounted in
             defer { mounted = [] }
             return mounted
@@ -61,21 +77,21 @@ final class Disks: Sendable {
 
     /// Power failure: keeps what the block device has, loses what only the page cache has.
     ///
-    /// Copies the image while the processes are stopped. So the copy has only what was synced or
+    /// Copies the images while the processes are stopped. So a copy has only what was synced or
     /// written back by the kernel.
     func cutPower(_ nodes: [Int], of cluster: ChaosCluster) async throws {
+        let paths = nodes.flatMap { [cluster.data($0)] + cluster.furtherDisks($0) }
         for node in nodes { cluster.send(SIGSTOP, to: node) }
-        for node in nodes {
-            let image = cluster.node(node) + "/image"
-            try Command.run("cp", "--sparse=always", image, image + ".cut")
+        for path in paths {
+            try Command.run("cp", "--sparse=always", path + ".image", path + ".cut")
         }
         for node in nodes { cluster.send(SIGKILL, to: node) }
-        for node in nodes {
-            try await cluster.waitForEnd(node)
-            let image = cluster.node(node) + "/image"
-            try Command.run("umount", cluster.data(node))
-            try Command.run("mv", image + ".cut", image)
-            try Command.run("mount", "-o", "loop", image, cluster.data(node))
+        for path in paths { self.thaw(path) }
+        for node in nodes { try await cluster.waitForEnd(node) }
+        for path in paths {
+            try Command.run("umount", path)
+            try Command.run("mv", path + ".cut", path + ".image")
+            try Command.run("mount", "-o", "loop", path + ".image", path)
         }
     }
 
@@ -83,6 +99,21 @@ final class Disks: Sendable {
     func writeBack(_ nodes: [Int], of cluster: ChaosCluster) throws {
         for node in nodes { try Command.run("sync", "--file-system", cluster.data(node)) }
     }
+
+    // MARK: Hanging disks
+
+    /// Makes writes to a file system wait without an error; not even SIGKILL ends a writer.
+    func freeze(_ path: String) throws {
+        try Command.run("fsfreeze", "--freeze", path)
+        self.frozen.withLock { _ = $0.insert(path) }
+    }
+
+    func thaw(_ path: String) {
+        guard self.frozen.withLock({ $0.remove(path) }) != nil else { return }
+        _ = try? Command.run("fsfreeze", "--unfreeze", path)
+    }
+
+    func thawAll() { for path in self.frozen.withLock({ $0 }) { self.thaw(path) } }
 
     // MARK: Throttling
 

@@ -94,7 +94,8 @@ struct Injector: Sendable {
         case .flip(let bits, let files, let nodes):
             let window = self.windows.open(at: now)
             for node in nodes {
-                let count = try Damage.flip(bits, in: files, of: self.cluster.data(node))
+                let directories = [self.cluster.data(node)] + self.cluster.furtherDisks(node)
+                let count = try Damage.flip(bits, in: files, of: directories)
                 self.say("    flipped \(count) bits in \(files.rawValue) of n\(node)")
             }
             self.windows.close(window, at: self.recorder.now)
@@ -114,6 +115,9 @@ struct Injector: Sendable {
         case .slowDisk(let nodes, let rate):
             _ = self.windows.open(at: now)
             for node in nodes { try self.disks.throttle(node, self.cluster.pid(node), rate) }
+        case .hangDisk(let nodes):
+            _ = self.windows.open(at: now)
+            for node in nodes { try self.disks.freeze(self.cluster.furtherDisks(node)[0]) }
         case .cutPower(let nodes):
             for node in nodes { _ = self.windows.open(at: now, node: node) }
             try await self.disks.cutPower(nodes, of: self.cluster)
@@ -134,6 +138,8 @@ struct Injector: Sendable {
             try self.cluster.networks.apply(links)
         case .fill(let nodes): for node in nodes { Damage.makeRoom(self.cluster.data(node)) }
         case .slowDisk(let nodes, _): for node in nodes { self.disks.endThrottling(node) }
+        case .hangDisk(let nodes):
+            for node in nodes { self.disks.thaw(self.cluster.furtherDisks(node)[0]) }
         case .kill, .start, .stop, .flip, .empty, .replace, .skew, .cutPower, .writeBack: break
         }
     }
@@ -157,6 +163,7 @@ struct Injector: Sendable {
 
     /// Ends all faults and waits until all nodes are ready.
     func endFaults() async throws {
+        self.disks.thawAll()
         for node in self.cluster.numbers {
             self.cluster.send(SIGCONT, to: node)
             Damage.makeRoom(self.cluster.data(node))

@@ -9,6 +9,7 @@ import Simulation
 struct StoreChecker: Sendable {
     let cluster: ChaosCluster
     let recorder: Recorder
+    let snapshots: SnapshotWatch
     /// Maximum clock skew of the run: deleted data may be kept for that much longer.
     let skew: Duration
     let say: @Sendable (String) -> Void
@@ -64,8 +65,9 @@ struct StoreChecker: Sendable {
         return self.history.check()
     }
 
-    /// Reads each key through each of the nodes, and lists everything.
+    /// Reads each key through each of the nodes, lists everything, and reads the snapshots.
     private func readEverything(through nodes: [Int]) async {
+        await self.snapshots.check(through: nodes[0])
         let keys = self.recorder.keys * self.recorder.generations
         await withDiscardingTaskGroup { group in
             for worker in 0..<4 {
@@ -99,7 +101,8 @@ struct StoreChecker: Sendable {
         struct Repair: Decodable {
             var running = false
             var rounds = 0
-            var copiesMissing = 0
+            /// Nil during a check.
+            var copiesMissing: Int?
             var waiting = 0
         }
 
@@ -175,6 +178,7 @@ struct StoreChecker: Sendable {
 
     /// Deletes everything and waits until the nodes have removed all chunks.
     func checkLeaks() async throws {
+        try await self.snapshots.deleteAll()
         let client = self.cluster.client(1, timeout: Self.timeout)
         while true {
             let page = try await client.list(ChaosClient.bucket)
@@ -201,8 +205,12 @@ struct StoreChecker: Sendable {
         for node in self.cluster.numbers {
             let chunks = try await self.cluster.metric("triolet_chunks_stored", of: node)
             if chunks > 0 { return "\(Int(chunks)) chunks on n\(node)" }
-            let bytes = Damage.volumeBytes(self.cluster.data(node))
-            if bytes > Self.preallocatedBytes { return "\(bytes >> 20) MiB of volumes on n\(node)" }
+            for directory in [self.cluster.data(node)] + self.cluster.furtherDisks(node) {
+                let bytes = Damage.volumeBytes(directory)
+                if bytes > Self.preallocatedBytes {
+                    return "\(bytes >> 20) MiB of volumes in \(directory)"
+                }
+            }
         }
         return nil
     }
