@@ -22,7 +22,9 @@ package struct LostReport: Hashable, Sendable, Codable {
     }
 
     package var items: [Item]
-    /// The value of `after` for the next page; null at the end. A page may have no item.
+    /// The value of `after` for the next page; null at the end.
+    ///
+    /// A page before the end may have no item.
     package var next: String?
 
     package init(items: [Item], next: String?) {

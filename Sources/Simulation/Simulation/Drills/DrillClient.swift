@@ -59,10 +59,10 @@ final class DrillClient: Sendable {
         return (Self.name("\(number)"), self.oracle.body(of: number, bytes: bytes))
     }
 
-    /// Repeats a request through random nodes until it succeeds or `isFinal` accepts its error.
+    /// Repeats a request through random nodes until it succeeds or fails with one of `finalErrors`.
     private func execute<Value: Sendable>(
         through members: [Member]? = nil,
-        isFinal: (ClusterError) -> Bool = { _ in false },
+        finalErrors: [ClusterError.Code] = [],
         _ request: @escaping @Sendable (Coordinator) async throws(ClusterError) -> Value
     ) async -> Result<Value, ClusterError> {
         var result = Result<Value, ClusterError>.failure(ClusterError(.notReady))
@@ -76,7 +76,7 @@ final class DrillClient: Sendable {
                 await outcome { () throws(ClusterError) in try await request(coordinator) }
             }
             result = reply ?? result
-            if case .failure(let error) = result, !isFinal(error) { continue }
+            if case .failure(let error) = result, !finalErrors.contains(error.code) { continue }
             break
         }
         return result
@@ -86,7 +86,7 @@ final class DrillClient: Sendable {
 
     /// - Returns: whether the bucket exists afterwards.
     func createBucket() async -> Bool {
-        let result = await self.execute(isFinal: { $0.code == .bucketAlreadyOwned }) {
+        let result = await self.execute(finalErrors: [.bucketAlreadyOwned]) {
             coordinator throws(ClusterError) in try await coordinator.createBucket(Self.bucket)
         }
         guard case .failure(let error) = result else { return true }
@@ -219,7 +219,7 @@ final class DrillClient: Sendable {
             try await coordinator.listUploads(ListUploadsRequest(bucket: Self.bucket))
         }
         for case .upload(let key, let upload) in (try? uploads.get().entries) ?? [] {
-            _ = await self.execute(isFinal: { $0.code == .uploadNotFound }) {
+            _ = await self.execute(finalErrors: [.uploadNotFound]) {
                 coordinator throws(ClusterError) in
                 try await coordinator.abortUpload(
                     UploadName(ObjectName(Self.bucket, key), upload.id)
@@ -266,10 +266,7 @@ final class DrillClient: Sendable {
         ]
         for stored in versions {
             let expected = self.state.withLock { $0.contents[stored.name] }
-            let result = await self.execute(
-                through: members,
-                isFinal: { deleted.contains($0.code) }
-            ) {
+            let result = await self.execute(through: members, finalErrors: deleted) {
                 coordinator throws(ClusterError) in
                 let handle = try await coordinator.open(stored.name, version: stored.version)
                 let reader = handle.read(0..<handle.summary.size)
@@ -326,7 +323,7 @@ final class DrillClient: Sendable {
             await self.simulator.sleep(nanoseconds: 1_000_000_000)
             var existing: [ObjectName] = []
             for name in left {
-                let result = await self.execute(isFinal: { $0.code == .objectNotFound }) {
+                let result = await self.execute(finalErrors: [.objectNotFound]) {
                     coordinator throws(ClusterError) in _ = try await coordinator.open(name)
                 }
                 if case .success = result { existing.append(name) }

@@ -19,7 +19,10 @@ struct LongReadTests {
         readers count: Int = 1,
         _ body: @escaping @Sendable (TestCluster, [any BodyReader]) async throws -> Void
     ) throws {
-        try TestCluster.run(settings: { $0.maintenance.releaseGrace = .seconds(60) }) { cluster in
+        let settings: @Sendable (inout CoordinatorSettings) -> Void = {
+            $0.maintenance.releaseGrace = .seconds(60)
+        }
+        try TestCluster.run(settings: settings) { cluster in
             try await cluster[0].put(object("a"), Self.body)
             for node in cluster.nodes { node.start() }
             var readers: [any BodyReader] = []

@@ -21,8 +21,8 @@ struct SurveyTests {
         zones: String = "ABC",
         _ body: @escaping @Sendable (TestCluster) async throws -> Void
     ) throws {
-        try TestCluster.run(zones.count, zones: zones, disks: 2, settings: { $0.partBytesMin = 0 })
-        { cluster in
+        let settings: @Sendable (inout CoordinatorSettings) -> Void = { $0.partBytesMin = 0 }
+        try TestCluster.run(zones.count, zones: zones, disks: 2, settings: settings) { cluster in
             for node in cluster.nodes { await node.coordinator.membership.raiseFormat() }
             _ = try await cluster[0].membership.changeLayout(.enable(.standard, isDefault: true))
             await cluster.wait()
