@@ -254,6 +254,12 @@ extension ChunkRepair {
     func returnHandoffs(of stripe: Stripe, by layout: Layout, into summary: inout RepairSummary)
         async
     {
+        #if INJECTED_BUGS
+        let isHasty = self.manifests.chunks.settings.stripeBugs.contains(
+            .handoffDroppedBeforeParity
+        )
+        if isHasty { summary.full = [] }
+        #endif
         guard layout.locations(of: stripe)?.contains(where: summary.full.contains) != true else {
             summary.postponed += 1
             return
@@ -277,9 +283,7 @@ extension ChunkRepair {
         let handoffs = intact.filter { locations[$0] != self.local.id }.map(stripe.chunk(at:))
         var isComplete = intact == sized.places
         #if INJECTED_BUGS
-        if self.manifests.chunks.settings.stripeBugs.contains(.handoffDroppedBeforeParity) {
-            isComplete = true
-        }
+        if isHasty { isComplete = true }
         #endif
         // A new layout may have made this node a primary location.
         guard isComplete, self.metadata.layouts.epoch == layout.epoch,

@@ -41,11 +41,14 @@ extension Scenario {
         case .creationNotRepeated: self.growWithoutFaults()
         case .contentNotReplicated:
             // Uploads pause after their first chunk, while all its nodes are replaced. The
-            // coordinator, which is none of them, remains.
+            // coordinator, which is none of them, remains. With many keys, a lost object is rarely
+            // overwritten before it is checked.
             self.migrateChunks(under: [])
             self.nodes = 5
             self.layoutChanges?.kinds = [.swap]
-            self.workload.keys = 30
+            self.workload.keys = 200
+            self.workload.clients = 10
+            self.workload.chunkedPermille = 0
             self.workload.bodyPauseMicroseconds = 800_000
             self.workload.bodyBytesBeforePauses = Limit.chunkBytes
             self.workload.largeBodies = 40
