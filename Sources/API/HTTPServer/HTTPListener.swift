@@ -2,6 +2,7 @@ package import Logging
 package import NIOCore
 import NIOPosix
 import ServiceLifecycle
+import Synchronization
 
 /// HTTP listener: accepts the connections of one port and serves each in a task of its own.
 ///
@@ -9,7 +10,13 @@ import ServiceLifecycle
 /// ``HTTPLimits/stopTimeout`` to finish. If the process is out of file descriptors, NIO pauses for
 /// a second and accepts again.
 package struct HTTPListener: Sendable {
-    typealias Socket = NIOAsyncChannel<HTTPConnection, Never>
+    /// A listening socket and the connections that it has accepted.
+    struct Socket: Sendable {
+        let connections: NIOAsyncChannel<HTTPConnection, Never>
+        fileprivate let unserved: UnservedConnections
+
+        var channel: any Channel { self.connections.channel }
+    }
 
     /// Maximum number of connections that wait to be accepted.
     private static let backlog: Int32 = 256
@@ -49,17 +56,20 @@ package struct HTTPListener: Sendable {
     }
 
     func bind(_ channel: HTTPChannel) async throws -> Socket {
-        try await ServerBootstrap(group: self.group)
+        let unserved = UnservedConnections()
+        let connections = try await ServerBootstrap(group: self.group)
             .serverChannelOption(.backlog, value: Self.backlog)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
             .childChannelOption(.allowRemoteHalfClosure, value: true)
             .bind(host: self.host, port: self.port) { child in
                 let connection = channel.configure(child)
+                connection.whenSuccess { _ in unserved.insert(child) }
                 connection.whenFailure { error in
                     self.logger.debug("connection rejected", metadata: ["error": "\(error)"])
                 }
                 return connection
             }
+        return Socket(connections: connections, unserved: unserved)
     }
 
     func serve(_ channel: HTTPChannel, from socket: Socket) async throws {
@@ -85,9 +95,11 @@ package struct HTTPListener: Sendable {
     /// Returns when the listening socket and all connections are closed.
     private func accept(from socket: Socket, _ channel: HTTPChannel) async throws {
         try await withThrowingDiscardingTaskGroup { group in
+            defer { socket.unserved.closeAll() }
             do {
-                try await socket.executeThenClose { connections in
+                try await socket.connections.executeThenClose { connections in
                     for try await connection in connections {
+                        socket.unserved.remove(connection.channel)
                         group.addTask { await channel.serve(connection) }
                     }
                 }
@@ -98,5 +110,32 @@ package struct HTTPListener: Sendable {
                 throw error
             }
         }
+    }
+}
+
+/// The connections that were accepted, and that no task serves yet.
+///
+/// NIO drops such a connection without closing it if the listening socket closes meanwhile. Its
+/// client would wait for a response until the process ends.
+private final class UnservedConnections: Sendable {
+    /// Nil once the listener serves no further connection.
+    private let channels = Mutex<[ObjectIdentifier: any Channel]?>([:])
+
+    /// Adds a connection, or closes it if it comes after ``closeAll()``.
+    func insert(_ channel: any Channel) {
+        let isTooLate = self.channels.withLock { channels in
+            channels?[ObjectIdentifier(channel)] = channel
+            return channels == nil
+        }
+        if isTooLate { channel.close(promise: nil) }
+    }
+
+    func remove(_ channel: any Channel) {
+        self.channels.withLock { $0?[ObjectIdentifier(channel)] = nil }
+    }
+
+    func closeAll() {
+        let channels = self.channels.withLock { $0.take() } ?? [:]
+        for channel in channels.values { channel.close(promise: nil) }
     }
 }

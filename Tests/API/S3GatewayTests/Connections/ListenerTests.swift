@@ -28,12 +28,14 @@ struct ListenerTests {
         func refusal(of end: HTTPConnectionError, from _: ClientAddress) -> HTTPResponse? { nil }
     }
 
-    private static func channel(_ responder: Responder = Responder()) -> HTTPChannel {
+    private static func channel(
+        _ responder: Responder = Responder(),
+        connections: ConnectionLimiter = ConnectionLimiter(port: "test", connectionsMax: 16)
+    ) -> HTTPChannel {
         var limits = HTTPLimits()
         // Longer than the test: nothing ends by a timeout.
         limits.idleTimeout = .seconds(3_600)
         limits.stopTimeout = .seconds(3_600)
-        let connections = ConnectionLimiter(port: "test", connectionsMax: 16)
         return HTTPChannel(limits: limits, responder: responder, connections: connections)
     }
 
@@ -86,6 +88,24 @@ struct ListenerTests {
                 await services.triggerGracefulShutdown()
                 #expect(await connection.isClosed())
             }
+        }
+    }
+
+    @Test("A connection that was accepted but not served is closed with the listening socket")
+    func unserved() async throws {
+        let limiter = ConnectionLimiter(port: "test", connectionsMax: 16)
+        let channel = Self.channel(connections: limiter)
+        let socket = try await Self.listener.bind(channel)
+        let port = try #require(socket.channel.localAddress?.port)
+        try await RawConnection.with(port: port) { connection in
+            let isAccepted = try await eventually { limiter.counts.values.contains(1) }
+            #expect(isAccepted)
+            await withTaskGroup(of: Void.self) { group in
+                group.cancelAll()
+                group.addTask { try? await Self.listener.serve(channel, from: socket) }
+            }
+            try #require(try await eventually { limiter.counts.values.allSatisfy { $0 == 0 } })
+            #expect(await connection.isClosed())
         }
     }
 
