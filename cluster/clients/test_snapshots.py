@@ -344,7 +344,7 @@ def test_salvage_takes_a_snapshot_from_copies_of_different_times(tmp_path):
             cluster.restart(node)
         copies = [str(tmp_path / f"copy{node}") for node in (1, 2, 3)]
         assert (
-            "--snapshot: of moving backup"
+            "not restored (see --snapshot): backup."
             in cluster.run("salvage", *copies, "--to", str(tmp_path / "live"), check=False).stdout
         )
         cluster.run("salvage", *copies, "--snapshot", "moving/backup", "--to", str(tmp_path / "out"))
