@@ -40,7 +40,7 @@ def test_a_killed_node_is_seen_and_replaced(tabs, fresh_cluster):
     tab.sees("Waiting")
     tab.click("Replace n3")
     tab.click("Show plan")
-    tab.sees("Content that no other node has is lost")
+    tab.sees("its disk is no longer used. The other nodes have all content")
     tab.click("Replace")
     expect(tab.page.locator("dialog")).to_have_count(0)
     tab.click("Overview")
