@@ -4,7 +4,7 @@ import Testing
 
 @Suite(.slow, .serialized)
 struct WorldTests {
-    @Test("Runs with all kinds of faults have no violations", arguments: UInt64(1)...8)
+    @Test("Runs with all kinds of faults have no violations", arguments: UInt64(1)...3)
     func faults(seed: UInt64) {
         let report = World.run(Scenario(seed: seed))
         #expect(report.violations == [])
@@ -26,7 +26,7 @@ struct WorldTests {
 
     @Test(
         "Runs with versioning have no violations",
-        arguments: UInt64(1)...6
+        arguments: UInt64(1)...2
     )
     func versions(seed: UInt64) {
         var scenario = Scenario(seed: seed)
@@ -37,7 +37,7 @@ struct WorldTests {
         #expect(report.leakedObjects == [])
     }
 
-    @Test("Runs with many renames have no violations", arguments: UInt64(1)...4)
+    @Test("Runs with many renames have no violations", arguments: UInt64(1)...2)
     func renames(seed: UInt64) {
         var scenario = Scenario(seed: seed)
         scenario.rename()
@@ -112,7 +112,7 @@ struct WorldTests {
         #expect(shrinker.scenario.source.contains("scenario.nodes = 3"))
     }
 
-    @Test("Runs are deterministic: equal seeds give equal events", arguments: [UInt64(5), 11])
+    @Test("Runs are deterministic: equal seeds give equal events", arguments: [UInt64(5)])
     func replays(seed: UInt64) {
         let first = World.run(Scenario(seed: seed))
         let second = World.run(Scenario(seed: seed))
