@@ -50,8 +50,7 @@ extension Inspection {
     }
 
     private func undecided() -> [RegisterKey: Ballot] {
-        let layouts = self.cluster.members.compactMap { $0.node?.layouts.layout }
-        guard let layout = layouts.max(by: { $0.epoch < $1.epoch }) else { return [:] }
+        guard let layout = self.cluster.newestLayout else { return [:] }
         var undecided: [RegisterKey: Ballot] = [:]
         for (key, rows) in self.storedRows() {
             // A tombstone that only some replicas have erased hides nothing.

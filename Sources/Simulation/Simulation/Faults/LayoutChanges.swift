@@ -267,7 +267,7 @@ final class LayoutChanger: Sendable {
 }
 
 extension Cluster {
-    fileprivate var newestLayout: Layout? {
+    var newestLayout: Layout? {
         let layouts = self.members.compactMap { $0.node?.layouts.layout }
         return layouts.max { $0.epoch < $1.epoch }
     }
