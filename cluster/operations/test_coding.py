@@ -247,7 +247,7 @@ def pull(disk):
 
 
 @pytest.mark.system
-def test_a_disk_that_dies_while_idle_is_noticed_and_no_other_node_may_stop_before_its_repair(tmp_path):
+def test_a_disk_that_dies_while_idle_is_noticed_and_the_other_nodes_take_its_chunks(tmp_path):
     def may_stop():
         return cluster.command("may-stop", check=False).returncode == 0
 
@@ -263,12 +263,14 @@ def test_a_disk_that_dies_while_idle_is_noticed_and_no_other_node_may_stop_befor
         wait_until(
             lambda: {report["state"] for report in disk_list(cluster, 2)} == {"failed"}, "the disks are out of service"
         )
-        wait_until(lambda: stripes(cluster)["no_spare"] == 1, "a repair round has missed the chunks")
-        assert not may_stop() and cluster.status()["tolerance"]["nodes"] == 0
+        wait_until(may_stop, "the other nodes have taken the chunks")
+        assert "2 replicas of chunks are missing" in cluster.command("status", check=False).stdout
+        cluster.kill(1)
+        assert cluster.s3(3).get_object(Bucket="coded", Key="k")["Body"].read() == content(1, 3 * MIB)
+        start_again(cluster, 1)
 
         first = cluster.disks[2][0]
         cluster.command("disk", "forget", str(first), node=2)
-        assert not may_stop()
         wait_until(
             lambda: subprocess.run(["umount", first], capture_output=True).returncode == 0, "the node releases the disk"
         )
@@ -342,7 +344,7 @@ def test_clients_notice_no_pulled_disk_killed_node_or_full_disk(tmp_path, large)
         lost = cluster.disks[2][0]
         began = under_load(lambda: pull(lost))
         wait_until(lambda: disk_list(cluster, 2)[0]["state"] == "failed", "the disk is out of service")
-        wait_until(lambda: "a node has lost a disk" in str(cluster.log(3)), "another node starts a repair round")
+        wait_until(lambda: "a node has lost chunks" in str(cluster.log(3)), "another node starts a repair round")
         report("a disk pulled", began)
         wait_until(
             lambda: subprocess.run(["umount", lost], capture_output=True).returncode == 0, "the node releases the disk"
