@@ -8,14 +8,8 @@ struct InjectedBugTests {
     /// Maximum number of seeds for each bug.
     private static let budget: UInt64 = 25
 
-    /// One bug of each kind: tombstones, listings, disks, references, repair, renames.
-    ///
-    /// `triolet-sim --mutations` injects all bugs, in an optimized build.
-    private static let quick: [InjectedBug] = [
-        .eraseWithoutFloor, .listingWithoutReadRepair, .rowsBeforeSync, .copyWithoutReference,
-        .noRepair,
-        .renameWithoutFence,
-    ]
+    /// A bug of listings and one of repair; `triolet-sim --mutations --quick` has the other kinds.
+    private static let quick: [InjectedBug] = [.listingWithoutReadRepair, .noRepair]
 
     @Test("Each injected bug is detected", arguments: Self.quick)
     func detected(bug: InjectedBug) {
