@@ -246,8 +246,7 @@ struct Inspection: Sendable {
     ///
     /// - Precondition: Faults have ended, and repair has had time to finish.
     func checkRepaired(keys: Int) async {
-        let layouts = self.cluster.members.compactMap { $0.node?.layouts.layout }
-        guard let layout = layouts.max(by: { $0.epoch < $1.epoch }) else { return }
+        guard let layout = self.cluster.newestLayout else { return }
         for (key, _, version) in await self.liveVersions(keys: keys) {
             let segments = await self.segments(of: version.content)
             await self.checkStripes(in: segments, by: layout)
