@@ -123,7 +123,7 @@ struct WorldTests {
 
     @Test("Different seeds give different runs")
     func seedsDiffer() {
-        let hashes = (UInt64(1)...2).map { World.run(Scenario(seed: $0)).traceHash }
-        #expect(Set(hashes).count == 2)
+        let hashes = (UInt64(1)...3).map { World.run(Scenario(seed: $0)).traceHash }
+        #expect(Set(hashes).count == 3)
     }
 }
