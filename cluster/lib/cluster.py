@@ -141,6 +141,9 @@ class Cluster:
         """Runs a command with the admin port of a node."""
         return self.run(*arguments, "--admin", f"127.0.0.1:{self.base_port + 10 * (node - 1) + 1}", check=check)
 
+    def may_stop(self, node=1):
+        return self.command("may-stop", node=node, check=False).returncode == 0
+
     def status(self, node=1):
         return json.loads(self.admin(node, "/v1/status"))
 

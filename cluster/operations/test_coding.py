@@ -248,22 +248,19 @@ def pull(disk):
 
 @pytest.mark.system
 def test_a_disk_that_dies_while_idle_is_noticed_and_the_other_nodes_take_its_chunks(tmp_path):
-    def may_stop():
-        return cluster.command("may-stop", check=False).returncode == 0
-
     with with_disks(tmp_path, 2, SETTINGS, "200M") as cluster:
         enable(cluster)
         cluster.s3(1).put_object(Bucket="coded", Key="k", Body=content(1, 3 * MIB))
         wait_for_repair(cluster)
         # The first scrub of a new node would find the failure.
         cluster.command("scrub", "start", "--node", "n2", "--wait", "2m")
-        assert may_stop()
+        assert cluster.may_stop()
         for disk in cluster.disks[2]:
             pull(disk)
         wait_until(
             lambda: {report["state"] for report in disk_list(cluster, 2)} == {"failed"}, "the disks are out of service"
         )
-        wait_until(may_stop, "the other nodes have taken the chunks")
+        wait_until(cluster.may_stop, "the other nodes have taken the chunks")
         assert "2 replicas of chunks are missing" in cluster.command("status", check=False).stdout
         cluster.kill(1)
         assert cluster.s3(3).get_object(Bucket="coded", Key="k")["Body"].read() == content(1, 3 * MIB)
@@ -276,7 +273,7 @@ def test_a_disk_that_dies_while_idle_is_noticed_and_the_other_nodes_take_its_chu
         )
         cluster.command("disk", "add", str(first), node=2)
         wait_for_repair(cluster)
-        wait_until(may_stop, "the node may stop")
+        wait_until(cluster.may_stop, "the node may stop")
 
 
 def test_disks_stay_in_service_while_the_node_can_open_no_file(tmp_path):

@@ -30,10 +30,6 @@ def unplug(cluster, *nodes):
     start_again(cluster, *nodes)
 
 
-def may_stop(cluster, node):
-    return cluster.command("may-stop", node=node, check=False).returncode == 0
-
-
 def test_a_deficit_outlasts_restarts_and_other_nodes_take_the_chunks_of_a_node_without_disks(coded):
     coded.s3(1).put_object(Bucket="coded", Key="k", Body=content(1, 3 * MIB))
     wait_for_repair(coded)
@@ -46,7 +42,7 @@ def test_a_deficit_outlasts_restarts_and_other_nodes_take_the_chunks_of_a_node_w
             coded.kill(node)
         start_again(coded, 1, 2, 3)
     # Repair uses the other nodes, until the stripe survives the loss of either.
-    wait_until(lambda: may_stop(coded, 1), "repair uses the room of other nodes")
+    wait_until(lambda: coded.may_stop(1), "repair uses the room of other nodes")
     coded.kill(1)
     assert coded.s3(2).get_object(Bucket="coded", Key="k")["Body"].read() == content(1, 3 * MIB)
 
@@ -70,7 +66,7 @@ def test_lost_content_is_listed_blocks_no_stop_and_returns_with_its_forgotten_di
     items = map(json.loads, coded.command("repair", "lost", "--json", check=False).stdout.splitlines())
     assert sorted(item["key"] for item in items) == ["a\nb", "open"]
     assert code(s3.complete_multipart_upload, **upload) == "InvalidPart"
-    assert may_stop(coded, 3)
+    assert coded.may_stop(3)
     coded.kill(2)
     assert code(s3.complete_multipart_upload, **upload) == "ServiceUnavailable"
     start_again(coded, 2)
@@ -107,7 +103,7 @@ def test_an_older_state_of_a_disk_is_repaired_without_a_command(coded):
     disk.with_suffix(".old").rename(disk)
     start_again(coded, 2)
     assert any("volumes lack chunks" in line["msg"] for line in coded.log(2))
-    wait_until(lambda: may_stop(coded, 1), "the disk is repaired")
+    wait_until(lambda: coded.may_stop(1), "the disk is repaired")
     assert stored() == before
     coded.kill(1)
     assert coded.s3(2).get_object(Bucket="coded", Key="new")["Body"].read() == content(2, MIB)
