@@ -185,9 +185,9 @@ package struct CoordinatorBugs: OptionSet, Hashable, Sendable {
     package static let sealIgnoresFreedParts = CoordinatorBugs(rawValue: 1 << 92)
     /// Lifecycle expiry deletes a key that its scan has found due, whatever the key has by then.
     package static let expiryTrustsScan = CoordinatorBugs(rawValue: 1 << 94)
-    /// A move deletes its source even if that has changed since it was copied (J4).
+    /// A move deletes its source even if that has changed since it was copied (JOB-4).
     package static let moveIgnoresSourceChange = CoordinatorBugs(rawValue: 1 << 95)
-    /// A job replaces a target that a client has written after the job's own copy (J2).
+    /// A job replaces a target that a client has written after the job's own copy (JOB-2).
     package static let jobReplacesLaterWrite = CoordinatorBugs(rawValue: 1 << 96)
     /// The creation of a manifest that a layout change has interrupted is given up.
     package static let creationNotRepeated = CoordinatorBugs(rawValue: 1 << 93)
@@ -203,7 +203,7 @@ package struct CoordinatorBugs: OptionSet, Hashable, Sendable {
     package static let editIgnoresRetention = CoordinatorBugs(rawValue: 1 << 101)
     /// A retention ends by the coordinator's own clock (K3).
     package static let lockTrustsOwnClock = CoordinatorBugs(rawValue: 1 << 102)
-    /// A rotation of cluster keys does not rewrap archived versions (E3).
+    /// A rotation of cluster keys does not rewrap archived versions (KEY-3).
     package static let rotationSkipsPages = CoordinatorBugs(rawValue: 1 << 103)
 
     // The rules of docs/protocol/snapshots.md.
@@ -238,9 +238,9 @@ package struct CoordinatorBugs: OptionSet, Hashable, Sendable {
     package static let arrivalInOwnGeneration = CoordinatorBugs(rawValue: 1 << 117)
     /// A read does not check that its snapshot still exists (S6).
     package static let snapshotNotCheckedAfterRead = CoordinatorBugs(rawValue: 1 << 118)
-    /// A rollback replaces a write that has followed its start (J2).
+    /// A rollback replaces a write that has followed its start (RESTORE-2).
     package static let rollbackReplacesLaterWrite = CoordinatorBugs(rawValue: 1 << 119)
-    /// A rollback begins without a fence (J3).
+    /// A rollback begins without a fence (RESTORE-3).
     package static let jobBeginsWithoutFence = CoordinatorBugs(rawValue: 1 << 120)
     /// Repair rounds leave out the parts of open uploads (F1).
     package static let partsNotRepaired = CoordinatorBugs(rawValue: 1 << 121)

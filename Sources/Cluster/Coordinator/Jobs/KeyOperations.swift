@@ -9,7 +9,7 @@ import StoreModel
 
 /// Copies, moves or deletes single keys of a job, by conditional writes.
 ///
-/// Each call may be repeated, and may run on two nodes at once: the rules J1 to J4 of
+/// Each call may be repeated, and may run on two nodes at once: the rules JOB-1 to JOB-4 of
 /// docs/protocol/jobs.md depend on the keys alone, not on the record of the job.
 final class KeyOperations: Sendable {
     private let job: JobRecord
@@ -135,7 +135,7 @@ final class KeyOperations: Sendable {
         }
     }
 
-    /// Throws unless the job may write to a target that is not its own copy (rule J2).
+    /// Throws unless the job may write to a target that is not its own copy (rule JOB-2).
     private func checkReplacing(
         _ record: ObjectRecord,
         at target: ObjectLocation,
@@ -169,9 +169,9 @@ final class KeyOperations: Sendable {
         }
     }
 
-    /// Adds a copy to the target if `previous` is still its newest version (rule J1).
+    /// Adds a copy to the target if `previous` is still its newest version (rule JOB-1).
     ///
-    /// - Returns: false if the key remembers that an earlier try has added the copy (rule J3).
+    /// - Returns: false if the key remembers that an earlier try has added the copy (rule JOB-3).
     private func copy(
         _ version: Version,
         from source: ObjectLocation,
@@ -231,10 +231,10 @@ final class KeyOperations: Sendable {
         return stored == id
     }
 
-    /// What the target remembers of a copy (rule J3).
+    /// What the target remembers of a copy (rule JOB-3).
     private func attempt(ofCopy mark: UInt64) -> RequestTry? {
         #if INJECTED_BUGS
-        // Otherwise rule J3 would hide the bug for five minutes.
+        // Otherwise rule JOB-3 would hide the bug for five minutes.
         if self.metadata.settings.injects(.jobReplacesLaterWrite) { return nil }
         #endif
         return RequestTry(IdempotencyKey(high: self.job.id.value, low: mark))
@@ -330,7 +330,7 @@ final class KeyOperations: Sendable {
         }
     }
 
-    /// Deletes a version if it is unchanged in every field, inside the change (rule J4).
+    /// Deletes a version if it is unchanged in every field, inside the change (rule JOB-4).
     ///
     /// Unless the job includes versions, a bucket that keeps them gets a delete marker.
     private func delete(

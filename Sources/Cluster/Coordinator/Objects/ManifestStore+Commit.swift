@@ -46,7 +46,7 @@ extension ManifestStore {
                 try await self.metadata.change(target, as: .put, terms) { bucket in
                     guard bucket.state == target.bucket.state || target.bucket.state != .filling
                     else {
-                        // A client may have deleted the object since (rule J4 of snapshots.md).
+                        // A client may have deleted the object since (rule RESTORE-4 of snapshots.md).
                         throw ClusterError(.cancelled, "the job of the fork has ended")
                     }
                     var put = put

@@ -278,7 +278,7 @@ package final class SnapshotRegistry: SnapshotStore {
         }
     }
 
-    /// Throws unless a fork fits into its quotas (rule J5).
+    /// Throws unless a fork fits into its quotas (rule RESTORE-5).
     ///
     /// The size of a snapshot is not known; it is at most that of the source with its old versions.
     private func checkQuotas(ofFork name: BucketName, _ source: BucketRecord, isPresent: Bool)

@@ -8,7 +8,7 @@ import StoreModel
 /// Restores single keys from a snapshot, for a rollback or a fork, by conditional writes.
 ///
 /// Each call may be repeated, and may run on two nodes at once. No quota is reserved: the content
-/// exists already. Source: docs/protocol/snapshots.md, rules J1 to J5.
+/// exists already. Source: docs/protocol/snapshots.md, rules RESTORE-1 to RESTORE-5.
 struct SnapshotRestorer: Sendable {
     let job: JobRecord
     let snapshot: JobSnapshot
@@ -17,7 +17,7 @@ struct SnapshotRestorer: Sendable {
 
     private var metadata: MetadataClient { self.operations.copier.metadata }
 
-    /// The generations whose changes a rollback undoes (rule J2).
+    /// The generations whose changes a rollback undoes (rule RESTORE-2).
     private var undone: Range<UInt64> {
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.rollbackReplacesLaterWrite) {

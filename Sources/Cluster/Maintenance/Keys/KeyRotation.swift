@@ -67,7 +67,7 @@ struct KeyRotation: MaintenancePart {
                 (self.active, self.since, self.hasEncryptedSecrets) = (record.active, now, false)
             }
             guard let since = self.since, let layout = metadata.layouts.layout else { return pause }
-            // By then no write that has chosen an older version is in flight (rule E3).
+            // By then no write that has chosen an older version is in flight (rule KEY-3).
             let grace =
                 Keyring.ageMax + metadata.settings.changeDeadline
                 + self.rotation.settings.releaseGrace
@@ -88,7 +88,7 @@ struct KeyRotation: MaintenancePart {
         }
     }
 
-    /// Decides and fetches all rows, and then rewraps them (rule E3).
+    /// Decides and fetches all rows, and then rewraps them (rule KEY-3).
     ///
     /// A write that one replica has accepted could otherwise be chosen after its key is retired.
     ///

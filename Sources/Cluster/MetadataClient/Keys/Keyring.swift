@@ -31,7 +31,7 @@ extension MetadataClient {
 /// A version of a key wraps only once all members have it; the register `cluster keys` says so.
 /// Source: docs/protocol/encryption.md, "Cluster keys".
 package struct Keyring: Sendable {
-    /// The age up to which a read of the register decides which version wraps (rule E2).
+    /// The age up to which a read of the register decides which version wraps (rule KEY-2).
     package static let ageMax = Duration.seconds(5)
 
     let metadata: MetadataClient
@@ -119,7 +119,7 @@ package struct Keyring: Sendable {
 
     /// The same content key under the current version of its cluster key.
     ///
-    /// Each change that stores a wrapped key calls this just before (rule E2).
+    /// Each change that stores a wrapped key calls this just before (rule KEY-2).
     ///
     /// - Throws: `keyUnavailable`.
     package func renewed(_ wrapped: WrappedKey) async throws(ClusterError) -> WrappedKey {

@@ -29,13 +29,13 @@ extension InjectedBug {
         case .firstTryCountsAsRetry: "a first try with a known id is taken for a retry (D2)"
         case .expiryTrustsScan: "lifecycle expiry deletes a key without judging its present version"
         case .moveIgnoresSourceChange:
-            "a move deletes a source that has changed since its copy (J4)"
-        case .jobReplacesLaterWrite: "a resumed job replaces a client's write to the target (J2)"
+            "a move deletes a source that has changed since its copy (JOB-4)"
+        case .jobReplacesLaterWrite: "a resumed job replaces a client's write to the target (JOB-2)"
         case .deletionIgnoresRetention:
             "the deletion of a version takes every retention for ended (K1)"
         case .batchIgnoresRetention: "a batch of deletions takes every retention for ended (K1)"
         case .expiryIgnoresRetention: "lifecycle expiry takes every retention for ended (K1)"
-        case .rotationSkipsPages: "a rotation of cluster keys skips archived versions (E3)"
+        case .rotationSkipsPages: "a rotation of cluster keys skips archived versions (KEY-3)"
         case .stripeWithoutSpare: "a stripe is acknowledged as soon as it is readable (E12)"
         case .handoffDroppedBeforeParity: "a handoff is deleted before its stripe is complete (E16)"
         case .stripesNotMigrated: "a layout change moves no stripes (E17)"
@@ -77,8 +77,8 @@ extension InjectedBug {
         case .snapshotNotCheckedAfterRead:
             "a read does not check that its snapshot still exists (S6)"
         case .rollbackReplacesLaterWrite:
-            "a rollback replaces a write that has followed its start (J2)"
-        case .jobBeginsWithoutFence: "a rollback begins without a fence (J3)"
+            "a rollback replaces a write that has followed its start (RESTORE-2)"
+        case .jobBeginsWithoutFence: "a rollback begins without a fence (RESTORE-3)"
         case .fenceLostByRestart: "a node forgets the fences of buckets when it restarts (B1)"
         case .joinedWithoutFences:
             "a node that joins a partition accepts writes before it has the fences (B4)"

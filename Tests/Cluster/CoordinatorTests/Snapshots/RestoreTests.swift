@@ -8,7 +8,7 @@ import StorageNode
 import StoreModel
 import Testing
 
-/// Rollbacks and forks: the rules J1 to J5 of docs/protocol/snapshots.md.
+/// Rollbacks and forks: the rules RESTORE-1 to RESTORE-5 of docs/protocol/snapshots.md.
 struct RestoreTests {
     private static let fork = bucket("fork")
 
@@ -56,7 +56,7 @@ struct RestoreTests {
         }
     }
 
-    @Test("A full quota stops no rollback, but a fork that does not fit (J5)")
+    @Test("A full quota stops no rollback, but a fork that does not fit (RESTORE-5)")
     func quota() throws {
         try TestCluster.runWithSnapshots { cluster in
             try await cluster.put(["a": 30_000])
