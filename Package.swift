@@ -442,7 +442,7 @@ let package = Package(
         ),
         .executableTarget(
             name: "triolet-sim",
-            dependencies: ["Placement", "Simulation", .arguments],
+            dependencies: ["Placement", "Simulation", "StoreModel", .arguments],
             path: "Sources/Simulation/triolet-sim"
         ),
         .testTarget(
@@ -452,7 +452,7 @@ let package = Package(
         ),
         .testTarget(
             name: "SimulationTests",
-            dependencies: ["SimulatedRuntime", "Simulation", "TestSupport"],
+            dependencies: ["SimulatedRuntime", "Simulation", "StoreModel", "TestSupport"],
             path: "Tests/Simulation/SimulationTests"
         ),
 

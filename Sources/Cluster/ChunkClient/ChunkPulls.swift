@@ -275,7 +275,7 @@ package struct ChunkPulls: Sendable {
         chunk: StoredChunk, digest: [UInt8]?
     )? {
         #if INJECTED_BUGS
-        if self.chunks.settings.stripeBugs.contains(.codedSourcePulled) { return nil }
+        if self.chunks.settings.injects(.codedSourcePulled) { return nil }
         #endif
         switch step {
         case .pull(let source, as: let target):

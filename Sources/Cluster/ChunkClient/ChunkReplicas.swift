@@ -64,7 +64,7 @@ package final class ChunkReplicas: Sendable {
         self.settings = settings
         self.uploads = MemoryLimiter(bytes: settings.uploadBytes)
         #if INJECTED_BUGS
-        let isShared = settings.stripeBugs.contains(.parityInUploadMemory)
+        let isShared = settings.injects(.parityInUploadMemory)
         self.parityMemory = ParityMemory(
             isShared ? self.uploads : MemoryLimiter(bytes: settings.parityBytes)
         )

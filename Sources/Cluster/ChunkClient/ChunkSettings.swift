@@ -1,7 +1,7 @@
 import StoreModel
 
 #if INJECTED_BUGS
-package import Runtime
+package import StoreModel
 #endif
 
 /// Timeouts and bounds of chunk reads and writes, with defaults for production.
@@ -45,8 +45,7 @@ package struct ChunkSettings: Sendable {
     /// upload fails with 503 SlowDown.
     var admissionTimeout: Duration = .seconds(10)
     #if INJECTED_BUGS
-    package var injectedBugs: CoordinatorBugs = []
-    package var stripeBugs: StripeBugs = []
+    package var injectedBugs: Set<InjectedBug> = []
     #endif
 
     package init() {}

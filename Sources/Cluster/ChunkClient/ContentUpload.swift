@@ -148,7 +148,7 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
                 self.encoder(of: piece, at: offset)
             )
             #if INJECTED_BUGS
-            if self.replicas.settings.stripeBugs.contains(.codedBodyPiggybacked),
+            if self.replicas.settings.injects(.codedBodyPiggybacked),
                 body.bytes <= 256 << 10
             {
                 break

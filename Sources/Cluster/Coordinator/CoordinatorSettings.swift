@@ -6,7 +6,7 @@ package import MetadataClient
 import StoreModel
 
 #if INJECTED_BUGS
-package import Runtime
+package import StoreModel
 #endif
 
 /// Settings of a coordinator and its parts, with defaults for production.
@@ -34,7 +34,7 @@ package struct CoordinatorSettings: Sendable {
     package var shortPartBytes = UInt64(Limit.chunkBytes)
     #if INJECTED_BUGS
     /// Injected in all parts at once.
-    package var injectedBugs: CoordinatorBugs = [] {
+    package var injectedBugs: Set<InjectedBug> = [] {
         didSet {
             self.metadata.injectedBugs = self.injectedBugs
             self.chunks.injectedBugs = self.injectedBugs

@@ -1,7 +1,7 @@
 package import Content
 
 #if INJECTED_BUGS
-package import Runtime
+package import StoreModel
 #endif
 
 /// Intervals and bounds of background work, with defaults for production.
@@ -56,7 +56,7 @@ package struct MaintenanceSettings: Sendable {
     /// Pause between two such pages, which limits the pass to 10,000 rows a second.
     package var lifecyclePause: Duration = .milliseconds(50)
     #if INJECTED_BUGS
-    package var injectedBugs: CoordinatorBugs = []
+    package var injectedBugs: Set<InjectedBug> = []
     #endif
 
     package init() {}

@@ -1,7 +1,7 @@
 import StoreModel
 
 #if INJECTED_BUGS
-package import Runtime
+package import StoreModel
 #endif
 
 /// Bounds of manifests, with defaults for production.
@@ -13,7 +13,7 @@ package struct ManifestSettings: Sendable {
     /// Encoded bytes of cached archive pages; decoded they take about four times as much.
     package var pageCacheBytes = 2 << 20
     #if INJECTED_BUGS
-    package var injectedBugs: CoordinatorBugs = []
+    package var injectedBugs: Set<InjectedBug> = []
     #endif
 
     package init() {}

@@ -1,9 +1,5 @@
 package import StoreModel
 
-#if INJECTED_BUGS
-package import Runtime
-#endif
-
 /// Intervals and timeouts of layout changes, with defaults for production.
 package struct MembershipSettings: Sendable {
     /// The newest cluster format that the node reads; tests raise it to act as a later release.
@@ -21,7 +17,7 @@ package struct MembershipSettings: Sendable {
     /// Then no layout change gives up a chunk of which it finds no copy; it waits instead.
     package var isAutomatic = false
     #if INJECTED_BUGS
-    package var injectedBugs: CoordinatorBugs = []
+    package var injectedBugs: Set<InjectedBug> = []
     #endif
 
     package init() {}

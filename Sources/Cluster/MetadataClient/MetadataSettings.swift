@@ -2,7 +2,7 @@ package import Encryption
 import StoreModel
 
 #if INJECTED_BUGS
-package import Runtime
+package import StoreModel
 #endif
 
 /// Timeouts and bounds of the metadata client, with defaults for production.
@@ -42,7 +42,7 @@ package struct MetadataSettings: Sendable {
     /// Whether objects are encrypted even if neither their request nor their bucket asks for it.
     package var encryptsAll = false
     #if INJECTED_BUGS
-    package var injectedBugs: CoordinatorBugs = []
+    package var injectedBugs: Set<InjectedBug> = []
     #endif
 
     package init() {}

@@ -1,5 +1,6 @@
 #if INJECTED_BUGS
 package import Configuration
+import StoreModel
 
 import Runtime
 import Coordinator
@@ -35,7 +36,7 @@ package enum InjectedBugs {
     static func requested(
         by environment: [String: String],
         of peer: NodeConfiguration.Peer
-    ) throws(Failure) -> CoordinatorBugs {
+    ) throws(Failure) -> Set<InjectedBug> {
         guard let value = environment[self.variable] else { return [] }
         guard value == self.quorumOfOne else {
             throw Failure(

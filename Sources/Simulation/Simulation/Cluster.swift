@@ -18,10 +18,9 @@ final class Cluster: Sendable {
     let bucket: BucketName
     let log: EventLog
     private let keys: [ObjectKey]
-    private let settings: CoordinatorSettings
+    let settings: CoordinatorSettings
     /// Delays for machines that are added later.
     private let delays = Mutex<InjectedDelays?>(nil)
-    private let injectedBug: InjectedBug?
     private let runsJobs: Bool
     private let furtherDisks: Int
     private let zones: Int?
@@ -58,12 +57,13 @@ final class Cluster: Sendable {
             return key
         }
         self.settings = settings
-        self.injectedBug = scenario.injectedBug
         self.runsJobs = scenario.hasJobs || scenario.hasLocks || scenario.hasSnapshots
         self.mixesEncryption = !scenario.seed.isMultiple(of: 3)
         self.log = log
         for member in self.all {
-            scenario.injectedBug?.nodeBugs.inject(into: member.machine)
+            #if INJECTED_BUGS
+            settings.injectedBugs.inject(into: member.machine)
+            #endif
             let lead = scenario.faults.lead(of: member)
             guard scenario.skewsFromStart || lead > 0 else { continue }
             let most = min(3_000_000, scenario.faults.skewMicroseconds)
@@ -121,7 +121,6 @@ final class Cluster: Sendable {
             waiting: { self.members.map(\.address) },
             settings: settings,
             keys: { self.keyFile.withLock { $0 } },
-            injectedBug: self.injectedBug,
             runsJobs: self.runsJobs,
             log: self.log
         )

@@ -129,15 +129,13 @@ final class Member: Sendable {
         waiting: @escaping @Sendable () -> [String],
         settings: CoordinatorSettings,
         keys: @escaping @Sendable () -> ClusterKeys,
-        injectedBug: InjectedBug?,
         runsJobs: Bool,
         log: EventLog
     ) {
         let environment = self.machine.environment
-        let bugs = injectedBug?.nodeBugs ?? []
         environment.background.run {
             do {
-                let node = try await self.open(environment, injectedBug, settings)
+                let node = try await self.open(environment, settings)
                 guard !Task.isCancelled else { return }
                 let recovered = self.machine.engine.keys(of: .rows)
                 self.state.withLock { state in
@@ -145,7 +143,7 @@ final class Member: Sendable {
                     state.forgottenRows += state.rowsToReplay.filter { !recovered.contains($0) }
                     state.rowsToReplay = []
                 }
-                let handler = BuggyNode(node: node, bugs: bugs) { [weak self] in
+                let handler = BuggyNode(node: node, settings: settings) { [weak self] in
                     self?.corruptsReplies == true
                 }
                 let peers = network.join(
@@ -156,7 +154,9 @@ final class Member: Sendable {
                 )
                 var overrides = ClusterNode.Overrides()
                 overrides.handler = handler
-                if bugs.contains(.ballotsWithoutIncarnation) { overrides.incarnation = 1 }
+                #if INJECTED_BUGS
+                if settings.injects(.ballotsWithoutIncarnation) { overrides.incarnation = 1 }
+                #endif
                 let running = ClusterNode(
                     storage: node,
                     remote: peers,
@@ -195,7 +195,6 @@ final class Member: Sendable {
 
     private func open(
         _ environment: Environment,
-        _ injectedBug: InjectedBug?,
         _ coordinator: CoordinatorSettings
     ) async throws -> StorageNode {
         var settings = StorageNodeSettings(
@@ -211,7 +210,7 @@ final class Member: Sendable {
         // Few, so that some have to be written to make room.
         settings.rows.promisesMax = 4
         #if INJECTED_BUGS
-        settings.rows.injectedBugs = injectedBug?.acceptorBugs ?? []
+        settings.rows.injectedBugs = coordinator.injectedBugs
         #endif
         // Small volumes, so that some fill up and are compacted.
         settings.chunks = ChunkStoreSettings(
@@ -222,7 +221,7 @@ final class Member: Sendable {
             checkpointBytes: 1 << 20
         )
         #if INJECTED_BUGS
-        settings.chunks.injectedBugs = injectedBug?.stripeBugs ?? []
+        settings.chunks.injectedBugs = coordinator.injectedBugs
         #endif
         settings.addsDisks = true
         let missesDisk = self.state.withLock { state in

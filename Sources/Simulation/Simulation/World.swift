@@ -88,7 +88,6 @@ package struct World: Sendable {
                 large: large,
                 uploads: uploads,
                 tokens: tokens,
-                bugs: scenario.injectedBug?.nodeBugs ?? [],
                 uses: uses
             )
         }
@@ -160,8 +159,7 @@ package struct World: Sendable {
             settings.maintenance.probeInterval = .milliseconds(500)
         }
         #if INJECTED_BUGS
-        settings.chunks.stripeBugs = scenario.injectedBug?.stripeBugs ?? []
-        settings.injectedBugs = scenario.injectedBug?.coordinatorBugs ?? []
+        settings.injectedBugs = scenario.injectedBug?.hooks ?? []
         #endif
         return settings
     }

@@ -1,4 +1,7 @@
+#if INJECTED_BUGS
+
 import Simulation
+import StoreModel
 import Synchronization
 
 extension TrioletSim {
@@ -11,15 +14,18 @@ extension TrioletSim {
     /// Seeds tried for each bug unless `--seeds` says otherwise.
     private static let defaultSeeds: UInt64 = 2_000
 
+    /// The bug that `--inject` names.
+    var bug: InjectedBug? { InjectedBug.simulated.first { "\($0)" == self.inject } }
+
     /// Searches for the first run that detects a bug.
     ///
     /// - Returns: True if none does.
     func detect(_ bug: InjectedBug) async -> Bool {
         guard let found = await self.firstDetection(of: bug) else {
-            print("\(bug.rawValue): not detected")
+            print("\(bug): not detected")
             return true
         }
-        print("\(bug.rawValue): detected after \(self.count(found)): \(found.violation)")
+        print("\(bug): detected after \(self.count(found)): \(found.violation)")
         return false
     }
 
@@ -29,7 +35,7 @@ extension TrioletSim {
     ///   the bug.
     func detectAll() async -> Bool {
         let start = ContinuousClock().now
-        let bugs = InjectedBug.allCases.filter { !self.quick || $0.isQuick }
+        let bugs = InjectedBug.simulated.filter { !self.quick || $0.isQuick }
         let from = self.from ?? 1
         let seeds = from..<(from + (self.seeds ?? Self.defaultSeeds))
         let rows = Shared([String](repeating: "", count: bugs.count))
@@ -96,19 +102,22 @@ extension TrioletSim {
 
     /// Describes the result for one bug; `other` is the violation of the same run without the bug.
     private func line(_ bug: InjectedBug, _ found: Detection?, _ other: Violation?) -> String {
-        guard let found else { return "\(bug.rawValue): not detected" }
+        guard let found else { return "\(bug): not detected" }
         if let other {
-            return "\(bug.rawValue): seed \(found.seed) also fails without it: \(other)"
+            return "\(bug): seed \(found.seed) also fails without it: \(other)"
         }
-        return "\(bug.rawValue): detected after \(self.count(found)), by seed \(found.seed): "
+        return "\(bug): detected after \(self.count(found)), by seed \(found.seed): "
             + found.violation.kind.rawValue
     }
 
     /// Formats the result for one bug as a row of a Markdown table.
     private func row(_ bug: InjectedBug, _ found: Detection?, _ other: Violation?) -> String {
-        guard let found else { return "| \(bug.summary) | | **not detected** | |" }
+        guard let found else { return "| \(bug.rawValue) | | **not detected** | |" }
         let result = other == nil ? self.count(found) : "**also fails without it**"
-        let command = "triolet-sim --seed \(found.seed) --inject \(bug.rawValue)"
-        return "| \(bug.summary) | \(found.violation.kind.consequence) | \(result) | `\(command)` |"
+        let command = "triolet-sim --seed \(found.seed) --inject \(bug)"
+        return
+            "| \(bug.rawValue) | \(found.violation.kind.consequence) | \(result) | `\(command)` |"
     }
 }
+
+#endif

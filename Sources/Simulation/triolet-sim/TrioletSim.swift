@@ -1,6 +1,7 @@
 import ArgumentParser
 import Glibc
 import Simulation
+import StoreModel
 import Synchronization
 
 /// Runs simulated clusters and prints violations of their guarantees.
@@ -41,10 +42,8 @@ struct TrioletSim: AsyncParsableCommand {
     @Option(help: "Number of concurrent runs.")
     var jobs = 1
 
-    @Option(
-        help: "Inject a bug: \(InjectedBug.allCases.map(\.rawValue).joined(separator: ", "))."
-    )
-    var inject: InjectedBug?
+    @Option(help: "Inject the bug with this name; an unknown name lists all.")
+    var inject: String?
 
     @Flag(help: "With --inject: the same runs without the bug; there must be no violations.")
     var kept = false
@@ -110,6 +109,12 @@ struct TrioletSim: AsyncParsableCommand {
     var placement = false
 
     func validate() throws {
+        #if INJECTED_BUGS
+        guard self.inject == nil || self.bug != nil else {
+            let names = InjectedBug.simulated.map { "\($0)" }.joined(separator: ", ")
+            throw ValidationError("invalid --inject \(self.inject ?? "") (valid: \(names))")
+        }
+        #endif
         #if !INJECTED_BUGS
         guard self.inject == nil, !self.mutations else {
             throw ValidationError(
@@ -135,17 +140,17 @@ struct TrioletSim: AsyncParsableCommand {
 
     func run() async throws {
         if self.placement { return try self.studyPlacement() }
-        let failed: Bool
-        if let seed = self.seed {
-            failed = self.shrink ? self.shrinkRun(seed) : self.runOne(seed)
-        } else if self.mutations {
-            failed = await self.detectAll()
-        } else if let bug = self.inject, !self.kept {
-            failed = await self.detect(bug)
-        } else {
-            failed = await self.runMany()
-        }
-        if failed { throw ExitCode(1) }
+        if await self.hasFailures() { throw ExitCode(1) }
+    }
+
+    /// Executes the runs that the arguments ask for.
+    private func hasFailures() async -> Bool {
+        if let seed = self.seed { return self.shrink ? self.shrinkRun(seed) : self.runOne(seed) }
+        #if INJECTED_BUGS
+        if self.mutations { return await self.detectAll() }
+        if let bug = self.bug, !self.kept { return await self.detect(bug) }
+        #endif
+        return await self.runMany()
     }
 
     func scenario(_ seed: UInt64) -> Scenario {
@@ -166,8 +171,11 @@ struct TrioletSim: AsyncParsableCommand {
             scenario.add(.longTransfers)
             scenario.drawDrills()
         }
-        if let bug = self.inject { scenario.inject(bug) }
-        return self.kept ? scenario.withoutInjectedBug : scenario
+        #if INJECTED_BUGS
+        if let bug = self.bug { scenario.inject(bug) }
+        if self.kept { scenario = scenario.withoutInjectedBug }
+        #endif
+        return scenario
     }
 
     /// Prints without buffering: the next run may crash the process.
@@ -233,5 +241,3 @@ struct TrioletSim: AsyncParsableCommand {
         return sum.violations > 0
     }
 }
-
-extension InjectedBug: ExpressibleByArgument {}

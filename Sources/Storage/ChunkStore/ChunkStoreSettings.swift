@@ -1,5 +1,5 @@
 #if INJECTED_BUGS
-package import Runtime
+package import StoreModel
 #endif
 
 /// Sizes of volumes, and bounds of the store.
@@ -23,7 +23,7 @@ package struct ChunkStoreSettings: Hashable, Sendable {
     /// Bytes appended to a volume between two checkpoints: what recovery after a crash reads again.
     package var checkpointBytes: UInt64
     #if INJECTED_BUGS
-    package var injectedBugs: StripeBugs = []
+    package var injectedBugs: Set<InjectedBug> = []
     #endif
 
     package init(

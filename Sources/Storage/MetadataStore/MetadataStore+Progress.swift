@@ -36,7 +36,7 @@ package struct ProgressMarks: Sendable {
     /// If not, the directory was restored to an earlier state, and promises were lost.
     package func hasHistory(of seen: NodeProgress) -> Bool {
         #if INJECTED_BUGS
-        if self.store.injects(.incarnationsByNumber) {
+        if self.store.injects(.incarnationByNumber) {
             return seen.start.incarnation < self.store.start.incarnation
         }
         if self.store.injects(.progressNotCompared) {

@@ -1,9 +1,5 @@
 package import StoreModel
 
-#if INJECTED_BUGS
-package import Register
-#endif
-
 /// Settings of the metadata store.
 package struct RowSettings: Hashable, Sendable {
     /// The newest cluster format that the node reads; tests raise it to act as a later release.
@@ -17,7 +13,7 @@ package struct RowSettings: Hashable, Sendable {
     /// Rounds, usually microseconds, between a promise and the new ceiling that it needs.
     package var ceilingStep = PromiseCeiling.step
     #if INJECTED_BUGS
-    package var injectedBugs: AcceptorBugs = []
+    package var injectedBugs: Set<InjectedBug> = []
     #endif
 
     package init() {}

@@ -86,10 +86,10 @@ struct EraseTests {
     func injectedBugs() {
         var (row, floor) = (Self.row(5, Self.tombstone, promised: 6), ballot(3))
         #expect(
-            row.erase(ballot(5), floor: &floor, .eraseIgnoresPromise) == .erased
+            row.erase(ballot(5), floor: &floor, [.eraseIgnoresPromise]) == .erased
         )
         (row, floor) = (Self.row(5, Self.tombstone), ballot(3))
-        #expect(row.erase(ballot(5), floor: &floor, .eraseWithoutFloor) == .erased)
+        #expect(row.erase(ballot(5), floor: &floor, [.eraseWithoutFloor]) == .erased)
         #expect(floor == ballot(3))
     }
 
@@ -180,7 +180,7 @@ struct EraseTests {
 
     @Test("A late accept after an erasure revives nothing; without a floor it does")
     func delayedAccept() throws {
-        for bugs in [[], .eraseWithoutFloor] as [AcceptorBugs] {
+        for bugs in [[], [.eraseWithoutFloor]] as [Set<InjectedBug>] {
             let world = World(seed: 1)
             world.acceptorBugs = bugs
             Self.deleted(world)

@@ -19,7 +19,7 @@ final class Scenario: @unchecked Sendable {
     init(
         seed: UInt64,
         faults: Faults? = nil,
-        injectedBug: InjectedBug = .none,
+        injectedBug: ModelBug = .none,
         clients: Int = 4,
         operationsEach: Int = 6,
         combines: Bool = false

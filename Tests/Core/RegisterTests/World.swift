@@ -31,7 +31,7 @@ struct Faults: Sendable {
 }
 
 /// Injected bugs: each breaks one rule, to prove that the checker detects it.
-enum InjectedBug: CaseIterable, Sendable {
+enum ModelBug: CaseIterable, Sendable {
     case none
     /// One reply counts as a majority.
     case quorumOfOne
@@ -50,7 +50,7 @@ final class World: @unchecked Sendable {
     // Unchecked: all access happens on the one thread of the executor.
     let executor: SeededExecutor
     let count: Int
-    let injectedBug: InjectedBug
+    let injectedBug: ModelBug
     var faults: Faults
     /// The rows of each replica.
     private(set) var rows: [[RegisterKey: AcceptorRow]]
@@ -65,7 +65,7 @@ final class World: @unchecked Sendable {
     var rules = AcceptorRules()
     /// The floor of each replica, raised by erased rows.
     private(set) var floors: [Ballot]
-    var acceptorBugs: AcceptorBugs = []
+    var acceptorBugs: Set<InjectedBug> = []
     /// Rounds, requests to single replicas, and messages to replicas in all.
     private(set) var rounds = 0
     private(set) var singles = 0
@@ -81,7 +81,7 @@ final class World: @unchecked Sendable {
         seed: UInt64,
         count: Int = 3,
         faults: Faults = .none,
-        injectedBug: InjectedBug = .none
+        injectedBug: ModelBug = .none
     ) {
         self.executor = SeededExecutor(seed: seed)
         self.count = count

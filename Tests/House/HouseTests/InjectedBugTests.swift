@@ -6,10 +6,10 @@ struct InjectedBugTests {
     /// Targets that `triolet` does not link.
     private static let simulation: Set = ["SimulatedRuntime", "Simulation", "triolet-sim"]
 
-    /// Names of all injected bugs, from the option sets that declare them.
+    /// Names of all injected bugs, from the enumeration that declares them.
     private func names(in files: [SourceFile]) -> Set<String> {
-        let declaration = /static let ([A-Za-z]+) = (?:Acceptor|Coordinator)Bugs\(/
-        return Set(files.flatMap { $0.text.matches(of: declaration).map { String($0.1) } })
+        let text = files.first { $0.path.hasSuffix("/InjectedBug.swift") }?.text ?? ""
+        return Set(text.matches(of: /case ([A-Za-z]+) =/).map { String($0.1) })
     }
 
     @Test("The product refers to injected bugs only under their compilation condition")
@@ -19,7 +19,7 @@ struct InjectedBugTests {
         }
         let names = self.names(in: files)
         #expect(names.count > 60)
-        let types: Set = ["AcceptorBugs", "CoordinatorBugs", "InjectedBugs", "injectedBugs"]
+        let types: Set = ["InjectedBug", "InjectedBugs", "injectedBugs"]
         for file in files {
             for (number, line) in file.lines(without: Self.condition) {
                 let words = line.split { !$0.isLetter && !$0.isNumber }.map(String.init)

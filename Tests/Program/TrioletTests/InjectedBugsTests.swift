@@ -1,5 +1,6 @@
 import Coordinator
 import Runtime
+import StoreModel
 import Testing
 
 @testable import Configuration

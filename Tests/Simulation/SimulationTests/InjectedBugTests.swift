@@ -1,4 +1,5 @@
 import Simulation
+import StoreModel
 import TestSupport
 import Testing
 
@@ -30,7 +31,7 @@ struct InjectedBugTests {
 
     @Test("Every injected bug has a scenario that exposes it")
     func scenarios() {
-        for bug in InjectedBug.allCases {
+        for bug in InjectedBug.simulated {
             var scenario = Scenario(seed: 1)
             scenario.inject(bug)
             #expect(scenario.injectedBug == bug)

@@ -1,4 +1,5 @@
 import Simulation
+import StoreModel
 import TestSupport
 import Testing
 

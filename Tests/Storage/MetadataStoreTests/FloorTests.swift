@@ -188,7 +188,7 @@ struct FloorTests {
     @Test("The crash test detects a missing floor")
     func withoutFloor() async throws {
         var settings = RowSettings()
-        settings.injectedBugs = .eraseWithoutFloor
+        settings.injectedBugs = [.eraseWithoutFloor]
         try await RocksSubject.with { [settings] subject in
             let store = try await MetadataStore.open(
                 engine: subject.engine,

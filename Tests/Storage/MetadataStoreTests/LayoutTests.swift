@@ -183,7 +183,7 @@ struct LayoutTests {
 
     @Test("Under a joint layout no tombstone is erased, except with the injected bug")
     func eraseInJoint() throws {
-        for bugs: AcceptorBugs in [[], .eraseDuringLayoutChange] {
+        for bugs: Set<InjectedBug> in [[], [.eraseDuringLayoutChange]] {
             var settings = RowSettings()
             settings.injectedBugs = bugs
             try Simulator.run(seed: 1) { [settings] simulator in

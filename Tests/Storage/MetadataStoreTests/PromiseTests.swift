@@ -109,7 +109,7 @@ struct PromiseTests {
             _ = try await store.execute(Self.prepare(900), on: key)
             try await subject.reopen()
             var settings = RowSettings()
-            settings.injectedBugs = .startForgetsPromises
+            settings.injectedBugs = [.startForgetsPromises]
             store = try await Self.open(subject, settings)
             #expect(try await store.execute(Self.accept(899), on: key) == .accepted)
         }

@@ -230,7 +230,7 @@ private struct DegradedRead: Sendable {
             )
             for (place, (bytes, offset)) in found { coder.add(bytes, offset: offset, from: place) }
             #if INJECTED_BUGS
-            if !self.replicas.settings.stripeBugs.isDisjoint(with: [
+            if !self.replicas.settings.injectedBugs.isDisjoint(with: [
                 .stripeTableIgnored, .unreachableIsZero,
             ]) {
                 let unchecked = coder.bytes(at: self.place, range).flatMap {
@@ -271,7 +271,7 @@ private struct DegradedRead: Sendable {
         let found = await self.fetch(place, blocks, from: holders) {
             slice -> (ByteBuffer, offset: Int)? in
             #if INJECTED_BUGS
-            if self.replicas.settings.stripeBugs.contains(.stripeTableIgnored),
+            if self.replicas.settings.injects(.stripeTableIgnored),
                 place < table.headers.count
             {
                 return (slice.blocks, table.headers[place].storedRange(ofBlocks: blocks).lowerBound)
@@ -280,7 +280,7 @@ private struct DegradedRead: Sendable {
             return table.codedBytes(in: slice, at: place)
         }
         #if INJECTED_BUGS
-        if found == nil, self.replicas.settings.stripeBugs.contains(.unreachableIsZero),
+        if found == nil, self.replicas.settings.injects(.unreachableIsZero),
             place < table.headers.count
         {
             return (ByteBuffer(), 0)

@@ -173,7 +173,7 @@ final class StripeWrite: Sendable {
 
     private func isAcknowledged(_ placement: StripePlacement) -> Bool {
         #if INJECTED_BUGS
-        if self.replicas.settings.stripeBugs.contains(.stripeWithoutSpare),
+        if self.replicas.settings.injects(.stripeWithoutSpare),
             let count = placement.dataChunks, placement.durable.places().count >= count
         {
             return true

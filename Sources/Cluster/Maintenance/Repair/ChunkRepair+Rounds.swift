@@ -190,7 +190,7 @@ extension ChunkRepair {
             }
             pass.survey.deficit.add(entry, in: row?.runs ?? [], up: up)
             #if INJECTED_BUGS
-            if self.manifests.chunks.settings.stripeBugs.contains(.copysetsIgnored) {
+            if self.manifests.chunks.settings.injects(.copysetsIgnored) {
                 pass.survey.deficit = Deficit()
             }
             #endif

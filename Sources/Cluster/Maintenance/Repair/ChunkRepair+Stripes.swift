@@ -255,7 +255,7 @@ extension ChunkRepair {
         async
     {
         #if INJECTED_BUGS
-        let isHasty = self.manifests.chunks.settings.stripeBugs.contains(
+        let isHasty = self.manifests.chunks.settings.injects(
             .handoffDroppedBeforeParity
         )
         if isHasty { summary.full = [] }

@@ -273,7 +273,7 @@ extension Membership {
 
     private func migrate(_ stripe: SizedStripe, into pass: inout ContentPass) async {
         #if INJECTED_BUGS
-        if self.chunks.settings.stripeBugs.contains(.stripesNotMigrated) { return }
+        if self.chunks.settings.injects(.stripesNotMigrated) { return }
         #endif
         guard let locations = pass.joint.locations(of: stripe.stripe) else { return }
         pass.batch.add(stripe, at: locations)

@@ -7,7 +7,7 @@ package import StoreModel
 /// A compaction that breaks a rule of docs/protocol/archive.md.
 struct BuggyCompaction: RegisterChange {
     let base: CompactChange
-    let bugs: CoordinatorBugs
+    let bugs: Set<InjectedBug>
 
     func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Bool>
     {
@@ -49,7 +49,7 @@ struct BuggyCompaction: RegisterChange {
 /// A change whose deletions break such a rule.
 private struct BuggyDeletion<Base: RegisterChange>: RegisterChange {
     let base: Base
-    let bugs: CoordinatorBugs
+    let bugs: Set<InjectedBug>
 
     func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<
         Base.Outcome
@@ -76,14 +76,14 @@ private struct BuggyDeletion<Base: RegisterChange>: RegisterChange {
     }
 }
 
-extension CoordinatorBugs {
+extension Set<InjectedBug> {
     static let ofDeletions: Self = [
         .returnedVersionDeletedInRecordOnly, .recordWithoutNewestVersion, .pagesOfAnEmptyRecordKept,
     ]
 }
 
 extension RegisterChange {
-    func deleting(with bugs: CoordinatorBugs) -> any RegisterChange {
+    func deleting(with bugs: Set<InjectedBug>) -> any RegisterChange {
         BuggyDeletion(base: self, bugs: bugs)
     }
 }

@@ -26,8 +26,8 @@ extension RegisterWriter {
     }
 }
 
-extension CoordinatorBugs {
-    fileprivate static let ofRevisions: CoordinatorBugs = [
+extension Set<InjectedBug> {
+    fileprivate static let ofRevisions: Set<InjectedBug> = [
         .changeKeepsNoRevision, .revisionOfClosedGenerationLost, .dropIgnoresRevisions,
         .pruneReleasesLiveVersion, .pruneReleasesSharedVersion, .arrivalInOwnGeneration,
     ]
@@ -36,7 +36,7 @@ extension CoordinatorBugs {
 /// Alters the record that a correct change writes.
 private struct BuggyRevisions<Base: RegisterChange>: RegisterChange {
     let base: Base
-    let bugs: CoordinatorBugs
+    let bugs: Set<InjectedBug>
     /// The generation that the bucket has, as far as this node knows.
     let generation: UInt64
 

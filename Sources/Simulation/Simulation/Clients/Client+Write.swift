@@ -36,7 +36,10 @@ extension Client {
         self.history.setBody(.init(put: number, bytes: size, etag: etag), of: number)
         let hasLength = self.draw { $0.chance(permille: 700) }
         let name = self.cluster.name(key)
-        let isNonAtomic = self.bugs.contains(.nonAtomicCondition)
+        var isNonAtomic = false
+        #if INJECTED_BUGS
+        isNonAtomic = self.cluster.settings.injects(.nonAtomicCondition)
+        #endif
         let writeCondition = self.condition(condition)
         var request = PutRequest(
             name: name,

@@ -15,7 +15,6 @@ struct Client: Sendable {
     let large: LargeBodyBudget
     let uploads: KnownUploads
     let tokens: ClientTokens
-    let bugs: NodeBugs
     /// Whether the client sends requests to this machine.
     let uses: @Sendable (Member) -> Bool
 

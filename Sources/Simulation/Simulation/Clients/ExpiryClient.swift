@@ -147,6 +147,7 @@ final class ExpiryClient: Sendable {
 }
 
 extension Scenario {
+    #if INJECTED_BUGS
     /// Makes short objects replace long ones while these expire.
     mutating func exposeExpiryBug(_ bug: InjectedBug) -> Bool {
         guard bug == .expiryTrustsScan else { return false }
@@ -154,4 +155,5 @@ extension Scenario {
         self.faults.kinds = [.lateness]
         return true
     }
+    #endif
 }

@@ -110,7 +110,9 @@ final class JobClient: Sendable {
 
     private func definition(ofRound number: Int, random: inout SplitMix64) -> JobDefinition {
         var operation = random.pick([JobDefinition.Operation.copy, .move, .move, .delete])
+        #if INJECTED_BUGS
         if self.scenario.injectedBug == .moveIgnoresSourceChange { operation = .move }
+        #endif
         let (source, target) = (random.pick(Self.buckets), random.pick(Self.buckets))
         guard let from = KeyPrefix("\(number)/source/", in: source) else {
             preconditionFailure("The prefix is short.")
@@ -249,6 +251,7 @@ final class JobClient: Sendable {
 
 extension Scenario {
 
+    #if INJECTED_BUGS
     /// Makes jobs slow, and crashes their nodes, while clients write to their keys.
     mutating func exposeJobBug(_ bug: InjectedBug) -> Bool {
         guard bug == .moveIgnoresSourceChange || bug == .jobReplacesLaterWrite else { return false }
@@ -263,4 +266,5 @@ extension Scenario {
         )
         return true
     }
+    #endif
 }

@@ -71,6 +71,7 @@ struct KeyOperator: Sendable {
 }
 
 extension Scenario {
+    #if INJECTED_BUGS
     /// Rotates the key of many archived versions.
     mutating func exposeEncryptionBug(_ bug: InjectedBug) -> Bool {
         guard bug == .rotationSkipsPages else { return false }
@@ -79,4 +80,5 @@ extension Scenario {
         self.faults.kinds = [.lateness]
         return true
     }
+    #endif
 }

@@ -238,6 +238,7 @@ extension Scenario {
             && (self.nodes > 1 || !self.faults.hasFastClock)
     }
 
+    #if INJECTED_BUGS
     /// Attacks locks while one clock of three is ahead.
     mutating func exposeLockBug(_ bug: InjectedBug) -> Bool {
         let bugs: [InjectedBug] = [
@@ -250,4 +251,5 @@ extension Scenario {
         self.faults.hasFastClock = true
         return true
     }
+    #endif
 }

@@ -1,4 +1,7 @@
+import StoreModel
+
 extension Scenario {
+    #if INJECTED_BUGS
     /// Runs the drills in which the bug matters, after a few writes without faults.
     mutating func exposeDrillBug(_ bug: InjectedBug) -> Bool {
         switch bug {
@@ -21,6 +24,7 @@ extension Scenario {
         }
         return true
     }
+    #endif
 
     /// Three nodes with two further disks each, and coded content.
     private mutating func drill(_ faults: [DrillFault]) {

@@ -1,6 +1,11 @@
 import Runtime
 
+#if INJECTED_BUGS
+package import StoreModel
+#endif
+
 extension Scenario {
+    #if INJECTED_BUGS
     /// This scenario without its injected bug, which must run without a violation.
     package var withoutInjectedBug: Scenario {
         self.with { $0.injectedBug = nil }
@@ -33,6 +38,7 @@ extension Scenario {
             || self.exposeSnapshotBug(bug) || self.exposeStripeBug(bug) || self.exposeDrillBug(bug)
         precondition(isExposed, "\(bug) has no scenario.")
     }
+    #endif
 
     /// Adds a delay at a failpoint, in microseconds, for so many of 1,000 times.
     mutating func delay(

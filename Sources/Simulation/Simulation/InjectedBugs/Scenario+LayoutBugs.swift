@@ -2,6 +2,7 @@ import Runtime
 import StoreModel
 
 extension Scenario {
+    #if INJECTED_BUGS
     /// Exposes bugs of layout changes and of the migration of rows and chunks.
     mutating func exposeLayoutBug(_ bug: InjectedBug) -> Bool {
         switch bug {
@@ -80,6 +81,7 @@ extension Scenario {
         }
         return true
     }
+    #endif
 
     /// Small bodies written and read while replicas are replaced one after the other; some replicas
     /// receive accepts late.

@@ -1,6 +1,8 @@
 import Runtime
+import StoreModel
 
 extension Scenario {
+    #if INJECTED_BUGS
     /// Exposes bugs of references, their release, garbage collection and repair.
     mutating func exposeReferenceBug(_ bug: InjectedBug) -> Bool {
         switch bug {
@@ -167,4 +169,5 @@ extension Scenario {
         }
         return true
     }
+    #endif
 }

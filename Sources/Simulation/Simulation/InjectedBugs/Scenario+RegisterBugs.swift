@@ -1,6 +1,8 @@
 import Runtime
+import StoreModel
 
 extension Scenario {
+    #if INJECTED_BUGS
     /// Exposes bugs of quorums, conditions, tombstones, listings and renames.
     ///
     /// - Returns: False for other bugs; so do all functions like this one.
@@ -121,4 +123,5 @@ extension Scenario {
         }
         return true
     }
+    #endif
 }

@@ -1,4 +1,5 @@
 import Runtime
+import StoreModel
 
 extension Scenario {
     /// Adds a ``SnapshotClient``, and in some runs delays between the steps that concern it.
@@ -10,6 +11,7 @@ extension Scenario {
         self.delay(at: .prune, 200, 1_000...500_000)
     }
 
+    #if INJECTED_BUGS
     /// Takes snapshots under the faults and delays with which the bug matters.
     mutating func exposeSnapshotBug(_ bug: InjectedBug) -> Bool {
         var kinds: [FaultPlan.Kind] = [.lateness]
@@ -45,6 +47,7 @@ extension Scenario {
         self.workload.clients = 1
         return true
     }
+    #endif
 
     /// Nodes prune after every fourth collection, which is frequent if tombstones are erased early.
     private mutating func pruneOften() { (self.erasesEarly, self.collectionPause) = (true, nil) }

@@ -1,3 +1,5 @@
+import StoreModel
+
 extension Scenario {
     /// Maximum number of writes are sent several times, through any nodes.
     package mutating func retryWrites() {
@@ -12,6 +14,7 @@ extension Scenario {
         self.workload.retryPermille > 0 && !self.erasesEarly && !self.workload.deletesBuckets
     }
 
+    #if INJECTED_BUGS
     mutating func exposeRetryBug(_ bug: InjectedBug) -> Bool {
         switch bug {
         case .idempotencyKeyWithoutUser, .idempotencyKeyPerNode, .firstTryCountsAsRetry:
@@ -22,4 +25,5 @@ extension Scenario {
         self.retryWrites()
         return true
     }
+    #endif
 }

@@ -1,5 +1,6 @@
 import Runtime
 import SimulatedRuntime
+import StoreModel
 
 /// Runs with further disks and with coded content.
 extension Scenario {
@@ -29,6 +30,7 @@ extension Scenario {
         self.faults.kinds.append(kind)
     }
 
+    #if INJECTED_BUGS
     /// Writes coded content under the faults with which the bug matters.
     mutating func exposeStripeBug(_ bug: InjectedBug) -> Bool {
         switch bug {
@@ -75,6 +77,7 @@ extension Scenario {
         }
         return true
     }
+    #endif
 
     /// Three nodes whose clients write and read coded objects.
     private mutating func writeStripes(under faults: [FaultPlan.Kind]) {

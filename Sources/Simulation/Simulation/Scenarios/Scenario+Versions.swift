@@ -1,5 +1,6 @@
 import Runtime
 import SimulatedRuntime
+import StoreModel
 
 extension Scenario {
     /// Enables and suspends versioning and deletes noncurrent versions, among other operations.
@@ -17,6 +18,7 @@ extension Scenario {
         self.workload.versions.clients = random.pick([0, 0, 0, 0, 0, 2])
     }
 
+    #if INJECTED_BUGS
     /// Exposes bugs of archive pages.
     mutating func exposeArchiveBug(_ bug: InjectedBug) -> Bool {
         switch bug {
@@ -75,6 +77,7 @@ extension Scenario {
         }
         return true
     }
+    #endif
 
     /// Works on old versions only, during slow compactions; replaced pages are deleted immediately.
     private mutating func archiveVersions(_ weights: [VersionWorkload.Kind: Int] = [:]) {

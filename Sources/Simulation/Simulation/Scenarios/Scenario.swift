@@ -2,14 +2,20 @@ package import Runtime
 import SimulatedRuntime
 import StoreModel
 
+#if INJECTED_BUGS
+package import StoreModel
+#endif
+
 /// Parameters of a run: cluster, faults, workload and timing.
 package struct Scenario: Sendable {
     package var seed: UInt64
     package var nodes: Int
     package var faults: FaultPlan
     package var workload: Workload
+    #if INJECTED_BUGS
     /// Bug to inject; nil for none.
     package var injectedBug: InjectedBug?
+    #endif
     /// Whether wall clocks are skewed from the start, not only after crashes.
     package var skewsFromStart: Bool
     /// Timeout of register requests to replicas.

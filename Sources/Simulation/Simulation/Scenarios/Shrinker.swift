@@ -230,9 +230,11 @@ extension Scenario {
             guard let delay = self.injectedDelays[failpoint] else { continue }
             lines.append("scenario.injectedDelays[.\(failpoint.rawValue)] = \(delay.source)")
         }
+        #if INJECTED_BUGS
         if let bug = self.injectedBug {
-            lines.append("scenario.injectedBug = .\(bug.rawValue)")
+            lines.append("scenario.injectedBug = .\(bug)")
         }
+        #endif
         lines.append("#expect(World.run(scenario).violations == [])")
         return lines.joined(separator: "\n")
     }

@@ -279,7 +279,7 @@ struct ChunkRepairTests {
     /// Five nodes, one of them partitioned, and an object with copies on handoff nodes.
     private static func withGuests(
         seed: UInt64,
-        bugs: CoordinatorBugs = [],
+        bugs: Set<InjectedBug> = [],
         _ body: @escaping @Sendable (TestCluster, _ away: Int) async throws -> Void
     ) throws {
         let change: @Sendable (inout CoordinatorSettings) -> Void = { $0.injectedBugs = bugs }
@@ -342,9 +342,9 @@ struct ChunkRepairTests {
 
     @Test(
         "A handoff copy stays as long as a primary replica is down",
-        arguments: [CoordinatorBugs.handoffDroppedFirst, []]
+        arguments: [[.handoffDroppedFirst], []] as [Set<InjectedBug>]
     )
-    func staysUntilHomeIsBack(bugs: CoordinatorBugs) throws {
+    func staysUntilHomeIsBack(bugs: Set<InjectedBug>) throws {
         try Self.withGuests(seed: 3, bugs: bugs) { cluster, _ in
             let before = await Self.guests(cluster).count
             await Self.repairAll(cluster)
@@ -359,9 +359,9 @@ struct ChunkRepairTests {
 
     @Test(
         "A handoff copy is dropped only after the copies of all primary replicas were read",
-        arguments: [CoordinatorBugs.handoffTrustsIndex, []]
+        arguments: [[.handoffTrustsIndex], []] as [Set<InjectedBug>]
     )
-    func readsBeforeItDrops(bugs: CoordinatorBugs) throws {
+    func readsBeforeItDrops(bugs: Set<InjectedBug>) throws {
         try Self.withGuests(seed: 3, bugs: bugs) { cluster, _ in
             let guests = await Self.guests(cluster)
             let layout = try #require(cluster.nodes[0].storage.layouts.layout)

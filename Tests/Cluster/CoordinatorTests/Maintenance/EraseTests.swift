@@ -13,7 +13,7 @@ import Testing
 /// Tombstones are erased in the end, and deleted objects never return.
 struct EraseTests {
     private static func settings(
-        _ bugs: CoordinatorBugs = [],
+        _ bugs: Set<InjectedBug> = [],
         age: Duration = .seconds(1)
     ) -> @Sendable (inout CoordinatorSettings) -> Void {
         { settings in
@@ -135,7 +135,7 @@ struct EraseTests {
 
     /// Puts, deletes and erases an object, and repeats the put's accept afterwards.
     private static func delayedAccept(
-        _ bugs: AcceptorBugs
+        _ bugs: Set<InjectedBug>
     ) throws -> [ClusterError.Code?] {
         let codes = Box<[ClusterError.Code?]>([])
         try TestCluster.run(bugs: bugs, settings: Self.settings()) {
@@ -164,13 +164,13 @@ struct EraseTests {
     func delayedAccept() throws {
         #expect(try Self.delayedAccept([]) == Array(repeating: .objectNotFound, count: 3))
         #expect(
-            try Self.delayedAccept(.eraseWithoutFloor) == [nil, nil, nil],
+            try Self.delayedAccept([.eraseWithoutFloor]) == [nil, nil, nil],
             "Without a floor it is accepted."
         )
     }
 
     /// Erases while one node has missed the deletion; then reads from that node and another.
-    private static func eraseByMajority(_ bugs: CoordinatorBugs) throws -> Bool {
+    private static func eraseByMajority(_ bugs: Set<InjectedBug>) throws -> Bool {
         let isBack = Box(false)
         try TestCluster.run(settings: Self.settings(bugs)) { cluster in
             try await cluster[0].put(object("a"), content(10))
@@ -189,12 +189,12 @@ struct EraseTests {
     @Test("A tombstone is erased once all nodes have it; with the bug the object returns")
     func eraseOnMajority() throws {
         #expect(try !Self.eraseByMajority([]))
-        #expect(try Self.eraseByMajority(.eraseOnMajority))
+        #expect(try Self.eraseByMajority([.eraseOnMajority]))
     }
 
     /// Reads twice, through different majorities, where one node has no row, one a tombstone that
     /// was never chosen, and the third the chosen value.
-    private static func absentThenOld(_ bugs: CoordinatorBugs) throws -> [ClusterError.Code?] {
+    private static func absentThenOld(_ bugs: Set<InjectedBug>) throws -> [ClusterError.Code?] {
         let codes = Box<[ClusterError.Code?]>([])
         try TestCluster.run(settings: Self.settings(bugs, age: .seconds(600))) { cluster in
             try await cluster[0].put(object("other"), content(10))
@@ -230,12 +230,12 @@ struct EraseTests {
     @Test("A missing row and a tombstone do not add up to a majority; with the bug they do")
     func absentIsTombstone() throws {
         #expect(try Self.absentThenOld([]) == [.objectNotFound, .objectNotFound])
-        #expect(try Self.absentThenOld(.absentIsTombstone) == [.objectNotFound, nil])
+        #expect(try Self.absentThenOld([.absentIsTombstone]) == [.objectNotFound, nil])
     }
 
     /// Erases a tombstone below an outstanding promise, and then sends a lower accept.
     private static func forgottenPromise(
-        _ bugs: AcceptorBugs
+        _ bugs: Set<InjectedBug>
     ) throws -> RegisterReply? {
         let reply = Box<RegisterReply?>(nil)
         try TestCluster.run(bugs: bugs) { cluster in
@@ -274,7 +274,7 @@ struct EraseTests {
             Issue.record("the promise was forgotten")
             return
         }
-        #expect(try Self.forgottenPromise(.eraseIgnoresPromise) == .accepted)
+        #expect(try Self.forgottenPromise([.eraseIgnoresPromise]) == .accepted)
     }
 
     @Test("Writes concurrent with an erasure are not lost", .slow, arguments: UInt64(0)..<20)

@@ -18,7 +18,7 @@ import Wire
 /// The orphan search finds and removes what interrupted operations have left.
 struct OrphanTests {
     private static func run(
-        bugs: CoordinatorBugs = [],
+        bugs: Set<InjectedBug> = [],
         _ body: @escaping @Sendable (TestCluster) async throws -> Void
     ) throws {
         try TestCluster.run(
@@ -249,7 +249,7 @@ struct OrphanTests {
 
     @Test("R7 with the bug: a manifest that is created late has no chunks")
     func absentManifestIsDeleted() throws {
-        try Self.run(bugs: .absentManifestIsDeleted) { cluster in
+        try Self.run(bugs: [.absentManifestIsDeleted]) { cluster in
             let wanted = try await Self.wanted("d", cluster)
             let manifest = cluster[0].metadata.ballots.manifest(in: wanted.key.partition)
             await Self.store(Self.chunk(manifest), cluster)
@@ -315,7 +315,7 @@ struct OrphanTests {
 
     @Test("A live version without a reference is found, and referenced again")
     func missingReference() throws {
-        try Self.run(bugs: .copyWithoutReference) { cluster in
+        try Self.run(bugs: [.copyWithoutReference]) { cluster in
             let body = content(50_000)
             try await cluster[0].put(object("s"), body)
             _ = try await cluster[1].copy(
@@ -346,7 +346,7 @@ struct OrphanTests {
 
     @Test("R8 with the bug: a child that is created late has no content")
     func absentIsTombstone() throws {
-        try Self.run(bugs: .absentOwnerIsDeleted) { cluster in
+        try Self.run(bugs: [.absentOwnerIsDeleted]) { cluster in
             try await cluster[0].put(object("s"), content(50_000))
             let shared = try await Self.shared("s", cluster)
             let (child, record) = try await Self.linkedChild(of: shared, cluster)

@@ -39,7 +39,7 @@ struct ContentMigrationTests {
 
     /// A cluster of three, and a fourth node that is not a member yet.
     private static func run(
-        bugs: CoordinatorBugs = [],
+        bugs: Set<InjectedBug> = [],
         _ body: @escaping @Sendable (TestCluster) async throws -> Void
     ) throws {
         try TestCluster.run(settings: Self.settings(bugs)) { cluster in
@@ -50,7 +50,7 @@ struct ContentMigrationTests {
     }
 
     private static func settings(
-        _ bugs: CoordinatorBugs
+        _ bugs: Set<InjectedBug>
     ) -> @Sendable (inout CoordinatorSettings) -> Void {
         { $0.injectedBugs = bugs }
     }
@@ -305,9 +305,9 @@ struct ContentMigrationTests {
 
     @Test(
         "A put longer than a layout change has two copies of each chunk on remaining nodes",
-        arguments: [CoordinatorBugs.contentNotReplicated, []]
+        arguments: [[.contentNotReplicated], []] as [Set<InjectedBug>]
     )
-    func longBody(bugs: CoordinatorBugs) throws {
+    func longBody(bugs: Set<InjectedBug>) throws {
         try Self.run(bugs: bugs) { cluster in
             Self.isolate(1, in: cluster)
             let stored = AsyncPromise<Bool>()

@@ -16,7 +16,7 @@ import Testing
 /// Rules of docs/protocol/content.md, with and without bugs, in cases that random runs seldom hit.
 struct BrokenRuleTests {
     private static func run(
-        breaking rule: CoordinatorBugs,
+        breaking rule: Set<InjectedBug>,
         _ body: @escaping @Sendable (TestCluster) async throws -> Void
     ) throws {
         try TestCluster.run(
@@ -54,9 +54,9 @@ struct BrokenRuleTests {
 
     @Test(
         "R8: a child whose release fails keeps its parent; with the bug its content is lost",
-        arguments: [CoordinatorBugs(), .borrowReleasedBeforeDeletion]
+        arguments: [[], [.borrowReleasedBeforeDeletion]] as [Set<InjectedBug>]
     )
-    func borrowReleasedBeforeDeletion(rule: CoordinatorBugs) throws {
+    func borrowReleasedBeforeDeletion(rule: Set<InjectedBug>) throws {
         try Self.run(breaking: rule) { cluster in
             let body = content(50_000)
             try await cluster[0].put(object("s"), body)
@@ -82,9 +82,9 @@ struct BrokenRuleTests {
 
     @Test(
         "A creation on one replica does not count; with the bug a version names a deleted manifest",
-        arguments: [CoordinatorBugs(), .creationOnMinority]
+        arguments: [[], [.creationOnMinority]] as [Set<InjectedBug>]
     )
-    func creationOnMinority(rule: CoordinatorBugs) throws {
+    func creationOnMinority(rule: Set<InjectedBug>) throws {
         try Self.run(breaking: rule) { cluster in
             let (key, _) = try await cluster.register(object("d"))
             let manifest = cluster[0].metadata.ballots.manifest(in: key.partition)
@@ -110,9 +110,9 @@ struct BrokenRuleTests {
 
     @Test(
         "R4: after an orphan search a version on one replica cannot return; with the bug it can",
-        arguments: [CoordinatorBugs(), .fenceNotCommitted, .fenceOnOneReplica]
+        arguments: [[], [.fenceNotCommitted], [.fenceOnOneReplica]] as [Set<InjectedBug>]
     )
-    func uncertainFence(rule: CoordinatorBugs) throws {
+    func uncertainFence(rule: Set<InjectedBug>) throws {
         try Self.run(breaking: rule) { cluster in
             try await cluster[0].put(object("s"), content(50_000))
             try await cluster[0].put(object("d"), content(5))
@@ -166,7 +166,7 @@ struct BrokenRuleTests {
 
     @Test("An accept without promises deletes content that was created before")
     func preventionWithoutPrepare() throws {
-        try Self.run(breaking: .preventionWithoutPrepare) { cluster in
+        try Self.run(breaking: [.preventionWithoutPrepare]) { cluster in
             try await cluster[0].put(object("s"), content(50_000))
             let manifest = try await Self.manifest("s", cluster)
             guard case .alive = try await cluster[1].manifests.preventCreation(manifest) else {

@@ -18,7 +18,7 @@ import Testing
 @Suite(.slow)
 struct DelayedRuleTests {
     private static func run(
-        breaking rule: CoordinatorBugs,
+        breaking rule: Set<InjectedBug>,
         seed: UInt64 = 1,
         _ body: @escaping @Sendable (TestCluster) async throws -> Void
     ) throws {
@@ -78,9 +78,9 @@ struct DelayedRuleTests {
 
     @Test(
         "R6: a manifest deleted during a delayed completion stays deleted; with the bug it returns",
-        arguments: [CoordinatorBugs(), .sealAfterAbort]
+        arguments: [[], [.sealAfterAbort]] as [Set<InjectedBug>]
     )
-    func sealAfterAbort(rule: CoordinatorBugs) throws {
+    func sealAfterAbort(rule: Set<InjectedBug>) throws {
         try Self.run(breaking: rule) { cluster in
             let (upload, part, manifest) = try await Self.upload(cluster)
             let step = DelayedFailpoints(of: 0, in: cluster)
@@ -106,9 +106,9 @@ struct DelayedRuleTests {
 
     @Test(
         "H3: the next completion has the parts of an interrupted one; with the bug they are lost",
-        arguments: [CoordinatorBugs(), .sealRemovesUploadReference]
+        arguments: [[], [.sealRemovesUploadReference]] as [Set<InjectedBug>]
     )
-    func sealRemovesUploadReference(rule: CoordinatorBugs) throws {
+    func sealRemovesUploadReference(rule: Set<InjectedBug>) throws {
         try Self.run(breaking: rule) { cluster in
             let (upload, part, manifest) = try await Self.upload(cluster)
             let step = DelayedFailpoints(of: 0, in: cluster)
@@ -138,14 +138,14 @@ struct DelayedRuleTests {
         }
         // Whether the creation is found on its only replica depends on the order of the replies.
         let ends = try seeds.map {
-            try Self.endOfIsolatedCreation(.chunksDroppedBeforeDeletion, $0)
+            try Self.endOfIsolatedCreation([.chunksDroppedBeforeDeletion], $0)
         }
         #expect(ends.contains(nil), "A put has succeeded whose chunks were dropped.")
     }
 
     /// The outcome of a put whose creation reached one node, while others search for orphans.
     private static func endOfIsolatedCreation(
-        _ rule: CoordinatorBugs,
+        _ rule: Set<InjectedBug>,
         _ seed: UInt64
     ) throws -> ClusterError.Code? {
         let end = Mutex<ClusterError.Code?>(nil)
@@ -179,9 +179,9 @@ struct DelayedRuleTests {
 
     @Test(
         "R10: references of a copy's earlier attempts are released; with the bug they stay",
-        arguments: [CoordinatorBugs(), .orphanSearchIgnoresManifest]
+        arguments: [[], [.orphanSearchIgnoresManifest]] as [Set<InjectedBug>]
     )
-    func orphanSearchIgnoresManifest(rule: CoordinatorBugs) throws {
+    func orphanSearchIgnoresManifest(rule: Set<InjectedBug>) throws {
         try Self.run(breaking: rule) { cluster in
             try await cluster[0].put(object("s"), content(50_000))
             let step = DelayedFailpoints(of: 0, in: cluster)

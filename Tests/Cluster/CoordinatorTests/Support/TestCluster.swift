@@ -60,7 +60,7 @@ struct TestCluster: Sendable {
         seed: UInt64 = 1,
         countsRoundTrips: Bool = false,
 
-        bugs: AcceptorBugs = [],
+        bugs: Set<InjectedBug> = [],
         log: NodeLog? = nil,
         settings change: @escaping @Sendable (inout CoordinatorSettings) -> Void = { _ in },
         _ body: @escaping @Sendable (TestCluster) async throws -> Void

@@ -1,3 +1,4 @@
+import Coordinator
 import NIOCore
 import PeerProtocol
 import Runtime
@@ -5,27 +6,8 @@ import SimulatedRuntime
 import StoreModel
 import Wire
 
-/// Bugs injected from outside of a node's code: by its disk, its network or the client.
-package struct NodeBugs: OptionSet, Hashable, Sendable {
-    package let rawValue: Int
-
-    package init(rawValue: Int) { self.rawValue = rawValue }
-
-    /// A promise is sent before it is on disk.
-    package static let promiseBeforeSync = NodeBugs(rawValue: 1 << 0)
-    /// Rows are acknowledged before they are on disk.
-    package static let rowsBeforeSync = NodeBugs(rawValue: 1 << 1)
-    /// Chunks are acknowledged before they are on disk.
-    package static let chunksBeforeSync = NodeBugs(rawValue: 1 << 2)
-    /// A node's ballots repeat after a restart.
-    package static let ballotsWithoutIncarnation = NodeBugs(rawValue: 1 << 3)
-    /// A node acknowledges bucket fences and does not store them.
-    package static let bucketFenceNotStored = NodeBugs(rawValue: 1 << 4)
-    /// Nodes do not remember each other's incarnations.
-    package static let rolledBackDiskAccepted = NodeBugs(rawValue: 1 << 5)
-    /// A put's condition is evaluated by a read before the change.
-    package static let nonAtomicCondition = NodeBugs(rawValue: 1 << 6)
-
+#if INJECTED_BUGS
+extension Set<InjectedBug> {
     /// Injects the bugs that concern a machine's disk.
     func inject(into machine: SimulatedMachine) {
         if self.contains(.rowsBeforeSync) {
@@ -44,11 +26,12 @@ package struct NodeBugs: OptionSet, Hashable, Sendable {
         if self.contains(.chunksBeforeSync) { machine.disk.lie() }
     }
 }
+#endif
 
-/// A node that acknowledges some requests without executing them.
+/// A node that damages some replies, and with injected bugs acknowledges requests that it ignores.
 struct BuggyNode: PeerHandler {
     let node: any PeerHandler
-    let bugs: NodeBugs
+    let settings: CoordinatorSettings
     /// Whether coded blocks are damaged in transit at the moment.
     let corruptsReplies: @Sendable () -> Bool
 
@@ -57,7 +40,10 @@ struct BuggyNode: PeerHandler {
     }
 
     func progress(of node: NodeID) -> NodeProgress? {
-        self.bugs.contains(.rolledBackDiskAccepted) ? nil : self.node.progress(of: node)
+        #if INJECTED_BUGS
+        if self.settings.injects(.rolledBackDiskAccepted) { return nil }
+        #endif
+        return self.node.progress(of: node)
     }
 
     func confirm(_ progress: NodeProgress?, rememberedBy node: NodeID) -> Bool {
@@ -76,16 +62,22 @@ struct BuggyNode: PeerHandler {
             body.setInteger(byte ^ 1, at: body.readerIndex)
             return PeerMessage(kind: reply.kind, epoch: reply.epoch, head: reply.head, body: body)
         }
-        guard !self.bugs.isEmpty, let known = try? PeerRequest(request) else {
-            return await self.node.handle(request, from: sender)
-        }
-        switch known {
-        case .fence where self.bugs.contains(.bucketFenceNotStored),
-            .announce where self.bugs.contains(.rolledBackDiskAccepted),
-            .heartbeat where self.bugs.contains(.rolledBackDiskAccepted):
-            return PeerReply.done(0).message(epoch: request.epoch)
-        default:
-            return await self.node.handle(request, from: sender)
+        #if INJECTED_BUGS
+        if self.ignores(request) { return PeerReply.done(0).message(epoch: request.epoch) }
+        #endif
+        return await self.node.handle(request, from: sender)
+    }
+
+    #if INJECTED_BUGS
+    private func ignores(_ request: PeerMessage) -> Bool {
+        let ignoresFences = self.settings.injects(.bucketFenceNotStored)
+        let ignoresStarts = self.settings.injects(.rolledBackDiskAccepted)
+        guard ignoresFences || ignoresStarts else { return false }
+        return switch try? PeerRequest(request) {
+        case .fence?: ignoresFences
+        case .announce?, .heartbeat?: ignoresStarts
+        default: false
         }
     }
+    #endif
 }

@@ -2,52 +2,12 @@
 
 package import StoreModel
 
-/// Injected bugs of a replica: each breaks one rule, so that the simulation proves its checkers.
-package struct AcceptorBugs: OptionSet, Hashable, Sendable {
-    package let rawValue: Int
-
-    package init(rawValue: Int) { self.rawValue = rawValue }
-
-    /// An erased row leaves no floor.
-    package static let eraseWithoutFloor = AcceptorBugs(rawValue: 1 << 0)
-    /// A row is erased although a higher ballot was promised.
-    package static let eraseIgnoresPromise = AcceptorBugs(rawValue: 1 << 1)
-    /// A manifest may be created below the floor of its partition.
-    package static let creationIgnoresFloor = AcceptorBugs(rawValue: 1 << 2)
-    /// A corrupt row counts as absent.
-    package static let corruptRowIsAbsent = AcceptorBugs(rawValue: 1 << 16)
-    /// A corrupt row is repaired at a ballot below promises that it may have made.
-    package static let repairBelowPromises = AcceptorBugs(rawValue: 1 << 17)
-    /// Register requests of an older layout are executed.
-    package static let fenceIgnored = AcceptorBugs(rawValue: 1 << 8)
-    /// A migrated row is installed although a higher ballot was promised.
-    package static let migrationIgnoresPromises = AcceptorBugs(rawValue: 1 << 9)
-    /// A corrupt or missing detached segment list counts as empty.
-    package static let missingDetachedListIsEmpty = AcceptorBugs(rawValue: 1 << 19)
-    /// Promises that were in memory only are forgotten by a restart.
-    package static let startForgetsPromises = AcceptorBugs(rawValue: 1 << 20)
-    /// Recovery does not replay the accepts that are attached to records of volumes.
-    package static let attachmentsNotReplayed = AcceptorBugs(rawValue: 1 << 21)
-    /// Rows are erased in a joint layout.
-    package static let eraseDuringLayoutChange = AcceptorBugs(rawValue: 1 << 10)
-    /// The incarnation with the higher random number counts as the newer one.
-    package static let incarnationsByNumber = AcceptorBugs(rawValue: 1 << 18)
-    /// A directory is compared by its incarnations alone, not by what they have synced.
-    package static let progressNotCompared = AcceptorBugs(rawValue: 1 << 22)
-    /// Rows are written until no byte of the disk is left.
-    package static let rowsIgnoreReserve = AcceptorBugs(rawValue: 1 << 23)
-    /// A node that has joined a partition accepts writes before it has the fences (B4).
-    package static let joinedWithoutFences = AcceptorBugs(rawValue: 1 << 24)
-    /// The fences of buckets are kept in memory only (B1).
-    package static let fenceLostByRestart = AcceptorBugs(rawValue: 1 << 25)
-}
-
 extension AcceptorRow {
     /// ``erase(_:floor:)`` as a replica with injected bugs does it.
     package mutating func erase(
         _ tombstone: Ballot,
         floor: inout Ballot,
-        _ bugs: AcceptorBugs
+        _ bugs: Set<InjectedBug>
     ) -> RegisterReply {
         if bugs.contains(.eraseIgnoresPromise), self.accepted == tombstone {
             self = self.withoutPromise

@@ -1,0 +1,52 @@
+#if INJECTED_BUGS
+
+package import StoreModel
+
+extension InjectedBug {
+    /// The bugs that have a scenario; tests play the others step by step.
+    package static let simulated = Self.allCases.filter {
+        $0 != .handoffTrustsIndex && $0 != .eraseDuringLayoutChange
+    }
+
+    /// The hooks that a run with this bug switches on.
+    var hooks: Set<InjectedBug> {
+        switch self {
+        // Repair rounds would replace the missing replicas, mostly in time.
+        case .noContentMigration: [self, .noRepair]
+        // In the scenario of this bug only archive pages have manifests.
+        case .orphanPageWithoutFence: [.orphanSearchWithoutFence]
+        default: [self]
+        }
+    }
+
+    /// Whether a few runs detect it.
+    package var isQuick: Bool {
+        switch self {
+        case .registerQuorumOfOne, .readFromOneReplica, .changedRowCountsAsUnchanged,
+            .retryWithoutDeduplication,
+            .refusalWithoutRecommit, .nonAtomicCondition, .eraseWithoutFloor, .eraseOnMajority,
+            .rowsBeforeSync, .chunksBeforeSync, .chunkQuorumOfOne, .copyWithoutReference,
+            .attachmentsNotReplayed,
+            .releaseIgnoresFence, .referenceAfterAccept, .orphanSearchWithoutFence,
+            .replacedPartDeletedEarly, .noRowMigration, .jointQuorumOfNewSet,
+            .migrationBeforeSwitch, .missingDetachedListIsEmpty, .renameWithoutFence,
+            .renameWithoutSecondRead, .writeBeforeRenameFinishes, .idempotencyKeyWithoutUser,
+            .idempotencyKeyPerNode, .refusalIgnoresFirstTry, .firstTryCountsAsRetry,
+            .progressNotCompared, .rowsIgnoreReserve, .creationNotRepeated, .sealIgnoresFreedParts,
+            .expiryTrustsScan, .moveIgnoresSourceChange, .jobReplacesLaterWrite,
+            .deletionIgnoresRetention, .batchIgnoresRetention, .expiryIgnoresRetention,
+            .jobBypassesGovernance, .editIgnoresRetention, .lockTrustsOwnClock,
+            .barrierByMajority, .snapshotNotSealed, .sealTrustsLowerBallot, .dropIgnoresRevisions,
+            .pruneIgnoresNewerSnapshots, .moveInNewerGeneration, .snapshotNotCheckedAfterRead,
+            .rollbackReplacesLaterWrite,
+            .rotationSkipsPages, .parityNotKept, .unreachableIsZero, .stripeTableIgnored,
+            .codedBodyPiggybacked, .stripeOnOneDisk, .lostDiskCounted, .partsNotRepaired,
+            .undecidedRowsStay, .fullNodeKeepsShare, .downloadWithoutReference, .lossNotReported,
+            .writeAcrossLossTrusted, .olderDiskTrusted, .copysetsIgnored:
+            true
+        default: false
+        }
+    }
+}
+
+#endif
