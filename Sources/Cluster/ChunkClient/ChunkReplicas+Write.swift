@@ -73,10 +73,9 @@ extension ChunkReplicas {
         // Leaving nodes get no new chunks.
         let candidates = layout.preferenceList(of: chunk.partition)
         let copies = min(storageClass.replicas, candidates.count)
+        var needed = min(storageClass.writeQuorum, copies)
         #if INJECTED_BUGS
-        let needed = self.quorumWithBugs(storageClass, replicas: copies)
-        #else
-        let needed = min(storageClass.writeQuorum, copies)
+        if self.settings.injects(.chunkQuorumOfOne) { needed = 1 }
         #endif
         // Suspect nodes come last, and are skipped at first if the others form a write quorum.
         let (trusted, suspects) = self.health.split(candidates, asking: copies)

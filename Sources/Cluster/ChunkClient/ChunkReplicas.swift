@@ -63,14 +63,11 @@ package final class ChunkReplicas: Sendable {
         self.repairs = RepairQueue(time: environment.time)
         self.settings = settings
         self.uploads = MemoryLimiter(bytes: settings.uploadBytes)
+        var parity = MemoryLimiter(bytes: settings.parityBytes)
         #if INJECTED_BUGS
-        let isShared = settings.injects(.parityInUploadMemory)
-        self.parityMemory = ParityMemory(
-            isShared ? self.uploads : MemoryLimiter(bytes: settings.parityBytes)
-        )
-        #else
-        self.parityMemory = ParityMemory(MemoryLimiter(bytes: settings.parityBytes))
+        if settings.injects(.parityInUploadMemory) { parity = self.uploads }
         #endif
+        self.parityMemory = ParityMemory(parity)
         self.logger = logger
         self.unavailableLog = LogLimiter(environment.time)
     }

@@ -55,13 +55,13 @@ final class Idempotency: Sendable {
         guard let token else { return nil }
         var writer = ByteWriter(reserving: 256)
         writer.writeString(token.text)
+        var accessKey = token.accessKey
         #if INJECTED_BUGS
         let bugs = self.metadata.settings
         if bugs.injects(.idempotencyKeyPerNode) { self.local.id.encode(into: &writer) }
-        writer.writeString(bugs.injects(.idempotencyKeyWithoutUser) ? "" : token.accessKey)
-        #else
-        writer.writeString(token.accessKey)
+        if bugs.injects(.idempotencyKeyWithoutUser) { accessKey = "" }
         #endif
+        writer.writeString(accessKey)
         writer.writeString(operation.rawValue)
         writer.write(name)
         parameters(&writer)

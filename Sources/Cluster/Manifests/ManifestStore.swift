@@ -98,10 +98,9 @@ extension ManifestStore {
     func create(_ manifest: ManifestID, _ record: ManifestRecord, _ value: RegisterValue)
         async throws(ClusterError)
     {
+        var layoutsMax = ChunkReplicas.layoutsMax
         #if INJECTED_BUGS
-        let layoutsMax = self.settings.injects(.creationNotRepeated) ? 1 : ChunkReplicas.layoutsMax
-        #else
-        let layoutsMax = ChunkReplicas.layoutsMax
+        if self.settings.injects(.creationNotRepeated) { layoutsMax = 1 }
         #endif
         let outcome: CreateOutcome
         do throws(RegisterError) {

@@ -30,11 +30,6 @@ extension MetadataStore {
         }
         return row.apply(request, rules: rules)
     }
-
-    /// The highest round that a damaged row may have promised.
-    var ceilingWithBugs: UInt64 {
-        self.injects(.repairBelowPromises) ? 0 : self.stored.withLock { $0.ceiling.round }
-    }
 }
 
 extension RegisterValue {

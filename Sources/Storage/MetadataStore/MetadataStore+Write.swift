@@ -103,10 +103,13 @@ extension MetadataStore {
             }
             var row = before
             var floor = self.floor(of: domain)
+            var reply = row.erase(tombstone, floor: &floor)
             #if INJECTED_BUGS
-            let reply = row.erase(tombstone, floor: &floor, self.settings.injectedBugs)
-            #else
-            let reply = row.erase(tombstone, floor: &floor)
+            if self.injects(.eraseIgnoresPromise) || self.injects(.eraseWithoutFloor) {
+                row = before
+                floor = self.floor(of: domain)
+                reply = row.erase(tombstone, floor: &floor, self.settings.injectedBugs)
+            }
             #endif
             guard reply == .erased, before != row else { return reply }
             let index = PartitionRow.key(of: key.row, in: key.partition)
@@ -136,10 +139,9 @@ extension MetadataStore {
         // A damaged row has no detached segment list to keep.
         guard value.detachedList == nil else { return .detachedListMissing }
         let split = value.split(key, from: self.settings.detachedListBytes)
+        var ceiling = self.stored.withLock { $0.ceiling.round }
         #if INJECTED_BUGS
-        let ceiling = self.ceilingWithBugs
-        #else
-        let ceiling = self.stored.withLock { $0.ceiling.round }
+        if self.injects(.repairBelowPromises) { ceiling = 0 }
         #endif
         let stored = split?.head ?? value
         guard let row = AcceptorRow.repaired(at: ballot, stored, ceiling: ceiling) else {

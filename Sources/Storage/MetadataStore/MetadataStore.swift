@@ -54,11 +54,9 @@ package final class MetadataStore: Sendable {
         self.node = identity.node
         self.incarnation = identity.incarnation
         self.start = start
+        var promised = state.ceiling.ballot
         #if INJECTED_BUGS
-        let forgets = settings.injectedBugs.contains(.startForgetsPromises)
-        let promised = forgets ? Ballot.zero : state.ceiling.ballot
-        #else
-        let promised = state.ceiling.ballot
+        if settings.injectedBugs.contains(.startForgetsPromises) { promised = .zero }
         #endif
         self.promises = PromiseMemory(least: promised, countMax: settings.promisesMax)
         self.stored = Mutex(state)
@@ -155,10 +153,12 @@ package final class MetadataStore: Sendable {
         }
         let (request, detachedList) = self.split(request, of: key)
         var row = before
+        var reply = row.apply(request, rules: self.rules(for: key))
         #if INJECTED_BUGS
-        let reply = self.applyWithBugs(request, to: &row, key: key, isInstall: isInstall)
-        #else
-        let reply = row.apply(request, rules: self.rules(for: key))
+        if self.injects(.creationIgnoresFloor) || self.injects(.migrationIgnoresPromises) {
+            row = before
+            reply = self.applyWithBugs(request, to: &row, key: key, isInstall: isInstall)
+        }
         #endif
         guard self.hasDetachedList(of: row, before: before, sent: detachedList) else {
             return .detachedListMissing

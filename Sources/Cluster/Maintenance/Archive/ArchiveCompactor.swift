@@ -61,10 +61,9 @@ package final class ArchiveCompactor: MaintenancePart {
         -> CompactionPlan?
     {
         let state = try await self.metadata.read(key, generation: generation)
+        var record = try ObjectRecord(state.value)
         #if INJECTED_BUGS
-        let record = self.withBugs(try ObjectRecord(state.value))
-        #else
-        let record = try ObjectRecord(state.value)
+        record = self.withBugs(record)
         #endif
         return try await self.manifests.archive.withPages(of: key) {
             CompactionPlan(record, self.settings.compaction, isThorough: isThorough, &$0)

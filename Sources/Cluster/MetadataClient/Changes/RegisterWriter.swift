@@ -77,16 +77,13 @@ package final class RegisterWriter: Sendable {
         let started = self.now
         defer { self.instruments.finished("change", key, in: self.now.elapsed(since: started)) }
         let deadline = started.advanced(by: terms.deadline ?? self.settings.changeDeadline)
+        var proposed: any RegisterChange = change
         #if INJECTED_BUGS
-        let queued = QueuedChange(
+        proposed =
             self.withRevisionBugs(change, at: key, generation: terms.generation)
-                ?? self.withBugs(change),
-            terms,
-            deadline: deadline
-        )
-        #else
-        let queued = QueuedChange(change, terms, deadline: deadline)
+            ?? self.withBugs(change)
         #endif
+        let queued = QueuedChange(proposed, terms, deadline: deadline)
         switch self.queue.append(queued, of: key) {
         // The queue drains in a separate task, so that cancelling one change does not end others.
         case .first: self.environment.background.run { await self.drainQueue(key) }

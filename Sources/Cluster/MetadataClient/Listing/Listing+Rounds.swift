@@ -86,10 +86,9 @@ extension Listing {
             enough: { answers in enough(answers.filter { $0.reply != nil }.map(\.node)) }
         )
         let answered = answers.filter { $0.reply != nil }.map(\.node)
+        var isEnough = enough(answered)
         #if INJECTED_BUGS
-        let isEnough = enough(answered) || self.settings.injects(.listingSkipsPartitions)
-        #else
-        let isEnough = enough(answered)
+        if self.settings.injects(.listingSkipsPartitions) { isEnough = true }
         #endif
         guard isEnough else {
             throw ClusterError(

@@ -70,12 +70,11 @@ package struct ClusterReplicas: RegisterReplicas {
             await self.client.environment.failpoint(failpoint)
         }
         let exchange = RoundExchange(request, about: key, of: group, client: self.client)
-        let replies = await exchange.run(options, enough: enough)
+        var replies = await exchange.run(options, enough: enough)
         #if INJECTED_BUGS
-        return self.withBugs(replies, of: request, from: group.count)
-        #else
-        return replies
+        replies = self.withBugs(replies, of: request, from: group.count)
         #endif
+        return replies
     }
 
     func send(

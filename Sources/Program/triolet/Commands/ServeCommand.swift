@@ -39,14 +39,13 @@ struct ServeCommand: AsyncParsableCommand {
     /// Runs the node of a configuration.
     static func run(_ load: () throws -> NodeConfiguration) async throws {
         self.prepareProcess()
-        let configuration = try load()
+        var configuration = try load()
         configuration.log.bootstrap(node: configuration.node.name)
         for entry in configuration.startupLog { entry.write(to: Logger(label: "triolet.node")) }
         #if INJECTED_BUGS
         let environment = ProcessInfo.processInfo.environment
-        try await NodeProcess.run(InjectedBugs.inject(into: configuration, by: environment))
-        #else
-        try await NodeProcess.run(configuration)
+        configuration = try InjectedBugs.inject(into: configuration, by: environment)
         #endif
+        try await NodeProcess.run(configuration)
     }
 }
