@@ -141,10 +141,10 @@ package final class ChangeReceiver: ChangeHandler {
     ) async throws -> [UInt8] {
         // Only changes of objects are forwarded.
         guard case .object = request.key else { throw RecordError.invalid("register") }
-        let aware = RenameAwareChange(
+        let mutation = ObjectMutation(
             change,
-            SnapshotBoundary(generation: request.generation, closed: request.closed)
+            context: WriteContext(generation: request.generation, closed: request.closed)
         )
-        return try await self.metadata.writer.change(request.key, aware, terms).outcome.encoded
+        return try await self.metadata.writer.change(request.key, mutation, terms).outcome.encoded
     }
 }

@@ -32,7 +32,7 @@ struct ForwardableChangeTests {
         let change = PutChange(version(1), condition: condition)
         let read = try PutChange(decoding: change.encoded)
         #expect(read.version == change.version && read.condition == condition)
-        try Self.expectOneEncoding(RenameAwareChange(change))
+        try Self.expectOneEncoding(ObjectMutation(change))
     }
 
     @Test(
@@ -85,7 +85,7 @@ struct ForwardableChangeTests {
             try Self.expectOneEncoding(outcome)
         }
         let key = try #require(ObjectKey("k"))
-        let pending = RenameAwareChange<PutChange>.Outcome.pending(.moved(entry(1), to: key))
+        let pending = ObjectMutation<PutChange>.Outcome.pending(.moved(entry(1), to: key))
         try Self.expectOneEncoding(pending)
     }
 

@@ -195,7 +195,7 @@ struct RenameChangeTests {
 
     @Test("Every other change waits for the end of a rename, and is forwarded with that outcome")
     func pending() throws {
-        let put = RenameAwareChange(PutChange(version(9), condition: .none))
+        let put = ObjectMutation(PutChange(version(9), condition: .none))
         for pending in [
             PendingRename.incoming(Self.incoming(7)), .moved(entry(7), to: Self.target),
         ] {
@@ -208,17 +208,17 @@ struct RenameChangeTests {
                 Issue.record("\(outcome)")
                 continue
             }
-            let again = try RenameAwareChange<PutChange>.Outcome(decoding: outcome.encoded)
+            let again = try ObjectMutation<PutChange>.Outcome(decoding: outcome.encoded)
             #expect(again.encoded == outcome.encoded)
         }
-        #expect(try RenameAwareChange<PutChange>(decoding: put.encoded).base.version == version(9))
+        #expect(try ObjectMutation<PutChange>(decoding: put.encoded).base.version == version(9))
         let made = try #require(written(try put.apply(to: nil, ballot: ballot(20))))
         guard case .executed(.stored) = made.outcome else {
             Issue.record("\(made.outcome)")
             return
         }
         #expect(
-            try RenameAwareChange<PutChange>.Outcome(decoding: made.outcome.encoded).encoded
+            try ObjectMutation<PutChange>.Outcome(decoding: made.outcome.encoded).encoded
                 == made.outcome.encoded
         )
     }

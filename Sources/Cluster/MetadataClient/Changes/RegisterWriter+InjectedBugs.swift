@@ -93,7 +93,7 @@ extension Batch {
 /// Changes of objects that wait for pending renames.
 private protocol ObjectChange: RegisterChange {}
 
-extension RenameAwareChange: ObjectChange {}
+extension ObjectMutation: ObjectChange {}
 
 extension ObjectChange {
     fileprivate var droppingMove: any RegisterChange { MoveDroppingChange(base: self) }

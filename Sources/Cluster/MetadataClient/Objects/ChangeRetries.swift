@@ -1,4 +1,3 @@
-import Content
 import ObjectStore
 import Runtime
 import StoreModel
@@ -54,11 +53,6 @@ struct ChangeRetries {
         guard self.fences < MetadataClient.fencesMax else { throw ClusterError(.busy) }
         self.bucket = bucket
         self.restart(at: now)
-    }
-
-    /// What the next attempt knows of snapshots.
-    var boundary: SnapshotBoundary {
-        SnapshotBoundary(generation: self.bucket.generation, closed: self.bucket.closedGeneration)
     }
 
     /// Starts again after the record has been pruned, by this record of the bucket.

@@ -74,20 +74,13 @@ extension MetadataClient {
         _ terms: WriteTerms,
         making make: (BucketRecord) async throws -> Change
     ) async throws(ClusterError) -> Change.Outcome {
-        var retries = ChangeRetries(target, terms, at: self.environment.time.now)
-        while true {
-            do {
-                let change = try await make(retries.bucket)
-                guard case .object = target.key else {
-                    return try await self.writer.change(target.key, change, retries.terms).outcome
-                }
-                let aware = RenameAwareChange(change, retries.boundary)
-                switch try await self.writer.change(target.key, aware, retries.terms).outcome {
-                case .executed(let outcome): return outcome
-                case .pending(let rename): try await self.end(rename, before: &retries)
-                case .full: try await self.prune(before: &retries)
-                }
-            } catch { try await self.recover(&retries, from: error) }
+        try await self.retrying(target, terms: terms, making: make) { mutation, retries in
+            guard case .object = target.key else {
+                // Parts and uploads have neither renames nor snapshots.
+                let changed = try await self.writer.change(target.key, mutation.base, retries.terms)
+                return .executed(changed.outcome)
+            }
+            return try await self.writer.change(target.key, mutation, retries.terms).outcome
         }
     }
 
@@ -98,24 +91,36 @@ extension MetadataClient {
         _ terms: WriteTerms,
         making make: (BucketRecord) async throws -> Change
     ) async throws(ClusterError) -> Change.Outcome {
+        try await self.retrying(target, terms: terms, making: make) { mutation, retries in
+            if let outcome = try await self.forwardIfContended(mutation, as: kind, retries: retries)
+            {
+                return outcome
+            }
+            retries.propose(
+                within: self.timeLeft(retries),
+                mayYield: self.forwarder.affinityNode(of: target.key) != nil
+            )
+            return try await self.writer.change(target.key, mutation, retries.terms).outcome
+        }
+    }
+
+    /// Builds and proposes a change until it has an outcome; ``ChangeRetries`` bounds the loop.
+    private func retrying<Change: RegisterChange>(
+        _ target: ObjectLocation,
+        terms: WriteTerms,
+        making make: (BucketRecord) async throws -> Change,
+        propose: (ObjectMutation<Change>, inout ChangeRetries) async throws ->
+            ObjectMutation<Change>.Outcome
+    ) async throws(ClusterError) -> Change.Outcome {
         var retries = ChangeRetries(target, terms, at: self.environment.time.now)
         while true {
             do {
-                let change = RenameAwareChange(try await make(retries.bucket), retries.boundary)
-                var outcome = try await self.forwardIfContended(change, as: kind, retries: retries)
-                if outcome == nil {
-                    retries.propose(
-                        within: self.timeLeft(retries),
-                        mayYield: self.forwarder.affinityNode(of: target.key) != nil
-                    )
-                    outcome =
-                        try await self.writer.change(target.key, change, retries.terms).outcome
-                }
-                switch outcome {
-                case .executed(let outcome)?: return outcome
-                case .pending(let rename)?: try await self.end(rename, before: &retries)
-                case .full?: try await self.prune(before: &retries)
-                case nil: preconditionFailure("A proposed change has an outcome.")
+                let change = try await make(retries.bucket)
+                let mutation = ObjectMutation(change, context: WriteContext(of: retries.bucket))
+                switch try await propose(mutation, &retries) {
+                case .executed(let outcome): return outcome
+                case .pending(let rename): try await self.end(rename, before: &retries)
+                case .full: try await self.prune(before: &retries)
                 }
             } catch { try await self.recover(&retries, from: error) }
         }
@@ -125,10 +130,10 @@ extension MetadataClient {
     ///
     /// - Returns: nil if this node has to propose the change.
     private func forwardIfContended<Change: ForwardableChange>(
-        _ change: Change,
+        _ change: ObjectMutation<Change>,
         as kind: ChangeRequest.Kind,
         retries: ChangeRetries
-    ) async throws(RegisterError) -> Change.Outcome? {
+    ) async throws(RegisterError) -> ObjectMutation<Change>.Outcome? {
         let (key, now) = (retries.location.key, self.environment.time.now)
         let contended = self.writer.contended
         guard
@@ -143,7 +148,7 @@ extension MetadataClient {
             change: change,
             as: kind,
             terms: terms,
-            closed: retries.boundary.closed
+            closed: change.context.closed
         )
         if outcome != nil { contended.insert(key, at: self.environment.time.now) }
         return outcome

@@ -1,17 +1,13 @@
 import Register
 import StoreModel
 
-/// What a change of an object knows of snapshots, by the bucket record that its accept carries.
+/// Revisions: the versions that snapshots show.
 ///
 /// Source: docs/protocol/snapshots.md, rule S1.
-package struct SnapshotBoundary: Hashable, Sendable {
-    /// The generation of the change.
-    package var generation: UInt64
-    /// The generation that the newest snapshot closes; 0 if there is none.
-    package var closed: UInt64
-
-    package init(generation: UInt64 = 0, closed: UInt64 = 0) {
-        (self.generation, self.closed) = (generation, closed)
+extension WriteContext {
+    /// Whether a change of this value may have to keep a revision, or to record its generation.
+    func concernsSnapshots(_ value: RegisterValue?) -> Bool {
+        self.closed > 0 || ObjectRecord.hasGeneration(in: value?.body)
     }
 
     /// The decision of a change, with the old current version as a revision if a snapshot shows it.

@@ -1,0 +1,100 @@
+package import Register
+package import StoreModel
+
+/// What a change of an object knows of its bucket: the record whose generation its accept carries.
+package struct WriteContext: Hashable, Sendable {
+    /// The generation of the change.
+    package let generation: UInt64
+    /// The generation that the newest snapshot closes; 0 if there is none.
+    package let closed: UInt64
+
+    package init(generation: UInt64 = 0, closed: UInt64 = 0) {
+        self.generation = generation
+        self.closed = closed
+    }
+
+    package init(of bucket: BucketRecord) {
+        self.init(generation: bucket.generation, closed: bucket.closedGeneration)
+    }
+}
+
+/// The only wrapper of a change of an object: it adds the steps that all changes have in common.
+///
+/// Problem: renames and snapshots concern every put, copy, edit and deletion, and a change that
+/// forgets one of them loses a version. Idea: a change knows only its own rule, and ``apply`` lists
+/// what happens before and after it, in the same proposal. Invariant: no change takes effect while
+/// a rename is pending at its key, and none drops a version that a snapshot shows.
+///
+/// The steps of renames and of garbage collection are not wrapped, since they run during a rename.
+/// Source: docs/protocol/renaming.md and snapshots.md.
+package struct ObjectMutation<Base: RegisterChange>: RegisterChange {
+    package enum Outcome: Sendable {
+        case executed(Base.Outcome)
+        /// A rename is pending; nothing changes.
+        case pending(PendingRename)
+        /// The record has no room for the revision that a snapshot needs; nothing changes.
+        case full
+    }
+
+    package let base: Base
+    /// Not part of the binary form: the request that forwards a change carries it.
+    package let context: WriteContext
+
+    package init(_ base: Base, context: WriteContext = WriteContext()) {
+        self.base = base
+        self.context = context
+    }
+
+    package func apply(
+        to value: RegisterValue?,
+        ballot: Ballot
+    ) throws(RecordError) -> ChangeDecision<Outcome> {
+        // 1. Wait for a rename: the caller finishes it, and proposes the change again.
+        if let pending = try ObjectRecord.pending(in: value?.body) {
+            return .keep(.pending(pending))
+        }
+
+        // 2. Apply the change.
+        var decision = try self.base.apply(to: value, ballot: ballot)
+
+        // 3. Keep the replaced version as a revision if a snapshot shows it.
+        if self.context.concernsSnapshots(value) {
+            guard let revised = try self.context.revise(decision, after: value, at: ballot) else {
+                return .keep(.full)
+            }
+            decision = revised
+        }
+        return decision.map { .executed($0) }
+    }
+}
+
+extension ObjectMutation: BinaryRecord, ForwardableChange where Base: ForwardableChange {
+    package init(from reader: inout ByteReader) throws(RecordError) {
+        self.init(try Base(from: &reader))
+    }
+
+    package func encode(into writer: inout ByteWriter) { self.base.encode(into: &writer) }
+}
+
+extension ObjectMutation.Outcome: BinaryRecord where Base.Outcome: BinaryRecord {
+    package init(from reader: inout ByteReader) throws(RecordError) {
+        switch try reader.read(UInt8.self) {
+        case 0: self = .executed(try Base.Outcome(from: &reader))
+        case 1: self = .pending(try PendingRename(from: &reader))
+        case 2: self = .full
+        case let tag: throw .unknownTag(tag)
+        }
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        switch self {
+        case .executed(let outcome):
+            writer.write(UInt8(0))
+            outcome.encode(into: &writer)
+        case .full: writer.write(UInt8(2))
+        case .pending(let rename):
+            writer.write(UInt8(1))
+            rename.encode(into: &writer)
+        }
+    }
+}
