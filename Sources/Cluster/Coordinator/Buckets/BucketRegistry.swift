@@ -61,11 +61,7 @@ final class BucketRegistry: Sendable {
         guard settings.keepsObjectLock(of: BucketSettings()) else {
             throw ClusterError(.lockNeedsVersioning)
         }
-        if settings.hasObjectLock || settings.encryption != nil
-            || settings[.snapshotSchedule] != nil || settings[.code] != nil
-        {
-            try await self.checkFormat()
-        }
+        if settings.format > .first { try await self.checkFormat() }
         do throws(ClusterError) { try self.metadata.checkRoom(in: .system) } catch {
             // Many tools create their bucket before each command, also before they delete.
             guard try await self.metadata.read(.bucket(name)).body != nil else { throw error }
@@ -125,12 +121,7 @@ final class BucketRegistry: Sendable {
     /// - Throws: `outcomeUnknown` also if the setting is stored, but some writes may still follow
     ///   the old one.
     func set(_ setting: BucketSetting, of name: BucketName) async throws(ClusterError) {
-        switch setting {
-        case .document(.objectLock, _), .document(.encryption, .some),
-            .document(.snapshotSchedule, .some), .document(.code, .some):
-            try await self.checkFormat()
-        default: break
-        }
+        if setting.format > .first { try await self.checkFormat() }
         let began = self.metadata.environment.time.now
         let outcome = try await self.changeActive(name) { .set($0.id, setting) }
         guard outcome != .refused else { throw ClusterError(.lockNeedsVersioning) }

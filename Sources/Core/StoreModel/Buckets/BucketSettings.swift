@@ -18,14 +18,33 @@ package struct BucketDocument: Hashable, Sendable, BinaryRecord {
         case tagging = 4
         case publicAccessBlock = 5
         case ownershipControls = 6
-        /// A ``LockConfiguration``; only under ``ClusterFormat/second``.
+        /// A ``LockConfiguration``.
         case objectLock = 7
-        /// A ``BucketEncryption``; only under ``ClusterFormat/second``.
+        /// A ``BucketEncryption``.
         case encryption = 8
-        /// A ``SnapshotSchedule``; only under ``ClusterFormat/second``.
+        /// A ``SnapshotSchedule``.
         case snapshotSchedule = 9
-        /// A ``BucketCode``; only under ``ClusterFormat/second``.
+        /// A ``BucketCode``.
         case code = 10
+
+        /// The list of these rules for all kinds; a new kind does not compile without its line.
+        package var traits: Traits {
+            switch self {
+            case .policy, .cors, .tagging, .publicAccessBlock, .ownershipControls:
+                Traits(format: .first, bindsWrites: false)
+            case .lifecycle: Traits(format: .first, bindsWrites: true)
+            case .objectLock, .encryption: Traits(format: .second, bindsWrites: true)
+            case .snapshotSchedule, .code: Traits(format: .second, bindsWrites: false)
+            }
+        }
+    }
+
+    /// The rules for storing and changing one kind of document.
+    package struct Traits: Hashable, Sendable {
+        /// The oldest cluster format whose nodes can read the document.
+        package let format: ClusterFormat
+        /// See ``BucketSetting/bindsWrites``.
+        package let bindsWrites: Bool
     }
 
     package let kind: Kind
@@ -122,15 +141,26 @@ extension BucketSetting {
     /// fences writes under the old value.
     package var bindsWrites: Bool {
         switch self {
-        case .versioning, .document(.lifecycle, _), .replacement(.lifecycle, _, _): true
-        case .document(.objectLock, _), .replacement(.objectLock, _, _): true
-        case .document(.encryption, _), .replacement(.encryption, _, _): true
-        case .access, .document, .replacement: false
+        case .versioning: true
+        case .access: false
+        case .document(let kind, _), .replacement(let kind, _, _): kind.traits.bindsWrites
+        }
+    }
+
+    /// The oldest cluster format whose nodes can read what the change stores.
+    package var format: ClusterFormat {
+        switch self {
+        case .versioning, .access: .first
+        case .document(let kind, let bytes), .replacement(let kind, _, let bytes):
+            bytes == nil ? .first : kind.traits.format
         }
     }
 }
 
 extension BucketSettings {
+    /// The oldest cluster format whose nodes can read all documents.
+    package var format: ClusterFormat { self.documents.map(\.kind.traits.format).max() ?? .first }
+
     package mutating func set(_ setting: BucketSetting) {
         switch setting {
         case .versioning(let versioning): self.versioning = versioning
