@@ -1,3 +1,5 @@
+import Glibc
+
 /// An IP address, or a range of them: `192.0.2.0/24`, `2001:db8::/32`.
 package struct AddressRange: Hashable, Sendable {
     /// Four bytes, or sixteen.
@@ -8,8 +10,7 @@ package struct AddressRange: Hashable, Sendable {
     package init?(_ text: String) {
         let parts = text.split(separator: "/", omittingEmptySubsequences: false)
         guard parts.count <= 2, let address = parts.first,
-            let bytes = address.contains(":")
-                ? Self.long(String(address)) : Self.short(String(address))
+            let bytes = Self.bytes(of: address)
         else { return nil }
         var bits = bytes.count * 8
         if parts.count == 2 {
@@ -25,40 +26,17 @@ package struct AddressRange: Hashable, Sendable {
     /// Source: RFC 4291, section 2.5.5.2.
     private static let mappedPrefix = [UInt8](repeating: 0, count: 10) + [0xFF, 0xFF]
 
-    private static func short(_ text: String) -> [UInt8]? {
-        let parts = text.split(separator: ".", omittingEmptySubsequences: false)
-        let bytes = parts.compactMap { UInt8(digits: $0) }
-        return parts.count == 4 && bytes.count == 4 ? bytes : nil
-    }
-
-    private static func long(_ text: String) -> [UInt8]? {
-        func groups(_ text: Substring) -> [UInt8]? {
-            guard !text.isEmpty else { return [] }
-            var bytes: [UInt8] = []
-            for part in text.split(separator: ":", omittingEmptySubsequences: false) {
-                if part.contains(".") {
-                    guard let tail = Self.short(String(part)) else { return nil }
-                    bytes += tail
-                    continue
-                }
-                guard (1...4).contains(part.utf8.count), part.allSatisfy(\.isHexDigit),
-                    let group = UInt16(part, radix: 16)
-                else {
-                    return nil
-                }
-                bytes += [UInt8(group >> 8), UInt8(group & 0xFF)]
-            }
-            return bytes
-        }
-        guard let gap = text.firstRange(of: "::") else {
-            guard let bytes = groups(text[...]), bytes.count == 16 else { return nil }
-            return bytes
-        }
-        guard let head = groups(text[..<gap.lowerBound]),
-            let tail = groups(text[gap.upperBound...]),
-            head.count + tail.count <= 14
-        else { return nil }
-        return head + [UInt8](repeating: 0, count: 16 - head.count - tail.count) + tail
+    /// The bytes of an address of either version of IP; nil if the text is none.
+    private static func bytes(of address: Substring) -> [UInt8]? {
+        // `inet_pton` would stop at a zero byte, and accept what precedes it.
+        guard !address.utf8.contains(0) else { return nil }
+        // It refuses leading zeros, which policies that were stored by release 0.2.0 may have.
+        let text = address.split(separator: ".", omittingEmptySubsequences: false)
+            .map { part in UInt8(digits: part).map { String($0) } ?? String(part) }
+            .joined(separator: ".")
+        let isVersion6 = text.contains(":")
+        var bytes = [UInt8](repeating: 0, count: isVersion6 ? 16 : 4)
+        return unsafe inet_pton(isVersion6 ? AF_INET6 : AF_INET, text, &bytes) == 1 ? bytes : nil
     }
 
     /// Whether the bits behind the prefix are 0: true for `10.0.0.0/8`, false for `10.0.0.9/8`.

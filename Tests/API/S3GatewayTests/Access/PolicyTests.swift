@@ -26,6 +26,7 @@ struct PolicyTests {
             ("::1", "0:0:0:0:0:0:0:1", true), ("10.0.0.0/8", "::1", false),
             ("192.0.2.0/24", "::ffff:192.0.2.7", true), ("::ffff:0:0/96", "192.0.2.7", true),
             ("::/0", "192.0.2.7", false),
+            ("010.0.0.0/8", "10.1.2.3", true),
         ]
     )
     func addresses(range: String, address: String, isIn: Bool) throws {
@@ -39,7 +40,7 @@ struct PolicyTests {
         arguments: [
             "", "1.2.3", "1.2.3.4/33", "1.2.3.256", "::1::2", "x", "1:2:3", "1.2.3.4/-1",
             "+1.2.3.4",
-            "1.2.3.4/+8", "::+1",
+            "1.2.3.4/+8", "::+1", "1.2.3.4\0", "1.2.3.4::",
         ]
     )
     func noAddresses(text: String) { #expect(AddressRange(text) == nil) }
