@@ -82,7 +82,7 @@ package struct S3Client: Sendable {
     /// Names of all buckets, sorted.
     package func buckets() async throws -> [String] {
         let answer = try await self.simple("GET", RequestTarget(path: [0x2F]))
-        return XMLText.all("Bucket", in: answer.text).compactMap { XMLText.first("Name", in: $0) }
+        return try answer.document().all("Buckets").flatMap(\.children).compactMap { $0["Name"] }
     }
 
     // MARK: Objects
@@ -165,9 +165,9 @@ package struct S3Client: Sendable {
             path: Array("/\(bucket)".utf8),
             query: query.map { .init(name: $0.0, value: $0.1) }
         )
-        let text = try await self.simple("GET", target).text
-        let keys = XMLText.all("Contents", in: text).compactMap { XMLText.first("Key", in: $0) }
-        return (keys: keys, next: XMLText.first("NextContinuationToken", in: text))
+        let page = try await self.simple("GET", target).document()
+        let keys = page.all("Contents").compactMap { $0["Key"] }
+        return (keys: keys, next: page["NextContinuationToken"])
     }
 
     // MARK: Requests

@@ -1,4 +1,5 @@
 import NIOHTTP1
+package import S3Protocol
 
 /// A successful response.
 package struct S3Response: Sendable {
@@ -18,9 +19,19 @@ package struct S3Response: Sendable {
 
     /// Without quotes: from the header, or from the body of a copy.
     package var etag: String? {
-        (self[header: "ETag"] ?? XMLText.first("ETag", in: self.text)).map {
+        (self[header: "ETag"] ?? (try? self.document())?["ETag"]).map {
             $0.filter { $0 != "\"" }
         }
+    }
+
+    /// The root element of the body.
+    ///
+    /// - Throws: ``S3Failure`` with the code `MalformedXML` if the body is no complete document.
+    package func document() throws(S3Failure) -> XMLNode {
+        guard let root = try? XMLNode(parsing: Array(self.text.utf8), limits: .none) else {
+            throw S3Failure(unreadable: self.status)
+        }
+        return root
     }
 }
 
@@ -41,16 +52,23 @@ package struct S3Failure: Error, Hashable, Sendable, CustomStringConvertible {
         self.requestID = requestID
     }
 
-    /// Nil if the text has no error.
+    fileprivate init(unreadable status: Int) {
+        self.init(status: status, code: "MalformedXML", message: "The response is not valid XML.")
+    }
+
+    /// Nil if the text has no error; an error that cannot be parsed is still an error.
     init?(status: Int, text: String) {
-        guard let error = XMLText.first("Error", in: text),
-            let code = XMLText.first("Code", in: error)
-        else { return nil }
+        guard text.contains("<Error") else { return nil }
+        guard let root = try? XMLNode(parsing: Array(text.utf8), limits: .none) else {
+            self.init(unreadable: status)
+            return
+        }
+        guard let error = root.name == "Error" ? root : root.all("Error").first else { return nil }
         self.init(
             status: status,
-            code: code,
-            message: XMLText.first("Message", in: error) ?? "",
-            requestID: XMLText.first("RequestId", in: error) ?? ""
+            code: error["Code"] ?? "",
+            message: error["Message"] ?? "",
+            requestID: error["RequestId"] ?? ""
         )
     }
 

@@ -113,13 +113,13 @@ extension ChaosClient {
         let responded = self.recorder.now
         var found: [String: String] = [:]
         var last = ""
-        for entry in XMLText.all("Contents", in: answer.text) {
-            let name = XMLText.first("Key", in: entry) ?? ""
+        for entry in (try? answer.document())?.all("Contents") ?? [] {
+            let name = entry["Key"] ?? ""
             if !last.utf8.lexicographicallyPrecedes(name.utf8) {
                 self.report(.wrongPage, call, "lists \(name) after \(last)")
             }
             last = name
-            found[name] = (XMLText.first("ETag", in: entry) ?? "").filter { $0 != "\"" }
+            found[name] = (entry["ETag"] ?? "").filter { $0 != "\"" }
         }
         let first = generation * self.recorder.keys
         for key in first..<(first + self.recorder.keys) {

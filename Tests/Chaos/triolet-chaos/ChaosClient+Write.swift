@@ -185,7 +185,7 @@ extension ChaosClient {
         request.query = [("uploads", "")]
         request.headers = self.headers(tag: call.number)
         guard case .done(let created) = await self.ask(request, at: node),
-            let id = XMLText.first("UploadId", in: created.text)
+            let id = try? created.document()["UploadId"]
         else { return self.end(call, \.failed) }
         var parts: [Part] = []
         for number in 1...2 {

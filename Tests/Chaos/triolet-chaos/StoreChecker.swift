@@ -2,6 +2,7 @@ import Foundation
 import NIOCore
 import NIOHTTP1
 import S3Client
+import S3Protocol
 import SimulatedRuntime
 import Simulation
 
@@ -187,9 +188,9 @@ struct StoreChecker: Sendable {
         }
         var uploads = S3Request("GET", ChaosClient.bucket)
         uploads.query = [("uploads", "")]
-        for upload in XMLText.all("Upload", in: try await client.send(uploads).text) {
-            var abort = S3Request("DELETE", ChaosClient.bucket, XMLText.first("Key", in: upload))
-            abort.query = [("uploadId", XMLText.first("UploadId", in: upload) ?? "")]
+        for upload in try await client.send(uploads).document().all("Upload") {
+            var abort = S3Request("DELETE", ChaosClient.bucket, upload["Key"])
+            abort.query = [("uploadId", upload["UploadId"] ?? "")]
             _ = try await client.send(abort)
         }
         self.say("  deleted everything; checking for leaks")

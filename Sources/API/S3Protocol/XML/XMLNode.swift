@@ -72,4 +72,7 @@ package struct XMLNode: Hashable, Sendable {
     package subscript(_ name: String) -> String? {
         self.children.first { $0.name == name }?.text
     }
+
+    /// The children with this name, in order.
+    package func all(_ name: String) -> [XMLNode] { self.children.filter { $0.name == name } }
 }

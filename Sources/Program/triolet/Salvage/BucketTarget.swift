@@ -63,7 +63,7 @@ struct BucketTarget: SalvageTarget {
         }
         var request = S3Request("POST", self.bucket, name)
         (request.query, request.headers) = ([("uploads", "")], headers)
-        let upload = XMLText.first("UploadId", in: try await self.client.send(request).text) ?? ""
+        let upload = try await self.client.send(request).document()["UploadId"] ?? ""
         (request.query, request.headers) = ([("uploadId", upload)], [])
         do {
             request.body = ByteBuffer(
