@@ -20,9 +20,6 @@ bool crocksreads_end(void);
 // Ends the manual compactions of a `rocksdb_t`, and refuses further ones.
 void crocksreads_stop_compactions(void *database);
 
-// Makes a new `rocksdb_cache_t` admit few data blocks once it is full.
-void crocksreads_add_admission(void *cache);
-
 #ifdef __cplusplus
 }
 #endif

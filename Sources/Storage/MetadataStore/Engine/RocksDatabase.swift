@@ -25,7 +25,7 @@ import Runtime
 
     /// Opens the database in the directory `path`.
     init(path: String, settings: RocksSettings, access: Access = .write) throws(EngineError) {
-        let cache = unsafe Self.blockCache(bytes: settings.blockCacheBytes)
+        let cache = unsafe rocksdb_cache_create_lru(settings.blockCacheBytes)
         let options = unsafe RocksOptions(settings, cache: cache)
         defer { options.destroy() }
         if access == .salvage { options.skipDamage() }
@@ -42,12 +42,6 @@ import Runtime
         unsafe self.writing = rocksdb_writeoptions_create()
         unsafe self.durableWriting = rocksdb_writeoptions_create()
         unsafe rocksdb_writeoptions_set_sync(self.durableWriting, 1)
-    }
-
-    private static func blockCache(bytes: Int) -> OpaquePointer {
-        let cache: OpaquePointer = unsafe rocksdb_cache_create_lru(bytes)
-        unsafe crocksreads_add_admission(UnsafeMutableRawPointer(cache))
-        return unsafe cache
     }
 
     /// - Precondition: no call is in flight, and none follows.
