@@ -34,8 +34,8 @@ extension MetadataClient {
         let outcomes = await RequestBatcher.batching {
             await self.environment.background.map(items, width: RequestBatcher.requestsMax) {
                 item in
-                await self.batchedItems.take(1)
-                defer { self.batchedItems.release(1) }
+                await self.batchedItems.acquire()
+                defer { self.batchedItems.release() }
                 return await body(item)
             }
         }

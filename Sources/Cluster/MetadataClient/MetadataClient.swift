@@ -26,7 +26,7 @@ package final class MetadataClient: Sendable {
     let clock: MajorityClock
     let keyringState: KeyringState
     /// Semaphore for the items of ``inBatches(_:_:)``: replicas keep room for other requests.
-    let batchedItems = MemoryLimiter(bytes: 2 * RequestBatcher.requestsMax)
+    let batchedItems = AsyncSemaphore(permits: 2 * RequestBatcher.requestsMax)
     package let instruments: MetadataInstruments
 
     /// Without a `logger` nothing is logged.

@@ -53,7 +53,11 @@ extension Salvage {
         background: any Background,
         report: (SalvageSummary, [SalvageLoss]) -> Void = { _, _ in }
     ) async throws -> SalvageSummary {
-        var rows = MergedRegisters(self.sources, from: [0x10], to: [0x11])
+        var rows = MergedRegisters(
+            self.sources,
+            from: RegisterKey.objectRows.start,
+            to: RegisterKey.objectRows.end
+        )
         var summary = SalvageSummary()
         summary.lacksSettings = !self.undecodable.isEmpty || self.encryptedAccessKeys > 0
         var isAtEnd = false

@@ -3,7 +3,7 @@ import StoreModel
 /// Key prefixes of rows by sort.
 enum RowRange {
     /// The tag of an object's key (``RegisterKey``).
-    static let objects: [UInt8] = [0x10]
+    static let objects = RegisterKey.objectRows.start
     /// The tag of a part of an upload.
     static let parts: [UInt8] = [0x18]
     /// The tag of a manifest.

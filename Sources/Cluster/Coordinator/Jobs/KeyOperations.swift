@@ -19,7 +19,7 @@ final class KeyOperations: Sendable {
     private let metadata: MetadataClient
     private let manifests: ManifestStore
     /// Semaphore for copies that move content.
-    private let transfers = MemoryLimiter(bytes: 4)
+    private let transfers = AsyncSemaphore(permits: 4)
 
     init(
         job: JobRecord,
@@ -256,8 +256,8 @@ final class KeyOperations: Sendable {
             )
             return try await copy(CopyProgress(report, time: self.metadata.environment.time))
         }
-        await self.transfers.take(1)
-        defer { self.transfers.release(1) }
+        await self.transfers.acquire()
+        defer { self.transfers.release() }
         try self.control.check()
         let progress = self.operations.copies.begin(request.source, to: request.target)
         self.control.watch(progress)

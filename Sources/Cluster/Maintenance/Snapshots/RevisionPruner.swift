@@ -40,8 +40,7 @@ struct RevisionPruner: MaintenancePart, Worker {
             .rows.first?.key.bucket, seen.insert(id).inserted
         {
             do { try await self.visit(id) } catch { failure = error }
-            // No key has this byte, so the next row is one of another bucket.
-            after = [0x10] + id.encoded + [0xFF]
+            after = RegisterKey.endOfObjects(in: id)
         }
         self.passes = self.passes.filter { seen.contains($0.key) }
         if let failure = failure as? WorkFailure {

@@ -37,6 +37,15 @@ package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
     /// First byte of an object's binary form.
     private static let objectTag: UInt8 = 0x10
 
+    /// The rows of all objects are from the first of these on, and before the second.
+    package static let objectRows = (start: [Self.objectTag], end: [Self.objectTag + 1])
+
+    /// A row that sorts after all objects of a bucket, and before those of the next bucket.
+    package static func endOfObjects(in bucket: BucketID) -> [UInt8] {
+        // Keys are UTF-8, which never has the byte 0xFF.
+        [Self.objectTag] + bucket.encoded + [0xFF]
+    }
+
     /// Longest binary form: that of a part of the longest object key.
     package static let longestRow =
         1 + 8 + UploadID.byteCount + PartNumber.byteCount + Limit.keyBytes
