@@ -442,7 +442,7 @@ let package = Package(
         ),
         .executableTarget(
             name: "triolet-sim",
-            dependencies: ["Placement", "Simulation", "StoreModel", .arguments],
+            dependencies: ["Placement", "Runtime", "Simulation", .arguments],
             path: "Sources/Simulation/triolet-sim"
         ),
         .testTarget(
@@ -452,7 +452,7 @@ let package = Package(
         ),
         .testTarget(
             name: "SimulationTests",
-            dependencies: ["SimulatedRuntime", "Simulation", "StoreModel", "TestSupport"],
+            dependencies: ["Runtime", "SimulatedRuntime", "Simulation", "TestSupport"],
             path: "Tests/Simulation/SimulationTests"
         ),
 

@@ -1,7 +1,7 @@
 import StoreModel
 
 #if INJECTED_BUGS
-package import StoreModel
+package import Runtime
 #endif
 
 /// Timeouts and bounds of chunk reads and writes, with defaults for production.

@@ -6,7 +6,7 @@ package import MetadataClient
 import StoreModel
 
 #if INJECTED_BUGS
-package import StoreModel
+package import Runtime
 #endif
 
 /// Settings of a coordinator and its parts, with defaults for production.

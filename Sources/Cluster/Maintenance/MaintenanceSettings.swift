@@ -1,7 +1,7 @@
 package import Content
 
 #if INJECTED_BUGS
-package import StoreModel
+package import Runtime
 #endif
 
 /// Intervals and bounds of background work, with defaults for production.

@@ -1,7 +1,7 @@
 import StoreModel
 
 #if INJECTED_BUGS
-package import StoreModel
+package import Runtime
 #endif
 
 /// Bounds of manifests, with defaults for production.

@@ -1,5 +1,9 @@
 package import StoreModel
 
+#if INJECTED_BUGS
+package import Runtime
+#endif
+
 /// Intervals and timeouts of layout changes, with defaults for production.
 package struct MembershipSettings: Sendable {
     /// The newest cluster format that the node reads; tests raise it to act as a later release.

@@ -2,7 +2,7 @@ package import Encryption
 import StoreModel
 
 #if INJECTED_BUGS
-package import StoreModel
+package import Runtime
 #endif
 
 /// Timeouts and bounds of the metadata client, with defaults for production.

@@ -3,16 +3,17 @@
 package import StoreModel
 
 extension AcceptorRow {
-    /// ``erase(_:floor:)`` as a replica with injected bugs does it.
+    /// ``erase(_:floor:)`` as a replica does it that ignores a higher promise, or leaves no floor.
     package mutating func erase(
         _ tombstone: Ballot,
         floor: inout Ballot,
-        _ bugs: Set<InjectedBug>
+        ignoresPromise: Bool = false,
+        leavesFloor: Bool
     ) -> RegisterReply {
-        if bugs.contains(.eraseIgnoresPromise), self.accepted == tombstone {
+        if ignoresPromise, self.accepted == tombstone {
             self = self.withoutPromise
         }
-        guard bugs.contains(.eraseWithoutFloor) else { return self.erase(tombstone, floor: &floor) }
+        if leavesFloor { return self.erase(tombstone, floor: &floor) }
         var raised = floor
         return self.erase(tombstone, floor: &raised)
     }

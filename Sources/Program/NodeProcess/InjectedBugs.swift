@@ -1,6 +1,5 @@
 #if INJECTED_BUGS
 package import Configuration
-import StoreModel
 
 import Runtime
 import Coordinator

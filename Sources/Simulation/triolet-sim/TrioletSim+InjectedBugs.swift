@@ -1,7 +1,7 @@
 #if INJECTED_BUGS
 
+import Runtime
 import Simulation
-import StoreModel
 import Synchronization
 
 extension TrioletSim {

@@ -1,7 +1,7 @@
 import ArgumentParser
 import Glibc
+import Runtime
 import Simulation
-import StoreModel
 import Synchronization
 
 /// Runs simulated clusters and prints violations of their guarantees.

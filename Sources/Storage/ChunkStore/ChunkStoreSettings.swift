@@ -1,5 +1,5 @@
 #if INJECTED_BUGS
-package import StoreModel
+package import Runtime
 #endif
 
 /// Sizes of volumes, and bounds of the store.

@@ -1,6 +1,7 @@
 #if INJECTED_BUGS
 
 import Register
+import Runtime
 import StoreModel
 import Synchronization
 

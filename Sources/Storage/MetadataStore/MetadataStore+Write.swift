@@ -108,7 +108,12 @@ extension MetadataStore {
             if self.injects(.eraseIgnoresPromise) || self.injects(.eraseWithoutFloor) {
                 row = before
                 floor = self.floor(of: domain)
-                reply = row.erase(tombstone, floor: &floor, self.settings.injectedBugs)
+                reply = row.erase(
+                    tombstone,
+                    floor: &floor,
+                    ignoresPromise: self.injects(.eraseIgnoresPromise),
+                    leavesFloor: !self.injects(.eraseWithoutFloor)
+                )
             }
             #endif
             guard reply == .erased, before != row else { return reply }

@@ -1,5 +1,9 @@
 package import StoreModel
 
+#if INJECTED_BUGS
+package import Runtime
+#endif
+
 /// Settings of the metadata store.
 package struct RowSettings: Hashable, Sendable {
     /// The newest cluster format that the node reads; tests raise it to act as a later release.

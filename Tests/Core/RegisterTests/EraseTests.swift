@@ -86,10 +86,10 @@ struct EraseTests {
     func injectedBugs() {
         var (row, floor) = (Self.row(5, Self.tombstone, promised: 6), ballot(3))
         #expect(
-            row.erase(ballot(5), floor: &floor, [.eraseIgnoresPromise]) == .erased
+            row.erase(ballot(5), floor: &floor, ignoresPromise: true, leavesFloor: true) == .erased
         )
         (row, floor) = (Self.row(5, Self.tombstone), ballot(3))
-        #expect(row.erase(ballot(5), floor: &floor, [.eraseWithoutFloor]) == .erased)
+        #expect(row.erase(ballot(5), floor: &floor, leavesFloor: false) == .erased)
         #expect(floor == ballot(3))
     }
 
@@ -180,14 +180,14 @@ struct EraseTests {
 
     @Test("A late accept after an erasure revives nothing; without a floor it does")
     func delayedAccept() throws {
-        for bugs in [[], [.eraseWithoutFloor]] as [Set<InjectedBug>] {
+        for leavesFloor in [true, false] {
             let world = World(seed: 1)
-            world.acceptorBugs = bugs
+            world.leavesFloor = leavesFloor
             Self.deleted(world)
             #expect(try Self.erase(world) == .erased(replicas: 3))
             world.put(accept(ballot(5), value([1])), about: testKey, at: 0, 1)
             let body = try Self.read(world).body
-            #expect((body == nil) == bugs.isEmpty)
+            #expect((body == nil) == leavesFloor)
         }
     }
 

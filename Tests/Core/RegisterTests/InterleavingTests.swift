@@ -71,9 +71,9 @@ struct InterleavingTests {
     @Test(
         "The checker detects each injected bug within a few runs",
         .slow,
-        arguments: ModelBug.allCases.filter { $0 != .none }
+        arguments: InjectedBug.allCases.filter { $0 != .none }
     )
-    func injectedBug(_ injectedBug: ModelBug) throws {
+    func injectedBug(_ injectedBug: InjectedBug) throws {
         // A promise is kept only if one proposer has made two changes in a row.
         let clients = injectedBug == .staleAnswers ? 2 : 4
         let caught = try (UInt64(0)..<200).first {

@@ -19,7 +19,7 @@ final class Scenario: @unchecked Sendable {
     init(
         seed: UInt64,
         faults: Faults? = nil,
-        injectedBug: ModelBug = .none,
+        injectedBug: InjectedBug = .none,
         clients: Int = 4,
         operationsEach: Int = 6,
         combines: Bool = false

@@ -31,7 +31,7 @@ struct Faults: Sendable {
 }
 
 /// Injected bugs: each breaks one rule, to prove that the checker detects it.
-enum ModelBug: CaseIterable, Sendable {
+enum InjectedBug: CaseIterable, Sendable {
     case none
     /// One reply counts as a majority.
     case quorumOfOne
@@ -50,7 +50,7 @@ final class World: @unchecked Sendable {
     // Unchecked: all access happens on the one thread of the executor.
     let executor: SeededExecutor
     let count: Int
-    let injectedBug: ModelBug
+    let injectedBug: InjectedBug
     var faults: Faults
     /// The rows of each replica.
     private(set) var rows: [[RegisterKey: AcceptorRow]]
@@ -65,7 +65,8 @@ final class World: @unchecked Sendable {
     var rules = AcceptorRules()
     /// The floor of each replica, raised by erased rows.
     private(set) var floors: [Ballot]
-    var acceptorBugs: Set<InjectedBug> = []
+    /// False injects a bug: an erased row leaves no floor.
+    var leavesFloor = true
     /// Rounds, requests to single replicas, and messages to replicas in all.
     private(set) var rounds = 0
     private(set) var singles = 0
@@ -81,7 +82,7 @@ final class World: @unchecked Sendable {
         seed: UInt64,
         count: Int = 3,
         faults: Faults = .none,
-        injectedBug: ModelBug = .none
+        injectedBug: InjectedBug = .none
     ) {
         self.executor = SeededExecutor(seed: seed)
         self.count = count
@@ -159,7 +160,7 @@ final class World: @unchecked Sendable {
             return row.erase(
                 tombstone,
                 floor: &self.floors[replica],
-                self.acceptorBugs
+                leavesFloor: self.leavesFloor
             )
         case .repair(let ballot, let value):
             return row.accept(ballot, value, generation: .max, rules: rules)

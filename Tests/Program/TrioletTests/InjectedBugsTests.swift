@@ -1,6 +1,5 @@
 import Coordinator
 import Runtime
-import StoreModel
 import Testing
 
 @testable import Configuration

@@ -1,5 +1,5 @@
+import Runtime
 import Simulation
-import StoreModel
 import TestSupport
 import Testing
 

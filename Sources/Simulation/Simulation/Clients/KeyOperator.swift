@@ -2,6 +2,7 @@ import Content
 import Encryption
 import MetadataClient
 import Register
+import Runtime
 import SimulatedRuntime
 import StoreModel
 

@@ -1,4 +1,4 @@
-import StoreModel
+import Runtime
 
 extension Scenario {
     #if INJECTED_BUGS

@@ -1,6 +1,6 @@
 #if INJECTED_BUGS
 
-package import StoreModel
+package import Runtime
 
 extension InjectedBug {
     /// The bugs that have a scenario; tests play the others step by step.

@@ -1,7 +1,7 @@
 import Runtime
 
 #if INJECTED_BUGS
-package import StoreModel
+package import Runtime
 #endif
 
 extension Scenario {

@@ -1,5 +1,4 @@
 import Runtime
-import StoreModel
 
 extension Scenario {
     #if INJECTED_BUGS

@@ -1,5 +1,4 @@
 import Runtime
-import StoreModel
 
 extension Scenario {
     /// Adds a ``SnapshotClient``, and in some runs delays between the steps that concern it.

@@ -1,4 +1,4 @@
-import StoreModel
+import Runtime
 
 extension Scenario {
     /// Maximum number of writes are sent several times, through any nodes.

@@ -1,6 +1,5 @@
 import Runtime
 import SimulatedRuntime
-import StoreModel
 
 /// Runs with further disks and with coded content.
 extension Scenario {

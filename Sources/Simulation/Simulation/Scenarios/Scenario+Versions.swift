@@ -1,6 +1,5 @@
 import Runtime
 import SimulatedRuntime
-import StoreModel
 
 extension Scenario {
     /// Enables and suspends versioning and deletes noncurrent versions, among other operations.

@@ -3,7 +3,7 @@ import SimulatedRuntime
 import StoreModel
 
 #if INJECTED_BUGS
-package import StoreModel
+package import Runtime
 #endif
 
 /// Parameters of a run: cluster, faults, workload and timing.

@@ -1,4 +1,5 @@
 import Register
+import Runtime
 import StoreModel
 import Synchronization
 
