@@ -1,11 +1,8 @@
-import Runtime
-
 #if INJECTED_BUGS
+
 package import Runtime
-#endif
 
 extension Scenario {
-    #if INJECTED_BUGS
     /// This scenario without its injected bug, which must run without a violation.
     package var withoutInjectedBug: Scenario {
         self.with { $0.injectedBug = nil }
@@ -38,21 +35,6 @@ extension Scenario {
             || self.exposeSnapshotBug(bug) || self.exposeStripeBug(bug) || self.exposeDrillBug(bug)
         precondition(isExposed, "\(bug) has no scenario.")
     }
-    #endif
-
-    /// Adds a delay at a failpoint, in microseconds, for so many of 1,000 times.
-    mutating func delay(
-        at failpoint: Failpoint,
-        _ permille: Int,
-        _ microseconds: ClosedRange<Int>,
-        crashPermille: Int = 0,
-        faultPermille: Int = 0
-    ) {
-        self.injectedDelays[failpoint] = InjectedDelay(
-            permille,
-            microseconds,
-            crashPermille: crashPermille,
-            faultPermille: faultPermille
-        )
-    }
 }
+
+#endif

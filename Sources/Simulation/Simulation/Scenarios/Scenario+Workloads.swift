@@ -146,4 +146,20 @@ extension Scenario {
         self.workload.largeBodies = 0
         self.workload.weights = [(.put, 20), (.copy, 60), (.get, 10), (.delete, 5)]
     }
+
+    /// Adds a delay at a failpoint, in microseconds, for so many of 1,000 times.
+    mutating func delay(
+        at failpoint: Failpoint,
+        _ permille: Int,
+        _ microseconds: ClosedRange<Int>,
+        crashPermille: Int = 0,
+        faultPermille: Int = 0
+    ) {
+        self.injectedDelays[failpoint] = InjectedDelay(
+            permille,
+            microseconds,
+            crashPermille: crashPermille,
+            faultPermille: faultPermille
+        )
+    }
 }

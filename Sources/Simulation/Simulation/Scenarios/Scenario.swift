@@ -2,10 +2,6 @@ package import Runtime
 import SimulatedRuntime
 import StoreModel
 
-#if INJECTED_BUGS
-package import Runtime
-#endif
-
 /// Parameters of a run: cluster, faults, workload and timing.
 package struct Scenario: Sendable {
     package var seed: UInt64
