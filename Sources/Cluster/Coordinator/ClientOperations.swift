@@ -11,6 +11,8 @@ struct ClientOperations: Sendable {
     let buckets: BucketRegistry
     let lister: ObjectLister
     let opener: ObjectOpener
+    /// The other parts add versions through this one.
+    let versions: VersionWriter
     let writer: ObjectWriter
     let deleter: ObjectDeleter
     let copier: ObjectCopier
@@ -36,22 +38,15 @@ struct ClientOperations: Sendable {
         self.buckets = BucketRegistry(metadata: metadata, membership: membership)
         self.lister = ObjectLister(archive: manifests.archive)
         self.opener = ObjectOpener(manifests: manifests, lifecycleDay: lifecycleDay)
-        self.writer = ObjectWriter(
-            manifests: manifests,
-            idempotency: idempotency,
-            lifecycleDay: lifecycleDay
-        )
+        self.versions = VersionWriter(manifests: manifests, idempotency: idempotency)
+        self.writer = ObjectWriter(versions: self.versions, lifecycleDay: lifecycleDay)
         self.deleter = ObjectDeleter(archive: manifests.archive, idempotency: idempotency)
         self.copier = ObjectCopier(
-            writer: self.writer,
+            versions: self.versions,
             table: self.copies,
             lifecycleDay: lifecycleDay
         )
-        self.renamer = ObjectRenamer(
-            manifests: manifests,
-            idempotency: idempotency,
-            lifecycleDay: lifecycleDay
-        )
+        self.renamer = ObjectRenamer(versions: self.versions, lifecycleDay: lifecycleDay)
         self.uploads = MultipartUploads(
             manifests: manifests,
             idempotency: idempotency
@@ -69,7 +64,7 @@ struct ClientOperations: Sendable {
                 table: self.copies,
                 shortPartBytes: settings.shortPartBytes
             ),
-            idempotency: idempotency,
+            versions: self.versions,
             redundancy: maintenance.redundancy,
             partBytesMin: settings.partBytesMin,
             lifecycleDay: lifecycleDay

@@ -72,79 +72,45 @@ extension Coordinator {
         _ content: RestoredContent
     ) async throws(ClusterError) -> Version? {
         let target = try await self.location(of: name)
-        try self.metadata.checkRoom(in: target.key.partition)
-        if !old.lock.isEmpty, !target.bucket.settings.hasObjectLock {
-            // The record of the bucket was lost, or is older than the version.
-            try await self.set(.versioning(.enabled), of: name.bucket)
-            try await self.set(.document(.objectLock, LockConfiguration().encoded), of: name.bucket)
-        }
-        let writer = self.manifests.manifestWriter(
-            of: old.id,
-            as: old.storageClass,
+        return try await self.operations.versions.withDraft(
             at: target,
-            ceiling: self.metadata.ceiling(for: target.key)
-        )
-        self.manifests.begin(writer.inFlightOperations)
-        defer { self.manifests.end(writer.inFlightOperations) }
-        var version = old
-        guard let (content, reference) = try await self.store(content, of: &version, writer: writer)
-        else { return nil }
-        (version.content, version.upload, version.sequence) = (content, nil, 0)
-
-        let outcome = try await self.metadata.makingRoom(at: target) { () throws(ClusterError) in
-            try await self.manifests.commit(at: target, reference: reference, from: nil) {
-                [version] _ in
-                var version = version
-                try await self.metadata.keyring.renew(&version)
-                return RestoreChange(version, after: previous)
+            admission: .diskOnly,
+            id: old.id
+        ) { draft throws(ClusterError) -> Version? in
+            if !old.lock.isEmpty, !target.bucket.settings.hasObjectLock {
+                // The record of the bucket was lost, or is older than the version.
+                try await self.set(.versioning(.enabled), of: name.bucket)
+                try await self.set(
+                    .document(.objectLock, LockConfiguration().encoded),
+                    of: name.bucket
+                )
             }
-        } refusal: {
-            if case .refused(let refusal) = $0 { refusal } else { nil }
+            guard let stored = try await self.store(content, of: old, in: draft) else { return nil }
+            return try await draft.restore(draft.version(of: stored, like: old), after: previous)
         }
-        if case .restored(let stored) = outcome { return stored }
-        if let reference { self.manifests.discard(reference, of: target) }
-        if case .refused(let refusal) = outcome { throw ClusterError(refusal) }
-        return nil
     }
 
-    private func store(
-        _ content: RestoredContent,
-        of version: inout Version,
-        writer: ManifestWriter
-    )
-        async throws(ClusterError) -> (VersionContent, ManifestReference?)?
+    private func store(_ content: RestoredContent, of old: Version, in draft: VersionDraft)
+        async throws(ClusterError) -> DraftContent?
     {
         switch content {
         case .body(let body):
-            let stored = try await self.operations.writer.store(
+            return try await draft.store(
                 body,
-                announced: version.size,
-                bytesMax: Limit.assembledBytes,
-                writer: writer
+                announced: old.size,
+                as: old.storageClass,
+                bytesMax: Limit.assembledBytes
             )
-            return (stored.content, stored.reference)
         case .inline(let bytes):
-            let stored = try await self.operations.writer.store(
-                inline: bytes,
-                version.encryption,
-                writer: writer
-            )
-            version.encryption = stored.encryption
-            return (stored.content, stored.reference)
-        case .chunks(let chunks): return try await self.store(chunks, writer)
+            var inline = DraftContent(of: old)
+            inline.stored = .inline(bytes)
+            return try await draft.store(inline: inline, as: old.storageClass)
+        case .chunks(let chunks): return try await self.store(chunks, of: old, in: draft)
         case .shared(let other):
             guard case .manifest = other.content,
                 let shared = try await self.manifests.content(of: other)
             else { return nil }
-            let wanted = ReferenceRequest(
-                key: writer.target.key,
-                versionID: version.id,
-                ceiling: self.metadata.ceiling(for: writer.target.key),
-                generation: writer.target.bucket.generation
-            )
-            return try await self.manifests.addReference(to: shared, for: wanted).map {
-                ($0.content(shared.segments), $0)
-            }
+            return try await draft.share(shared, as: DraftContent(of: old))
         }
     }
 

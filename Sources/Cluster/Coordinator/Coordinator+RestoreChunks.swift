@@ -68,11 +68,10 @@ extension Coordinator {
     /// Stores each chunk that has no copy yet once, and borrows the others.
     ///
     /// - Returns: nil if a lender is deleted, or a manifest cannot list the result.
-    func store(_ chunks: RestoredChunks, _ writer: ManifestWriter) async throws(ClusterError) -> (
-        VersionContent, ManifestReference?
-    )? {
-        var reference: ManifestReference?
-        defer { if reference == nil { self.manifests.discard(writer) } }
+    func store(_ chunks: RestoredChunks, of version: Version, in draft: VersionDraft)
+        async throws(ClusterError) -> DraftContent?
+    {
+        let writer = draft.newManifest(as: version.storageClass)
         let epoch = self.manifests.chunks.placementEpoch
         try await self.manifests.open(writer)
 
@@ -115,8 +114,7 @@ extension Coordinator {
             borrows: borrows
         )
         try await self.manifests.ensureReplicated(written, as: writer.storageClass, since: epoch)
-        reference = sealed
-        return (sealed.content(segments), sealed)
+        return draft.keep(DraftContent(of: version), in: segments, by: sealed)
     }
 
     /// Stores old chunks as the next ones of the writer's open manifest, with the sizes they had.

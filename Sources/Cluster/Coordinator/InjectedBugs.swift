@@ -24,22 +24,31 @@ extension ManifestStore {
 }
 
 extension ObjectCopier {
-    /// Rule R1: a copy names a manifest without a reference to it.
-    func referenceWithBugs(
-        _ content: SharedContent,
-        wanted: ReferenceRequest
-    ) async throws(ClusterError) -> ManifestReference? {
-        if self.metadata.settings.injectedBugs.isDisjoint(with: [
-            .copyWithoutReference, .referenceAfterAccept,
-        ]) {
-            return try await self.manifests.addReference(to: content, for: wanted)
-        }
-        return ManifestReference(
-            manifest: content.manifest,
-            owner: wanted.reference.owner,
-            digest: content.digest,
-            ceiling: wanted.ceiling
+    /// Rule R1: a copy names a manifest without a reference to it; nil without such a bug.
+    func shareWithoutReference(
+        _ source: SharedContent,
+        as content: DraftContent,
+        in draft: VersionDraft
+    ) async -> DraftContent? {
+        let settings = self.metadata.settings
+        guard settings.injects(.copyWithoutReference) || settings.injects(.referenceAfterAccept)
+        else { return nil }
+        let reference = ManifestReference(
+            manifest: source.manifest,
+            owner: .version(draft.target.key, draft.id),
+            digest: source.digest,
+            ceiling: self.metadata.ceiling(for: draft.target.key)
         )
+        return try? await draft.preparingBallot { () throws(ClusterError) in
+            draft.keep(content, in: source.segments, by: reference)
+        }
+    }
+
+    /// Rule R1: a copy adds its reference when it is visible already.
+    func addReferenceLate(in draft: VersionDraft) async {
+        guard self.metadata.settings.injects(.referenceAfterAccept), let reference = draft.reference
+        else { return }
+        _ = try? await self.manifests.addReference(reference)
     }
 }
 

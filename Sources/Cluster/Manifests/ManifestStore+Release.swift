@@ -126,6 +126,11 @@ extension ManifestStore {
 
     // MARK: - Failed operations
 
+    /// Releases a reference that no version will need, in the background.
+    package func discard(_ reference: ManifestReference, of target: ObjectLocation) {
+        self.environment.background.run { await self.abandon(reference, target: target) }
+    }
+
     /// Releases the reference of an operation that certainly had no effect.
     ///
     /// Best effort: the orphan search finds what remains.

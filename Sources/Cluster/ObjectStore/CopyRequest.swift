@@ -34,6 +34,8 @@ package struct CopyRequest: Sendable {
     package var sourceKey: CustomerKey?
     /// Whether a source under SSE-C is copied without its key, and stays under that key.
     package var keepsCustomerKey = false
+    /// Whether the target is encrypted exactly as the source is, whatever the defaults say.
+    package var keepsEncryption = false
     /// Whether a target without versions gets the source's time of modification, as in a fork.
     package var keepsTime = false
     package var condition: WriteCondition

@@ -85,6 +85,12 @@ final class CopyTable: Sendable {
         return progress
     }
 
+    /// The progress of a copy that is too short to be listed.
+    func unlisted(_ source: ObjectName, to target: ObjectName) -> CopyProgress {
+        let report = CopyReport(CopyID(value: 0), of: source, to: target, part: nil, started: 0)
+        return CopyProgress(report, time: self.environment.time)
+    }
+
     /// Records the end of a copy; `error` is nil if it succeeded.
     func end(_ progress: CopyProgress, _ error: ClusterError?) {
         progress.finish(error)

@@ -86,7 +86,9 @@ final class PartCopier: Sendable {
         }
         let (target, upload) = try await self.metadata.openUpload(request.upload)
         let place = target.part(request.number, of: upload.id)
-        async let promise = self.metadata.promise(place.key)
+        // The promise travels while the content is copied.
+        let promise = AsyncPromise<SharedBallot?>()
+        async let _ = promise.fulfil(self.metadata.promise(place.key))
         var (source, version) = try await found.get()
         for attempt in 1...ObjectCopier.sourceAttempts {
             let plan = Plan(
@@ -103,17 +105,19 @@ final class PartCopier: Sendable {
             let lender: ManifestID? =
                 if case .manifest(let manifest, _, _, _) = version.content { manifest } else { nil }
             let room = try await self.metadata.admitPart(of: plan.size, at: place, from: lender)
-            defer { room?.end(isStored: false) }
-            if let part = try await self.copy(plan) {
+            let copied = try await room.covering {
+                () throws(ClusterError) -> CopyOutcome<CopyPartResult> in
+                guard case .copied(let part) = try await self.copy(plan) else { return .sourceGone }
                 let result = try await self.store(
                     part,
                     plan: plan,
                     at: place,
-                    promised: await promise
+                    promised: await promise.value
                 )
-                room?.end(isStored: true)
-                return result
+                room?.markStored()
+                return .copied(result)
             }
+            if case .copied(let result) = copied { return result }
             if attempt == ObjectCopier.sourceAttempts { break }
             version = try await self.manifests.archive.sourceVersion(
                 request.sourceVersion,
@@ -183,8 +187,8 @@ final class PartCopier: Sendable {
         )
     }
 
-    /// - Returns: nil if the source's content is gone: the source has to be found again.
-    private func copy(_ plan: Plan) async throws(ClusterError) -> CopiedPart? {
+    /// Gets the content of the part by the method that applies.
+    private func copy(_ plan: Plan) async throws(ClusterError) -> CopyOutcome<CopiedPart> {
         let wanted = plan.request.checksums
         guard
             var digests = try await self.manifests.digests(
@@ -192,55 +196,80 @@ final class PartCopier: Sendable {
                 in: plan.version,
                 by: wanted
             )
-        else { return nil }
+        else { return .sourceGone }
         guard case .manifest = plan.version.content else {
-            return try await self.stream(plan, known: digests)
+            return try await self.rewrite(plan, known: digests)
         }
-        guard let content = try await self.manifests.content(of: plan.version) else { return nil }
+        guard let content = try await self.manifests.content(of: plan.version) else {
+            return .sourceGone
+        }
         let (covering, extents) = try await self.chunks(of: content, plan: plan)
         digests.etag = digests.etag.map(plan.keys.etag(ofSource:))
         // Completing the upload may add one run at each end of the part.
-        let keepsRuns =
+        let keepsChunks =
             extents != nil && plan.size > 0
             && covering.runs.count <= self.metadata.clusterFormat.partRuns - 2
-        if keepsRuns { try await self.checkRoom(forRuns: covering.runs.count, plan: plan) }
+        if keepsChunks { try await self.checkRoom(forRuns: covering.runs.count, plan: plan) }
 
-        if keepsRuns, plan.request.mode != .independent,
-            content.storageClass == plan.upload.storageClass
-        {
-            // The reference exists before the part is visible (rule R1).
-            guard let lender = try await self.references.add(content, for: plan.upload) else {
-                return nil
-            }
-            if digests.lacks(wanted) {
-                guard
-                    let read = try await RangeDigests(
-                        reading: self.body(plan),
-                        by: wanted,
-                        needsETag: true
-                    )
-                else { return nil }
-                digests = read
-                digests.etag = read.etag.map { plan.keys.target?.etag(forMD5: $0) ?? $0 }
-            }
-            var part = Self.part(sharing: covering, of: lender, digests: digests, plan: plan)
-            part.extents = extents ?? []
-            return part
+        let method = CopyMethod(
+            partOf: plan.version,
+            to: plan.upload.storageClass,
+            mode: plan.request.mode,
+            keepsChunks: keepsChunks,
+            lacksChecksum: digests.lacks(wanted)
+        )
+        if method == .reference {
+            return try await self.share(
+                covering,
+                of: content,
+                extents: extents ?? [],
+                known: digests,
+                plan: plan
+            )
         }
-
+        assert(method.movesContent, "A part is never inline.")
         try plan.progress.check()
         // A temporary reference keeps the content while it is copied.
         guard let temporary = try await self.manifests.protect(content, for: plan.target) else {
-            return nil
+            return .sourceGone
         }
         defer { self.manifests.release(temporary) }
-        guard keepsRuns, !digests.lacks(wanted) else {
-            return try await self.stream(plan, known: digests)
-        }
+        if method == .rewrite { return try await self.rewrite(plan, known: digests) }
         guard let extents, !extents.isEmpty else {
-            return try await self.pull(content, digests: digests, plan: plan)
+            return .copied(try await self.pull(content, digests: digests, plan: plan))
         }
-        return try await self.pull(covering, extents: extents, digests: digests, plan: plan)
+        return .copied(
+            try await self.pull(covering, extents: extents, digests: digests, plan: plan)
+        )
+    }
+
+    /// References the source for the upload, before the part is visible (rule R1).
+    private func share(
+        _ chunks: CoveringRuns,
+        of content: SharedContent,
+        extents: [Extent],
+        known: RangeDigests,
+        plan: Plan
+    ) async throws(ClusterError) -> CopyOutcome<CopiedPart> {
+        guard let lender = try await self.references.add(content, for: plan.upload) else {
+            return .sourceGone
+        }
+        let wanted = plan.request.checksums
+        var digests = known
+        if known.lacks(wanted) {
+            guard
+                let read = try await RangeDigests(
+                    reading: self.body(plan),
+                    by: wanted,
+                    needsETag: true
+                )
+            else { return .sourceGone }
+            digests = read
+            digests.etag = read.etag.map { plan.keys.target?.etag(forMD5: $0) ?? $0 }
+        }
+        var part = Self.part(sharing: chunks, of: lender, digests: digests, plan: plan)
+        part.extents = extents
+        return .copied(part)
     }
 
     /// Refuses a part with which the upload would have more runs than an object can.
@@ -273,7 +302,8 @@ final class PartCopier: Sendable {
     }
 
     /// Reads the bytes through the coordinator and stores them again.
-    private func stream(_ plan: Plan, known: RangeDigests) async throws(ClusterError) -> CopiedPart?
+    private func rewrite(_ plan: Plan, known: RangeDigests) async throws(ClusterError)
+        -> CopyOutcome<CopiedPart>
     {
         let chunks = (plan.size + UInt64(Limit.chunkBytes) - 1) / UInt64(Limit.chunkBytes)
         plan.progress.plan(.independent, chunks: Int(chunks), bytes: plan.size)
@@ -287,7 +317,7 @@ final class PartCopier: Sendable {
             )
             plan.progress.completed(chunks: Int(chunks), bytes: stored.size)
             let computed = await body.checksumsAtEnd()
-            return CopiedPart(
+            let part = CopiedPart(
                 etag: stored.etag,
                 segments: stored.segments,
                 extents: stored.extents,
@@ -295,8 +325,9 @@ final class PartCopier: Sendable {
                     + known.checksums.filter { computed[ofContent: $0.algorithm] == nil },
                 bytesMoved: stored.size
             )
+            return .copied(part)
         } catch {
-            if error.code == .versionGone { return nil }
+            if error.code == .versionGone { return .sourceGone }
             throw error
         }
     }

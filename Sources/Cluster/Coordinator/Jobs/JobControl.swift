@@ -1,5 +1,6 @@
 import ChunkClient
 import ObjectStore
+import Runtime
 import StoreModel
 import Synchronization
 
@@ -20,6 +21,8 @@ final class JobControl: Sendable {
         var transfers: [CopyProgress] = []
     }
 
+    /// Limits the copies that move content at the same time.
+    let transferSlots = AsyncSemaphore(permits: 4)
     private let state: Mutex<State>
 
     init(rights: any JobRights) { self.state = Mutex(State(rights: rights)) }

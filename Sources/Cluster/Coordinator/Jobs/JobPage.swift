@@ -13,15 +13,20 @@ struct JobPage: Sendable {
     /// The position after the page; nil if it is the last one.
     private(set) var next: [UInt8]?
 
-    /// Lists the keys after the job's position: `limit` at most, with all versions of the last one.
-    init(of job: JobRecord, limit: Int, lister: ObjectLister) async throws(ClusterError) {
-        do throws(ClusterError) {
-            try await self.addKeys(
-                of: job,
-                limit: job.definition.isSingleKey ? 1 : limit,
-                lister: lister
-            )
-        } catch {
+    /// Lists the keys of a job after a position, by the listing that `list` adds to the page.
+    init(
+        of definition: JobDefinition,
+        after position: [UInt8]?,
+        limit: Int,
+        list: (inout JobPage, ListRequest) async throws(ClusterError) -> Void
+    ) async throws(ClusterError) {
+        let request = ListRequest(
+            bucket: definition.source.bucket,
+            prefix: definition.source.bytes,
+            after: position,
+            limit: definition.isSingleKey ? 1 : limit
+        )
+        do throws(ClusterError) { try await list(&self, request) } catch {
             guard let record = error.undecodable, record.endsListing,
                 case .object(_, let key) = record.key
             else { throw error }
@@ -29,49 +34,33 @@ struct JobPage: Sendable {
             self.add(key, bytes: 0)
             self.next = key.bytes
         }
-        if job.definition.isSingleKey {
+        if definition.isSingleKey {
             // A key sorts before all others that begin with it.
-            self.entries.removeAll { $0.key.bytes != job.definition.source.bytes }
+            self.entries.removeAll { $0.key.bytes != definition.source.bytes }
             self.next = nil
         }
     }
 
-    private mutating func addKeys(of job: JobRecord, limit: Int, lister: ObjectLister)
+    /// Adds the keys that have an object.
+    mutating func addObjects(_ request: ListRequest, lister: ObjectLister)
         async throws(ClusterError)
     {
-        let definition = job.definition
-        let source = definition.source
-        if definition.includesVersions {
-            let after = job.position.map { ListVersionsRequest.Marker($0) }
-            try await self.addVersions(
-                ListVersionsRequest(
-                    bucket: source.bucket,
-                    prefix: source.bytes,
-                    after: after,
-                    limit: limit
-                ),
-                lister: lister
-            )
-        } else {
-            var request = ListRequest(
-                bucket: source.bucket,
-                prefix: source.bytes,
-                after: job.position,
-                limit: limit
-            )
-            if definition.operation == .rollback, let snapshot = definition.snapshot {
-                let page = try await lister.changes(since: snapshot, request)
-                for (key, bytes) in page.keys { self.add(key, bytes: bytes) }
-                self.next = page.next
-            } else {
-                request.snapshot = definition.snapshot?.generation
-                let page = try await lister.list(request)
-                for case .object(let key, let object) in page.entries {
-                    self.add(key, bytes: object.size)
-                }
-                self.next = page.next
-            }
-        }
+        let page = try await lister.list(request)
+        for case .object(let key, let object) in page.entries { self.add(key, bytes: object.size) }
+        self.next = page.next
+    }
+
+    /// Adds the keys that differ from a snapshot.
+    mutating func addChanges(
+        since snapshot: JobSnapshot,
+        _ request: ListRequest,
+        lister: ObjectLister
+    )
+        async throws(ClusterError)
+    {
+        let page = try await lister.changes(since: snapshot, request)
+        for (key, bytes) in page.keys { self.add(key, bytes: bytes) }
+        self.next = page.next
     }
 
     /// Ends the page after the entry with which it reaches a size, in bytes.
@@ -98,9 +87,15 @@ struct JobPage: Sendable {
         }
     }
 
-    private mutating func addVersions(_ first: ListVersionsRequest, lister: ObjectLister)
-        async throws(ClusterError)
+    /// Adds the keys that have versions or delete markers, with all versions of the last one.
+    mutating func addVersions(_ keys: ListRequest, lister: ObjectLister) async throws(ClusterError)
     {
+        let first = ListVersionsRequest(
+            bucket: keys.bucket,
+            prefix: keys.prefix,
+            after: keys.after.map { ListVersionsRequest.Marker($0) },
+            limit: keys.limit
+        )
         var listed = try await lister.listVersions(first)
         for case .version(let version) in listed.entries {
             self.add(version.key, bytes: version.size)

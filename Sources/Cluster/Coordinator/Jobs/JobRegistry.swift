@@ -25,7 +25,7 @@ package final class JobRegistry: JobStore {
     private let alarm = Mutex(Alarm())
 
     init(operations: ClientOperations, activity: ClientActivity, settings: JobSettings) {
-        self.metadata = operations.copier.metadata
+        self.metadata = operations.versions.metadata
         self.operations = operations
         self.activity = activity
         self.settings = settings

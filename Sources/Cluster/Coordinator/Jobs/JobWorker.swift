@@ -9,12 +9,6 @@ import StoreModel
 ///
 /// Safety never depends on there being one runner. Source: docs/protocol/jobs.md.
 struct JobWorker: Worker {
-    /// The present state of a job's buckets, and of its sender's rights.
-    private struct Basis {
-        let buckets: (source: BucketRecord, target: BucketRecord)
-        let rights: any JobRights
-    }
-
     /// Pages that one step counts.
     private static let countedPages = 10
     /// Size of a page whose content may move, in bytes, so that its progress shows (1 GiB).
@@ -90,71 +84,53 @@ struct JobWorker: Worker {
         } else {
             switch try await self.basis(of: job) {
             case .failure(let problem): job.end(as: .failed, failure: problem)
-            case .success where job.state == .counting: try await self.count(&job)
-            case .success(let basis): guard try await self.process(&job, on: basis) else { return }
+            case .success(let basis):
+                let control = JobControl(rights: basis.rights)
+                let context = JobContext(
+                    job: job,
+                    buckets: basis.buckets,
+                    control: control,
+                    operations: self.registry.operations
+                )
+                let kind = job.definition.operation.kind.init(context)
+                if job.state == .counting {
+                    try await self.count(&job, as: kind)
+                } else if try await !self.process(&job, as: kind, control: control) {
+                    return
+                }
             }
         }
         // If this fails after a fork has ended, the scheduler of snapshots opens its bucket.
         guard try await self.registry.update(job) != nil, !job.state.isActive else { return }
-        try await self.registry.operations.buckets.finish(job)
+        try await job.definition.operation.kind.finish(job, operations: self.registry.operations)
     }
 
     /// Reads the job's buckets and the sender's rights; a problem ends the job.
-    private func basis(of job: JobRecord) async throws(ClusterError) -> Result<Basis, JobProblem> {
-        let (definition, sourceName) = (job.definition, job.definition.source.bucket)
-        let targetName = definition.target?.bucket ?? sourceName
-        let (source, target): (BucketRecord, BucketRecord)
+    private func basis(of job: JobRecord) async throws(ClusterError) -> Result<JobBasis, JobProblem>
+    {
         do throws(ClusterError) {
-            if let snapshot = definition.snapshot {
-                // Rollbacks and forks keep the owners of objects, so they need no rights.
-                return try await self.registry.operations.buckets.buckets(of: job, snapshot).map {
-                    Basis(buckets: $0, rights: AllRights())
-                }
-            }
-            source = try await self.metadata.writableBucket(sourceName)
-            target =
-                targetName == sourceName
-                ? source : try await self.metadata.writableBucket(targetName)
+            return try await job.definition.operation.kind.basis(
+                of: job,
+                operations: self.registry.operations,
+                authority: self.authority
+            )
         } catch {
-            if error.undecodable != nil { return .failure(.internalError) }
+            // A damaged record of another sort, such as that of the access keys, may be repaired.
+            if case .bucket? = error.undecodable?.key { return .failure(.internalError) }
             guard error.code == .bucketNotFound else { throw error }
             return .failure(.noSuchBucket)
         }
-        guard source.id == job.sourceBucket, target.id == job.targetBucket else {
-            return .failure(.noSuchBucket)
-        }
-        if definition.includesVersions, definition.target != nil, !target.keepsVersions {
-            return .failure(.targetNotVersioned)
-        }
-        return try await self.authority.rights(
-            of: job,
-            source: BucketSummary(
-                name: sourceName,
-                created: source.created,
-                settings: source.settings
-            ),
-            target: BucketSummary(
-                name: targetName,
-                created: target.created,
-                settings: target.settings
-            )
-        ).map { Basis(buckets: (source, target), rights: $0) }
-    }
-
-    private func page(of job: JobRecord) async throws(ClusterError) -> JobPage {
-        try await JobPage(
-            of: job,
-            limit: self.registry.settings.pageEntries,
-            lister: self.registry.operations.lister
-        )
     }
 
     /// Adds some pages to the total; after the last one the job runs, unless it is a dry run.
-    private func count(_ job: inout JobRecord) async throws(ClusterError) {
+    private func count(_ job: inout JobRecord, as kind: any JobKind) async throws(ClusterError) {
         let time = self.metadata.environment.time
         for _ in 0..<Self.countedPages {
             let start = time.now
-            let page = try await self.page(of: job)
+            let page = try await kind.nextPage(
+                after: job.position,
+                limit: self.registry.settings.pageEntries
+            )
             job.progress.total += page.count
             job.position = page.next
             guard page.next != nil else {
@@ -169,29 +145,26 @@ struct JobWorker: Worker {
     /// Processes the next page.
     ///
     /// - Returns: false if this node does not run the job any more.
-    private func process(_ job: inout JobRecord, on basis: Basis) async throws(ClusterError) -> Bool
+    private func process(_ job: inout JobRecord, as kind: any JobKind, control: JobControl)
+        async throws(ClusterError) -> Bool
     {
-        var page = try await self.page(of: job)
-        if let earlier = job.page, ![.copy, .fork].contains(job.definition.operation) {
+        var page = try await kind.nextPage(
+            after: job.position,
+            limit: self.registry.settings.pageEntries
+        )
+        if let earlier = job.page, kind.consumesKeys {
             job.progress.done += page.missing(of: earlier)
         }
         if job.definition.storageClass != nil { page.cut(atBytes: Self.movedBytesPerPage) }
         job.page = page.entries.last.map { JobRecord.Page(last: $0.key, count: page.count) }
         guard let begun = try await self.registry.update(job) else { return false }
 
-        let control = JobControl(rights: basis.rights)
         if begun.isCancelling { control.stop(.cancelled) }
-        let keys = KeyOperations(
-            job: begun,
-            control: control,
-            buckets: basis.buckets,
-            operations: self.registry.operations
-        )
         let run = PageRun(
             registry: self.registry,
             job: begun,
             control: control,
-            keys: keys,
+            kind: kind,
             hasNextPage: page.next != nil
         )
         job.progress = await withTaskGroup(of: Void.self) { group in

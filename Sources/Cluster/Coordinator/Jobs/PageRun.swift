@@ -12,7 +12,7 @@ struct PageRun: Sendable {
     let registry: JobRegistry
     let job: JobRecord
     let control: JobControl
-    let keys: KeyOperations
+    let kind: any JobKind
     let hasNextPage: Bool
 
     private var time: any TimeSource { self.registry.metadata.environment.time }
@@ -75,7 +75,7 @@ struct PageRun: Sendable {
     /// - Returns: why the key stays as it is; `unavailable` if another try may succeed.
     private func execute(_ key: ObjectKey) async -> JobProblem? {
         do {
-            try await self.keys.execute(key)
+            try await self.kind.execute(key)
             return nil
         } catch {
             let problem =
@@ -97,7 +97,7 @@ struct PageRun: Sendable {
         } else {
             progress.failed += entry.count
         }
-        if !problem.isSkip || [.move, .rollback].contains(self.job.definition.operation) {
+        if !problem.isSkip || self.kind.reportsSkippedKeys {
             progress.report(problem, of: entry.key)
         }
     }

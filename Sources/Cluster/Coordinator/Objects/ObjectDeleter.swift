@@ -58,7 +58,6 @@ final class ObjectDeleter: Sendable {
                 marker: nil
             )
         }
-        defer { room?.end(isStored: false) }
         let terms = WriteTerms(promised: promised)
         let authority = await self.authority(of: request, in: target.bucket)
         func change(in bucket: BucketRecord) -> DeleteChange {
@@ -71,7 +70,22 @@ final class ObjectDeleter: Sendable {
             change.authority = authority
             return change
         }
-        let outcome = try await self.metadata.makingRoom(at: target) {
+        let outcome = try await room.covering { () throws(ClusterError) in
+            let outcome = try await self.propose(at: target, terms: terms, making: change)
+            if case .hidden = outcome { room?.markStored() }
+            return outcome
+        }
+        if case .repeated = outcome { self.idempotency.countRepetition(.delete) }
+        return try self.result(outcome, of: request, in: target.bucket, marker: marker.id)
+    }
+
+    /// Changes the key: again with its archive pages if the deletion needs them.
+    private func propose(
+        at target: ObjectLocation,
+        terms: WriteTerms,
+        making change: (BucketRecord) -> DeleteChange
+    ) async throws(ClusterError) -> DeleteChange.Outcome {
+        try await self.metadata.makingRoom(at: target) {
             () throws(ClusterError) -> DeleteChange.Outcome in
             let outcome = try await self.metadata.change(target, as: .delete, terms, making: change)
             guard outcome == .needsPages else { return outcome }
@@ -79,9 +93,6 @@ final class ObjectDeleter: Sendable {
         } refusal: {
             if case .refused(let refusal) = $0 { refusal } else { nil }
         }
-        if case .hidden = outcome { room?.end(isStored: true) }
-        if case .repeated = outcome { self.idempotency.countRepetition(.delete) }
-        return try self.result(outcome, of: request, in: target.bucket, marker: marker.id)
     }
 
     /// What a deletion may do despite a retention; one without a version id only adds a marker.

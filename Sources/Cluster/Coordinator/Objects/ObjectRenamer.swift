@@ -30,14 +30,14 @@ final class ObjectRenamer: Sendable {
     }
 
     private let metadata: MetadataClient
-    private let manifests: ManifestStore
+    private let versions: VersionWriter
     private let idempotency: Idempotency
     private let lifecycleDay: LifecycleDay
 
-    init(manifests: ManifestStore, idempotency: Idempotency, lifecycleDay: LifecycleDay) {
-        self.metadata = manifests.metadata
-        self.manifests = manifests
-        self.idempotency = idempotency
+    init(versions: VersionWriter, lifecycleDay: LifecycleDay) {
+        self.metadata = versions.metadata
+        self.versions = versions
+        self.idempotency = versions.idempotency
         self.lifecycleDay = lifecycleDay
     }
 
@@ -91,8 +91,12 @@ final class ObjectRenamer: Sendable {
                 if let refusal = request.targetCheck(summary) { throw ClusterError(refusal) }
                 return summary
             }
-            try self.metadata.checkRoom(in: plan.target.key.partition)
-            if let renamed = try await self.rename(plan) {
+            let renamed = try await self.versions.withDraft(
+                at: plan.target,
+                admission: .diskOnly,
+                promised: plan.promised
+            ) { draft throws(ClusterError) in try await self.rename(plan, in: draft) }
+            if let renamed {
                 return renamed.summary(asCurrentOf: plan.target, self.lifecycleDay)
             }
             if attempt > 1 { await self.metadata.proposer.replicas.pause(upTo: .milliseconds(50)) }
@@ -146,42 +150,21 @@ final class ObjectRenamer: Sendable {
     }
 
     /// - Returns: nil if the source has changed: it has to be read again.
-    private func rename(_ plan: Plan) async throws(ClusterError) -> Version? {
-        let versionID = self.metadata.newVersion()
-        let inFlightOperations = [InFlightOperation.version(versionID)]
-        self.manifests.begin(inFlightOperations)
-        defer { self.manifests.end(inFlightOperations) }
-        var version = plan.version
-        version.id = versionID
-        // The upload belongs to the source key, so the renamed version must not name it.
-        version.upload = nil
-        try await self.metadata.keyring.renew(&version)
-        var reference: ManifestReference?
-        if let content = SharedContent(of: plan.version) {
-            let wanted = ReferenceRequest(
-                key: plan.target.key,
-                versionID: versionID,
-                ceiling: self.metadata.ceiling(for: plan.target.key),
-                generation: plan.target.bucket.generation
-            )
-            guard let added = try await self.manifests.addReference(to: content, for: wanted) else {
-                return nil
-            }
-            version.content = added.content(content.segments)
-            reference = added
+    private func rename(_ plan: Plan, in draft: VersionDraft) async throws(ClusterError) -> Version?
+    {
+        var content = DraftContent(of: plan.version)
+        if let source = SharedContent(of: plan.version) {
+            guard let shared = try await draft.share(source, as: content) else { return nil }
+            content = shared
         }
         let incoming = IncomingVersion(
-            version,
+            draft.version(of: content, like: plan.version),
             from: plan.request.source,
             plan.version.id,
             fence: plan.record.fence
         )
         async let promise = self.metadata.promise(plan.source.key)
-        let (prepared, generation) = try await self.prepare(
-            incoming,
-            plan: plan,
-            reference: reference
-        )
+        let (prepared, generation) = try await self.prepare(incoming, plan: plan, in: draft)
         return try await self.commit(
             prepared,
             offeredIn: generation,
@@ -199,32 +182,14 @@ final class ObjectRenamer: Sendable {
     private func prepare(
         _ incoming: IncomingVersion,
         plan: Plan,
-        reference: ManifestReference?
+        in draft: VersionDraft
     ) async throws(ClusterError) -> (IncomingVersion, generation: UInt64) {
-        var generation = plan.target.bucket.generation
         do throws(ClusterError) {
-            let outcome = try await self.manifests.commit(
-                at: plan.target,
-                reference: reference,
-                from: plan.promised
-            ) { bucket in
-                generation = bucket.generation
-                return PrepareRenameChange(
-                    incoming,
-                    isAllowed: bucket.settings.versioning == .never,
-                    now: self.metadata.ballots.now()
-                ) { version in
-                    plan.request.targetCheck(version.map { $0.summary(in: bucket) })
-                }
-            }
-            switch outcome {
-            case .offered(let prepared): return (prepared, generation)
-            case .refused(let refusal):
-                if let reference { self.manifests.discard(reference, of: plan.target) }
-                throw ClusterError(refusal)
-            case .versioned:
-                if let reference { self.manifests.discard(reference, of: plan.target) }
-                throw ClusterError(.bucketKeepsVersions)
+            let offer = try await draft.offer(incoming, check: plan.request.targetCheck)
+            switch offer.outcome {
+            case .offered(let prepared): return (prepared, offer.generation)
+            case .refused(let refusal): throw ClusterError(refusal)
+            case .versioned: throw ClusterError(.bucketKeepsVersions)
             }
         } catch {
             guard error.code == .outcomeUnknown else { throw error }

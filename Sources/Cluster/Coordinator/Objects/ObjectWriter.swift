@@ -1,29 +1,27 @@
-import ChunkClient
 import Content
 import Encryption
 import Manifests
 import MetadataClient
-import NIOCore
 import ObjectStore
-import Placement
 import Register
 import Runtime
 import StoreModel
-import Wire
 
 /// Puts objects, and edits the tags, access lists and locks of their versions.
 ///
-///     put ─► store(body) ─► ManifestStore.commit ─► MetadataClient.change
+///     put ─► VersionDraft.store ─► VersionDraft.commit ─► MetadataClient.change
 final class ObjectWriter: Sendable {
-    let metadata: MetadataClient
-    let manifests: ManifestStore
-    let idempotency: Idempotency
+    private let metadata: MetadataClient
+    private let manifests: ManifestStore
+    private let idempotency: Idempotency
+    private let versions: VersionWriter
     private let lifecycleDay: LifecycleDay
 
-    init(manifests: ManifestStore, idempotency: Idempotency, lifecycleDay: LifecycleDay) {
-        self.metadata = manifests.metadata
-        self.manifests = manifests
-        self.idempotency = idempotency
+    init(versions: VersionWriter, lifecycleDay: LifecycleDay) {
+        self.metadata = versions.metadata
+        self.manifests = versions.manifests
+        self.idempotency = versions.idempotency
+        self.versions = versions
         self.lifecycleDay = lifecycleDay
     }
 
@@ -51,86 +49,57 @@ final class ObjectWriter: Sendable {
             target: target,
             promised: promised
         )
-        let (room, retry) = try await self.reserve(for: request, attempt, at: target)
-        defer { room?.end(isStored: false) }
-        let body = room.metering(body, announced: request.announcedBytes)
-        // The Paxos prepare runs concurrently with receiving the body.
-        async let promise = self.metadata.promise(target.key, unless: promised)
-        let writer = self.manifests.manifestWriter(
-            of: self.metadata.newVersion(),
-            as: request.attributes.storageClass,
-            at: target,
-            ceiling: self.metadata.ceiling(for: target.key)
-        )
-        self.manifests.begin(writer.inFlightOperations)
-        defer { self.manifests.end(writer.inFlightOperations) }
-        let stored = try await self.store(
-            body,
-            announced: request.announcedBytes,
-            key: key,
-            writer: writer
-        )
-        if let retry, stored.etag != retry.etag {
-            self.manifests.discard(writer)
-            throw retry.refusal
-        }
-        var version = Version(
-            id: writer.versionID,
-            etag: stored.etag,
-            size: stored.bytes,
-            modified: self.metadata.ballots.now(),
 
-            checksums: (request.checksums + (await body.checksumsAtEnd())).stored(
-                under: self.metadata.clusterFormat
-            ),
-            content: stored.content,
-            attributes: request.attributes
+        let admission = VersionWriter.Admission.quota(
+            bytes: request.announcedBytes,
+            retrying: attempt
         )
-        version.encryption = stored.encryption
-        let put = PutChange(version, condition: request.condition, request: repeatable)
+        var received: DraftContent?
         do throws(ClusterError) {
-            let committed = try await self.manifests.commit(
-                put,
+            return try await self.versions.withDraft(
                 at: target,
-                reference: stored.reference,
-                from: await promise
-            )
-            room?.end(isStored: true)
-            return self.summary(of: committed, at: target)
+                admission: admission,
+                promised: promised
+            ) {
+                draft throws(ClusterError) in
+                var content = try await draft.store(
+                    body,
+                    announced: request.announcedBytes,
+                    as: request.attributes.storageClass,
+                    key: key
+                )
+                let checksums = request.checksums + (await body.checksumsAtEnd())
+                content.checksums = checksums.stored(under: self.metadata.clusterFormat)
+                received = content
+                return try await self.commit(
+                    content,
+                    of: request,
+                    repeatable: repeatable,
+                    in: draft
+                )
+            }
         } catch {
-            guard cached != nil, error.code == .bucketNotFound else { throw error }
-        }
-        room?.end(isStored: false)
-        return try await self.putAgain(put, request: request, attempt: attempt)
-    }
-
-    /// Checks for free disk space, and reserves quota for the new version.
-    ///
-    /// - Returns: the reservation; or `retry` if it is refused but an earlier try of the request
-    ///   has taken effect, perhaps using up the quota. A retry with the same ETag needs none.
-    private func reserve(for request: PutRequest, _ attempt: RequestTry?, at target: ObjectLocation)
-        async throws(ClusterError) -> (
-            QuotaReservation?, retry: (etag: String, refusal: ClusterError)?
-        )
-    {
-        do {
-            return (
-                try await self.metadata.admitVersion(of: request.announcedBytes, at: target), nil
+            guard cached != nil, error.code == .bucketNotFound, let received else { throw error }
+            return try await self.putAgain(
+                received,
+                of: request,
+                repeatable: repeatable,
+                admission: admission
             )
-        } catch {
-            let first = try await self.idempotency.firstTry(
-                of: attempt,
-                at: request.name,
-                after: error
-            )
-            return (nil, (first.version.etag, error))
         }
     }
 
-    private func summary(of committed: CommittedVersion, at target: ObjectLocation) -> ObjectSummary
-    {
+    private func commit(
+        _ content: DraftContent,
+        of request: PutRequest,
+        repeatable: PutChange.Request?,
+        in draft: VersionDraft
+    ) async throws(ClusterError) -> ObjectSummary {
+        let now = self.metadata.ballots.now()
+        let version = draft.version(of: content, attributes: request.attributes, modified: now)
+        let committed = try await draft.commit(version, if: request.condition, request: repeatable)
         if committed.firstTry != nil { self.idempotency.countRepetition(.put) }
-        return committed.version.summary(asCurrentOf: target, self.lifecycleDay)
+        return committed.version.summary(asCurrentOf: draft.target, self.lifecycleDay)
     }
 
     /// The put's location in the cached bucket; nil if the bucket must be revalidated first.
@@ -152,29 +121,27 @@ final class ObjectWriter: Sendable {
     /// - Throws: `bucketNotFound`; `busy` if the content was stored in chunks, or encrypted:
     ///   the client has to send it again.
     private func putAgain(
-        _ put: PutChange,
-        request: PutRequest,
-        attempt: RequestTry?
+        _ content: DraftContent,
+        of request: PutRequest,
+        repeatable: PutChange.Request?,
+        admission: VersionWriter.Admission
     ) async throws(ClusterError) -> ObjectSummary {
-        guard case .inline = put.version.content, put.version.encryption == nil else {
+        guard case .inline = content.stored, content.encryption == nil else {
             _ = try await self.metadata.writableBucket(request.name.bucket)
             throw ClusterError(.busy, "the bucket was deleted and created again")
         }
         let (target, promised) = try await self.metadata.prepare(request.name)
-        let (room, retry) = try await self.reserve(for: request, attempt, at: target)
-        defer { room?.end(isStored: false) }
-        guard self.metadata.keyring.encryption(nil, in: target.bucket) == nil else {
-            throw ClusterError(.busy, "the bucket was created again, with encryption")
-        }
-        if let retry, put.version.etag != retry.etag { throw retry.refusal }
-        let committed = try await self.manifests.commit(
-            put,
+        return try await self.versions.withDraft(
             at: target,
-            reference: nil,
-            from: promised
-        )
-        room?.end(isStored: true)
-        return self.summary(of: committed, at: target)
+            admission: admission,
+            promised: promised
+        ) {
+            draft throws(ClusterError) in
+            guard self.metadata.keyring.encryption(nil, in: target.bucket) == nil else {
+                throw ClusterError(.busy, "the bucket was created again, with encryption")
+            }
+            return try await self.commit(content, of: request, repeatable: repeatable, in: draft)
+        }
     }
 
     /// Refuses a conditional write before its body is sent, if its condition is already false.
@@ -201,85 +168,6 @@ final class ObjectWriter: Sendable {
         } catch { throw ClusterError(.internalError, cause: error) }
         guard record.incoming == nil else { return }
         if let refusal = condition.refusal(on: record.current) { throw ClusterError(refusal) }
-    }
-
-    /// Stores a body: inline if it is short, otherwise in chunks of a manifest of its own.
-    ///
-    /// `key` encrypts it, and the manifest lists `parts`. What was stored is discarded if this
-    /// throws.
-    func store(
-        _ body: any BodySource,
-        announced: UInt64?,
-        bytesMax: UInt64 = Limit.objectBytes,
-        key: ContentKey? = nil,
-        parts: PartList? = nil,
-        writer: ManifestWriter
-    ) async throws(ClusterError) -> StoredBody {
-        let dataKey = key?.newDataKey(self.metadata.environment.random)
-        let upload = ContentUpload(
-            replicas: self.manifests.chunks,
-            place: self.manifests.place(of: writer),
-            inlineBytes: parts == nil ? writer.target.bucket.inlineBytes : nil,
-            bytesMax: bytesMax,
-            key: dataKey,
-            open: { () throws(ClusterError) in try await self.manifests.open(writer) },
-            creation: { parts == nil ? self.manifests.creation(writer, segments: $0) : nil },
-            finish: { segments, progress throws(ClusterError) in
-                try await self.manifests.finish(writer, segments, progress, parts: parts)
-            }
-        )
-        let epoch = self.manifests.chunks.placementEpoch
-        do {
-            let stored = try await upload.run(body, announced: announced)
-            if case .chunks(let segments, _) = stored.content {
-                try await self.manifests.ensureReplicated(
-                    segments,
-                    as: writer.storageClass,
-                    since: epoch
-                )
-            }
-            return StoredBody(stored, key: key, dataKey: dataKey)
-        } catch {
-            self.manifests.discard(writer)
-            if let error = error as? ClusterError { throw error }
-            throw ClusterError(.bodyInvalid, cause: error)
-        }
-    }
-
-    /// Stores the inline content of a version for another bucket: as a chunk if it is too long.
-    ///
-    /// Encrypted content stays as it is, so this needs no key.
-    func store(inline bytes: [UInt8], _ encryption: VersionEncryption?, writer: ManifestWriter)
-        async throws(ClusterError) -> StoredBody
-    {
-        let size = UInt64(bytes.count)
-        guard let encryption else {
-            return try await self.store(
-                InlineBody(ByteBuffer(bytes: bytes)),
-                announced: size,
-                writer: writer
-            )
-        }
-        var stored = StoredBody(inline: bytes, encryption)
-        guard bytes.count > writer.target.bucket.inlineBytes else { return stored }
-        let run = SegmentRun(manifest: writer.manifest, length: size)
-        let epoch = self.manifests.chunks.placementEpoch
-        do throws(ClusterError) {
-            let chunk = StoredChunk(inline: bytes, tag: encryption.tag)
-            _ = try await self.manifests.chunks.store(
-                run.chunk(0),
-                as: writer.storageClass,
-                .writeChunk(chunk)
-            )
-            let reference = try await self.manifests.finish(writer, [run], .absent)
-            try await self.manifests.ensureReplicated([run], as: writer.storageClass, since: epoch)
-            (stored.content, stored.reference) = (reference.content([run]), reference)
-            stored.encryption?.tag = nil
-            return stored
-        } catch {
-            self.manifests.discard(writer)
-            throw error
-        }
     }
 
     /// Changes tags, access list or lock of a version.

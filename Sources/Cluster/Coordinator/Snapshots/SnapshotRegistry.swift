@@ -23,7 +23,7 @@ package final class SnapshotRegistry: SnapshotStore {
     init(jobs: JobRegistry) {
         self.jobs = jobs
         self.buckets = jobs.operations.buckets
-        self.idempotency = jobs.operations.writer.idempotency
+        self.idempotency = jobs.operations.versions.idempotency
     }
 
     var metadata: MetadataClient { self.buckets.metadata }

@@ -37,23 +37,56 @@ final class MultipartUploads: Sendable {
             at: self.metadata.ballots.now(),
             random: self.metadata.environment.random.next()
         )
-        let (target, id, room) = try await self.choose(drawn, for: attempt, name: request.name)
-        defer { room?.end(isStored: false) }
-        try target.bucket.checkAccepts(request.attributes.lock)
-        if id != drawn { self.idempotency.countRepetition(.createUpload) }
+        let (target, promised) = try await self.locate(request.name, prepares: attempt != nil)
+        if let attempt, let first = try await self.firstTry(of: attempt, at: target) {
+            self.idempotency.countRepetition(.createUpload)
+            return try await self.open(first, for: request, attempt: attempt, at: target).summary
+        }
 
-        // Each try creates the register, unless another one has.
+        let room = try await self.metadata.admit(.init(uploads: 1), at: target) {
+            QuotaLedger.Amount()
+        }
+        return try await room.covering { () throws(ClusterError) in
+            var id = drawn
+            if let attempt {
+                // All tries of the request get the id that the first of them has recorded.
+                let change = ChooseUploadChange(drawn, for: attempt)
+                id = try await self.metadata.change(target, change, WriteTerms(promised: promised))
+            }
+            if id != drawn { self.idempotency.countRepetition(.createUpload) }
+            let opened = try await self.open(id, for: request, attempt: attempt, at: target)
+            if opened.isNew { room?.markStored() }
+            return opened.summary
+        }
+    }
+
+    /// Reads the bucket, and prepares a ballot at the key meanwhile if that is to be changed.
+    private func locate(_ name: ObjectName, prepares: Bool) async throws(ClusterError) -> (
+        ObjectLocation, SharedBallot?
+    ) {
+        if prepares { return try await self.metadata.prepare(name) }
+        let bucket = try await self.metadata.writableBucket(name.bucket)
+        return (ObjectLocation(name: name, bucket: bucket), nil)
+    }
+
+    /// Creates the register of an upload, unless another try of the request has done so.
+    private func open(
+        _ id: UploadID,
+        for request: CreateUploadRequest,
+        attempt: RequestTry?,
+        at target: ObjectLocation
+    ) async throws(ClusterError) -> (summary: UploadSummary, isNew: Bool) {
+        try target.bucket.checkAccepts(request.attributes.lock)
         var upload = self.upload(id, for: request, key: attempt?.key, at: target)
         if self.metadata.clusterFormat >= .second {
             upload.base = .version(try await self.metadata.record(target).current?.id)
         }
         try await self.addKey(to: &upload, for: request, in: target.bucket)
         let outcome = try await self.create(upload, of: target)
-        room?.end(isStored: outcome.isApplied)
         if !outcome.isApplied {
             self.manifests.discard(ManifestReference(upload, of: target), of: target)
         }
-        return UploadSummary(outcome.record?.upload ?? upload)
+        return (UploadSummary(outcome.record?.upload ?? upload), outcome.isApplied)
     }
 
     /// Gives an upload its content key; a plain one gets a key for parts from encrypted sources.
@@ -70,37 +103,17 @@ final class MultipartUploads: Sendable {
         }
     }
 
-    /// Reads the bucket and the id that an earlier try has chosen, `drawn` if there is none, and
-    /// admits the upload unless that try has opened it.
-    private func choose(_ drawn: UploadID, for attempt: RequestTry?, name: ObjectName)
-        async throws(ClusterError) -> (ObjectLocation, UploadID, QuotaReservation?)
+    /// The id that an earlier try of the request has chosen; nil unless it has an open upload.
+    private func firstTry(of attempt: RequestTry, at target: ObjectLocation)
+        async throws(ClusterError) -> UploadID?
     {
-        guard let attempt else {
-            let bucket = try await self.metadata.writableBucket(name.bucket)
-            let target = ObjectLocation(name: name, bucket: bucket)
-            return (target, drawn, try await self.admit(at: target))
+        guard let open = try await self.openUpload(retriedBy: attempt, at: target) else {
+            return nil
         }
-        let (target, promised) = try await self.metadata.prepare(name)
-        if let open = try await self.openUpload(retriedBy: attempt, at: target) {
-            // Of two requests with one id the later one counts, even if its upload is not open.
-            let value = try await self.metadata.state(target).value
-            let now = self.metadata.ballots.now()
-            let latest = try decoding { try value.firstTry(of: attempt, at: now) }
-            return (target, latest?.upload ?? open, nil)
-        }
-        let room = try await self.admit(at: target)
-        do throws(ClusterError) {
-            let change = ChooseUploadChange(drawn, for: attempt)
-            let id = try await self.metadata.change(target, change, WriteTerms(promised: promised))
-            return (target, id, room)
-        } catch {
-            room?.end(isStored: false)
-            throw error
-        }
-    }
-
-    private func admit(at target: ObjectLocation) async throws(ClusterError) -> QuotaReservation? {
-        try await self.metadata.admit(.init(uploads: 1), at: target) { QuotaLedger.Amount() }
+        // Of two requests with one id the later one counts, even if its upload is not open.
+        let value = try await self.metadata.state(target).value
+        let now = self.metadata.ballots.now()
+        return try decoding { try value.firstTry(of: attempt, at: now) }?.upload ?? open
     }
 
     /// The newest open upload that an earlier try has created; the key may have forgotten that try.
@@ -162,8 +175,16 @@ final class MultipartUploads: Sendable {
             segments: nil,
             for: Reference(owner: reference.owner, ceiling: reference.ceiling)
         )
-        return try await self.manifests.commit(at: place, reference: reference, from: await promise)
-        { _ in UploadRegisterChange.create(upload) }
+        let terms = WriteTerms(
+            promised: await promise,
+            reference: self.manifests.referenceGuard(reference)
+        )
+        do throws(ClusterError) {
+            return try await self.metadata.change(place, UploadRegisterChange.create(upload), terms)
+        } catch {
+            if error.code != .outcomeUnknown { self.manifests.discard(reference, of: target) }
+            throw error
+        }
     }
 
     func upload(_ name: UploadName) async throws(ClusterError) -> UploadSummary {

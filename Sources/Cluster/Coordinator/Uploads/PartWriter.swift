@@ -31,7 +31,19 @@ final class PartWriter: Sendable {
         let (target, upload) = try await self.metadata.openUpload(request.upload)
         let place = target.part(request.number, of: upload.id)
         let room = try await self.metadata.admitPart(of: request.announcedBytes, at: place)
-        defer { room?.end(isStored: false) }
+        return try await room.covering { () throws(ClusterError) in
+            try await self.putPart(request, body: body, of: upload, at: target, room: room)
+        }
+    }
+
+    private func putPart(
+        _ request: PutPartRequest,
+        body: any BodySource,
+        of upload: Upload,
+        at target: ObjectLocation,
+        room: QuotaReservation?
+    ) async throws(ClusterError) -> PartSummary {
+        let place = target.part(request.number, of: upload.id)
         let body = room.metering(body, announced: request.announcedBytes)
         // The promise travels while the body arrives.
         async let promise = self.metadata.promise(place.key)
@@ -56,7 +68,7 @@ final class PartWriter: Sendable {
             if !writes.areProposed { self.drop(writes) }
             throw error
         }
-        room?.end(isStored: true)
+        room?.markStored()
         do throws(ClusterError) {
             if stored.segments != part.segments {
                 // The part was stored before, with the same bytes.

@@ -18,6 +18,7 @@ import StoreModel
 final class UploadCompleter: Sendable {
     /// What a completion has read before it writes anything.
     private struct Plan: Sendable {
+        let condition: WriteCondition
         let target: ObjectLocation
         let promised: SharedBallot?
         let record: ObjectRecord
@@ -26,6 +27,8 @@ final class UploadCompleter: Sendable {
         let parts: [PartNumber: PartRecord]
         /// The layout in force before any of it was read, if no layout change was in progress.
         var stableEpoch: UInt64?
+        /// Identifies the tries of the request; nil if it has no token.
+        var attempt: RequestTry?
         /// The change number that the upload's manifest had before the parts were read.
         var manifestChange: UInt64 = 1
     }
@@ -42,6 +45,7 @@ final class UploadCompleter: Sendable {
     let metadata: MetadataClient
     let manifests: ManifestStore
     private let materializer: PartMaterializer
+    private let versions: VersionWriter
     private let idempotency: Idempotency
     private let redundancy: RedundancyMonitor
     private let partBytesMin: UInt64
@@ -50,7 +54,7 @@ final class UploadCompleter: Sendable {
     /// `partBytesMin`: see ``CoordinatorSettings/partBytesMin``.
     init(
         materializer: PartMaterializer,
-        idempotency: Idempotency,
+        versions: VersionWriter,
         redundancy: RedundancyMonitor,
         partBytesMin: UInt64,
         lifecycleDay: LifecycleDay
@@ -58,7 +62,8 @@ final class UploadCompleter: Sendable {
         self.metadata = materializer.metadata
         self.manifests = materializer.manifests
         self.materializer = materializer
-        self.idempotency = idempotency
+        self.versions = versions
+        self.idempotency = versions.idempotency
         self.redundancy = redundancy
         self.partBytesMin = partBytesMin
         self.lifecycleDay = lifecycleDay
@@ -106,6 +111,7 @@ final class UploadCompleter: Sendable {
     ) async throws(ClusterError) -> CompleteUploadOutcome? {
         let layout = self.metadata.layouts.layout
         var plan = try await self.plan(request)
+        plan.attempt = attempt
         plan.manifestChange = manifestChange
         if let layout, !layout.isJoint { plan.stableEpoch = layout.epoch }
         guard let upload = plan.upload else {
@@ -148,47 +154,38 @@ final class UploadCompleter: Sendable {
             return isSame ? .refused(.lost(claim)) : nil
         }
         let checksums = try request.checksums(UploadSummary(upload), assembly.parts)
-        // The parts have taken the room of the bytes.
-        let room = try await self.metadata.admitVersion(of: 0, at: plan.target)
-        defer { room?.end(isStored: false) }
-        guard assembly.plan.isEmpty else {
-            try await self.materializer.materialize(assembly, of: upload, target: plan.target)
-            return nil
-        }
-        var version = Version(
-            id: self.metadata.newVersion(),
-            etag: UploadAssembly.etag(of: assembly.parts.map(\.etag)) ?? "",
-            size: assembly.size,
-            modified: self.metadata.ballots.now(),
-
-            checksums: checksums.stored(under: self.metadata.clusterFormat),
-            content: .inline([]),
-            upload: upload.id,
-            parts: [PartRun](sizes: assembly.parts.map(\.size)),
-            attributes: upload.attributes
-        )
-        version.encryption = assembly.encryption(of: upload)
-        self.manifests.begin([.version(version.id)])
-        defer { self.manifests.end([.version(version.id)]) }
-        guard
-            var change = CompleteUploadChange(
-                version,
-                manifest: upload.manifest,
-                condition: request.condition
-            )
-        else {
-            throw ClusterError(.internalError)
-        }
-        (change.attempt, change.base) = (attempt, upload.base)
         do throws(ClusterError) {
-            let stored = try await self.commit(
-                change,
-                upload: upload,
-                assembly: assembly,
-                plan: plan
-            )
-            room?.end(isStored: true)
-            return .completed(stored.summary(asCurrentOf: plan.target, self.lifecycleDay))
+            // The parts have taken the room of the bytes.
+            return try await self.versions.withDraft(
+                at: plan.target,
+                admission: .quota(bytes: 0),
+                promised: plan.promised
+            ) { draft throws(ClusterError) -> CompleteUploadOutcome? in
+                guard assembly.plan.isEmpty else {
+                    try await self.materializer.materialize(
+                        assembly,
+                        of: upload,
+                        target: plan.target
+                    )
+                    return nil
+                }
+                let content = DraftContent(
+                    size: assembly.size,
+                    etag: UploadAssembly.etag(of: assembly.parts.map(\.etag)) ?? "",
+                    checksums: checksums.stored(under: self.metadata.clusterFormat),
+                    parts: [PartRun](sizes: assembly.parts.map(\.size)),
+                    stored: .inline([]),
+                    encryption: assembly.encryption(of: upload)
+                )
+                let stored = try await self.commit(
+                    content,
+                    of: upload,
+                    assembly: assembly,
+                    plan: plan,
+                    in: draft
+                )
+                return .completed(stored.summary(asCurrentOf: plan.target, self.lifecycleDay))
+            }
         } catch {
             if let outdated = error.cause as? PartsOutdated {
                 manifestChange = outdated.manifestChange
@@ -253,6 +250,7 @@ final class UploadCompleter: Sendable {
         }
         let (promised, (record, upload)) = (await promise, try await read.get())
         return Plan(
+            condition: request.condition,
             target: target,
             promised: promised,
             record: record,
@@ -291,51 +289,44 @@ final class UploadCompleter: Sendable {
 
     /// Seals the list of parts with a reference for the version, and makes that the newest one.
     private func commit(
-        _ change: CompleteUploadChange,
-        upload: Upload,
+        _ content: DraftContent,
+        of upload: Upload,
         assembly: UploadAssembly,
-        plan: Plan
+        plan: Plan,
+        in draft: VersionDraft
     ) async throws(ClusterError) -> Version {
+        let id = draft.id
+        let now = self.metadata.ballots.now()
         async let entered = outcome { () throws(ClusterError) in
-            try await self.enter(change.version.id, in: upload, plan: plan)
+            try await self.enter(id, in: upload, plan: plan)
         }
-        var version = change.version
-        let reference =
-            assembly.size > 0
-            ? try await self.seal(upload, version: version, assembly: assembly, plan: plan) : nil
-        if let reference { version.content = reference.content(assembly.segments) }
-        let entry: ReferenceGuard
-        do throws(ClusterError) {
-            try await self.ensureReplacedPartsAreReplicated(assembly, of: upload, plan: plan)
-            entry = try await entered.get()
-        } catch {
-            if let reference { self.manifests.discard(reference, of: plan.target) }
-            throw error
+        var content = content
+        if assembly.size > 0 {
+            let algorithm = content.checksums.first?.algorithm
+            let parts = assembly.list(with: algorithm, format: self.metadata.clusterFormat)
+            let reference = try await self.seal(
+                upload,
+                for: id,
+                parts: parts,
+                assembly: assembly,
+                plan: plan
+            )
+            content = draft.keep(content, in: assembly.segments, by: reference)
         }
-        let result = try await self.metadata.makingRoom(at: plan.target) {
-            () throws(ClusterError) in
-            try await self.manifests.commit(
-                at: plan.target,
-                reference: reference,
-                from: plan.promised,
-                entry: entry
-            ) { bucket in
-                var change = change
-                change.version = version
-                try await self.metadata.applySettings(of: bucket, to: &change.version)
-                return change
-            }
-        } refusal: {
-            if case .refused(let refusal) = $0 { refusal } else { nil }
-        }
-        if case .completed(let stored) = result, stored.id == version.id {
-            self.close(upload, of: plan.target)
-            return stored
-        }
-        // Another version was committed, or none: this one's reference is not needed.
-        if let reference { self.manifests.discard(reference, of: plan.target) }
+        try await self.ensureReplacedPartsAreReplicated(assembly, of: upload, plan: plan)
+
+        let version = draft.version(of: content, attributes: upload.attributes, modified: now)
+        let result = try await draft.complete(
+            upload,
+            with: version,
+            if: plan.condition,
+            attempt: plan.attempt,
+            entry: try await entered.get()
+        )
         switch result {
-        case .completed(let stored): return stored
+        case .completed(let stored):
+            if stored.id == id { self.close(upload, of: plan.target) }
+            return stored
         case .repeated(let first):
             self.idempotency.countRepetition(.completeUpload)
             return Version(answering: first, like: version)
@@ -377,23 +368,21 @@ final class UploadCompleter: Sendable {
 
     private func seal(
         _ upload: Upload,
-        version: Version,
+        for version: VersionID,
+        parts: PartList?,
         assembly: UploadAssembly,
         plan: Plan
     ) async throws(ClusterError) -> ManifestReference {
         let reference = ManifestReference(
             manifest: upload.manifest,
-            owner: .version(plan.target.key, version.id),
+            owner: .version(plan.target.key, version),
             digest: ManifestRecord.digest(of: assembly.segments),
             ceiling: plan.promised?.ballot.ceiling ?? self.metadata.ceiling(for: plan.target.key)
         )
         let outcome = try await self.manifests.seal(
             upload.manifest,
             assembly.segments,
-            parts: assembly.list(
-                with: version.checksums.first?.algorithm,
-                format: self.metadata.clusterFormat
-            ),
+            parts: parts,
             borrows: assembly.borrows,
             ifOpenAt: plan.manifestChange,
             for: Reference(owner: reference.owner, ceiling: reference.ceiling)

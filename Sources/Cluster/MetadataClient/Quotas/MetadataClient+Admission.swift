@@ -18,7 +18,7 @@ extension MetadataClient {
         throw ClusterError(.storageFull, facts: ["partition": "\(partition)"])
     }
 
-    /// Admits a write, and reserves its room in the quotas; the caller ends the reservation.
+    /// Admits a write, and reserves its room in the quotas until `covering` returns.
     ///
     /// - Parameters:
     ///   - amount: What the write adds.
@@ -37,7 +37,7 @@ extension MetadataClient {
         do throws(ClusterError) {
             let reservation = try self.quotaLedger.reserve(amount, at: target)
             guard mayGrow, let reservation else { return reservation }
-            reservation.end(isStored: false)
+            reservation.end()
         } catch {
             guard error.code == .quotaExceeded else { throw error }
         }

@@ -75,7 +75,7 @@ package final class QuotaLedger: Sendable {
     /// Refuses all writes with `notReady` until the quotas have been read; called at the start.
     package func refuseUntilMeasured() { self.isAwaited.store(true, ordering: .releasing) }
 
-    /// Reserves room for a write; the caller ends the reservation.
+    /// Reserves room for a write; the write then runs in ``Swift/Optional/covering(_:)``.
     ///
     /// The write keeps all of `amount` until the next measurement, although it may have needed
     /// less: what it replaces can be deleted meanwhile.
@@ -192,6 +192,7 @@ package final class QuotaReservation: Sendable {
     private let replaced: QuotaLedger.Amount
     private let ledger: QuotaLedger
     private let amount = Mutex(QuotaLedger.Amount())
+    private let isStored = Atomic(false)
 
     fileprivate init(
         of subjects: [QuotaSubject],
@@ -210,12 +211,28 @@ package final class QuotaReservation: Sendable {
         self.amount.withLock { $0.add(more) }
     }
 
+    /// Records that the write has taken effect, so that its room stays taken when it ends.
+    package func markStored() { self.isStored.store(true, ordering: .releasing) }
+
     /// Ends the reservation; further calls change nothing.
-    package func end(isStored: Bool) {
+    func end() {
         let amount = self.amount.withLock { amount in
             defer { amount = QuotaLedger.Amount() }
             return amount
         }
+        let isStored = self.isStored.load(ordering: .acquiring)
         self.ledger.release(amount, of: self.subjects, isStored: isStored)
+    }
+}
+
+extension QuotaReservation? {
+    /// Runs the write that the reservation is for, and then ends it; no other module can end one.
+    ///
+    /// The room is free again afterwards, unless the write has called `markStored()`.
+    package func covering<Value>(_ write: () async throws(ClusterError) -> Value)
+        async throws(ClusterError) -> Value
+    {
+        defer { self?.end() }
+        return try await write()
     }
 }

@@ -1,59 +1,68 @@
-import ChunkClient
 import Content
-import Encryption
 import Manifests
 import MetadataClient
 import ObjectStore
 import Runtime
 import StoreModel
 
-/// Copies, moves or deletes single keys of a job, by conditional writes.
+/// Copies, moves or deletes the keys of a prefix, by conditional writes.
 ///
 /// Each call may be repeated, and may run on two nodes at once: the rules JOB-1 to JOB-4 of
 /// docs/protocol/jobs.md depend on the keys alone, not on the record of the job.
-final class KeyOperations: Sendable {
-    private let job: JobRecord
-    private let control: JobControl
-    private let buckets: (source: BucketRecord, target: BucketRecord)
-    private let operations: ClientOperations
-    private let metadata: MetadataClient
-    private let manifests: ManifestStore
-    /// Semaphore for copies that move content.
-    private let transfers = AsyncSemaphore(permits: 4)
+final class PrefixJob: JobKind {
+    private let context: JobContext
 
-    init(
-        job: JobRecord,
-        control: JobControl,
-        buckets: (source: BucketRecord, target: BucketRecord),
-        operations: ClientOperations
-    ) {
-        self.job = job
-        self.control = control
-        self.buckets = buckets
-        self.operations = operations
-        self.metadata = operations.copier.metadata
-        self.manifests = operations.copier.manifests
+    init(_ context: JobContext) { self.context = context }
+
+    private var job: JobRecord { self.context.job }
+    private var definition: JobDefinition { self.context.job.definition }
+    private var control: JobControl { self.context.control }
+    private var operations: ClientOperations { self.context.operations }
+    private var metadata: MetadataClient { self.context.metadata }
+    private var manifests: ManifestStore { self.operations.versions.manifests }
+
+    var consumesKeys: Bool { self.definition.operation != .copy }
+    var reportsSkippedKeys: Bool { self.definition.operation == .move }
+
+    static func basis(of job: JobRecord, operations: ClientOperations, authority: any JobAuthority)
+        async throws(ClusterError) -> Result<JobBasis, JobProblem>
+    {
+        let metadata = operations.versions.metadata
+        let definition = job.definition
+        let sourceName = definition.source.bucket
+        let targetName = definition.target?.bucket ?? sourceName
+        let source = try await metadata.writableBucket(sourceName)
+        let target =
+            targetName == sourceName ? source : try await metadata.writableBucket(targetName)
+        guard source.id == job.sourceBucket, target.id == job.targetBucket else {
+            return .failure(.noSuchBucket)
+        }
+        if definition.includesVersions, definition.target != nil, !target.keepsVersions {
+            return .failure(.targetNotVersioned)
+        }
+        return try await authority.rights(
+            of: job,
+            source: BucketSummary(sourceName, source),
+            target: BucketSummary(targetName, target)
+        ).map { JobBasis(buckets: (source, target), rights: $0) }
     }
 
-    private var definition: JobDefinition { self.job.definition }
-
-    /// Does the job's work on a key; there is none if the key has no object any more.
-    ///
-    /// - Throws: a ``JobProblem`` if the source stays as it is; a ``ClusterError`` of a step.
-    func execute(_ key: ObjectKey) async throws {
-        if let snapshot = self.definition.snapshot {
-            let restorer = SnapshotRestorer(
-                job: self.job,
-                snapshot: snapshot,
-                buckets: self.buckets,
-                operations: self.operations
-            )
-            return try await restorer.execute(key)
+    func nextPage(after position: [UInt8]?, limit: Int) async throws(ClusterError) -> JobPage {
+        let lister = self.operations.lister
+        return try await JobPage(of: self.definition, after: position, limit: limit) {
+            page,
+            request throws(ClusterError) in
+            if self.definition.includesVersions {
+                try await page.addVersions(request, lister: lister)
+            } else {
+                try await page.addObjects(request, lister: lister)
+            }
         }
-        let source = ObjectLocation(
-            name: ObjectName(self.definition.source.bucket, key),
-            bucket: self.buckets.source
-        )
+    }
+
+    /// There is no work if the key has no object any more.
+    func execute(_ key: ObjectKey) async throws {
+        let source = self.context.source(key)
         guard
             let history = try await KeyHistory(
                 of: source,
@@ -74,7 +83,7 @@ final class KeyOperations: Sendable {
         }
         let target = ObjectLocation(
             name: ObjectName(bucket, targetKey),
-            bucket: self.buckets.target
+            bucket: self.context.buckets.target
         )
         try await self.copy(history, from: source, to: target)
         await self.metadata.environment.failpoint(.job)
@@ -179,56 +188,19 @@ final class KeyOperations: Sendable {
         after previous: Version?,
         mark: UInt64
     ) async throws(ClusterError) -> Bool {
-        // The copy is not older than the job by any clock, so neither is a write that follows it.
-        let now = max(self.job.created, self.metadata.ballots.now())
-        let id = VersionID(at: self.metadata.ballots.now(), random: mark)
-        let attempt = self.attempt(ofCopy: mark)
-        var request = CopyRequest(
-            source: source.name,
-            target: target.name,
-            storageClass: self.definition.storageClass ?? version.storageClass,
-            metadata: version.metadata,
-            condition: .unchanged(previous?.comparable)
+        var copy = JobCopy(
+            of: version,
+            at: source,
+            to: target,
+            mark: mark,
+            if: .unchanged(previous?.comparable)
         )
-        request.access = self.control.rights.access
-        request.keepsCustomerKey = true
-        let room = try await self.metadata.admitVersion(of: version.size, at: target)
-        defer { room?.end(isStored: false) }
-
-        let stored: VersionID
-        if version.isMarker {
-            let marker = Version(marker: id, isNull: false, modified: now, access: request.access)
-            let put = PutChange(marker, condition: request.condition)
-            stored = try await self.manifests.commit(put, at: target, reference: nil, from: nil)
-                .version.id
-        } else {
-            let isEncrypted = version.encryption?.isPartial == false
-            let wantsEncryption = self.metadata.keyring.encryption(nil, in: target.bucket) != nil
-            stored = try await self.withProgress(
-                of: request,
-                movesContent: request.storageClass != version.storageClass
-                    || wantsEncryption && !isEncrypted
-            ) { progress throws(ClusterError) in
-                let plan = ObjectCopier.Plan(
-                    request: request,
-                    source: source,
-                    version: version,
-                    checksums: version.checksums,
-                    target: target,
-                    hasCachedBucket: false,
-                    versionID: id,
-                    progress: progress,
-                    began: now,
-                    attempt: attempt
-                )
-                guard let result = try await self.operations.copier.copy(plan) else {
-                    throw ClusterError(.versionGone)
-                }
-                return result.summary.version
-            }
-        }
-        room?.end(isStored: stored == id)
-        return stored == id
+        copy.request.storageClass = self.definition.storageClass ?? version.storageClass
+        copy.request.access = self.control.rights.access
+        // The copy is not older than the job by any clock, so neither is a write that follows it.
+        copy.earliest = self.job.created
+        copy.attempt = self.attempt(ofCopy: mark)
+        return try await self.operations.copier.copy(copy, under: self.control)
     }
 
     /// What the target remembers of a copy (rule JOB-3).
@@ -238,38 +210,6 @@ final class KeyOperations: Sendable {
         if self.metadata.settings.injects(.jobReplacesLaterWrite) { return nil }
         #endif
         return RequestTry(IdempotencyKey(high: self.job.id.value, low: mark))
-    }
-
-    /// Runs a copy; those that move content run a few at a time, are listed, and stop with the job.
-    private func withProgress(
-        of request: CopyRequest,
-        movesContent: Bool,
-        _ copy: (CopyProgress) async throws(ClusterError) -> VersionID
-    ) async throws(ClusterError) -> VersionID {
-        guard movesContent else {
-            let report = CopyReport(
-                CopyID(value: 0),
-                of: request.source,
-                to: request.target,
-                part: nil,
-                started: 0
-            )
-            return try await copy(CopyProgress(report, time: self.metadata.environment.time))
-        }
-        await self.transfers.acquire()
-        defer { self.transfers.release() }
-        try self.control.check()
-        let progress = self.operations.copies.begin(request.source, to: request.target)
-        self.control.watch(progress)
-        defer { self.control.forget(progress) }
-        do throws(ClusterError) {
-            let stored = try await copy(progress)
-            self.operations.copies.end(progress, nil)
-            return stored
-        } catch {
-            self.operations.copies.end(progress, error)
-            throw error
-        }
     }
 
     /// Reads a version of the history again.

@@ -1,0 +1,143 @@
+import ChunkClient
+import Content
+import Manifests
+import MetadataClient
+import ObjectStore
+import Runtime
+import StoreModel
+
+/// What surrounds the copy that a client requests: retries, the cached bucket, and the answer.
+extension ObjectCopier {
+    /// Executes a CopyObject; a retry that is refused gets the answer of its first try.
+    func copy(_ request: CopyRequest) async throws(ClusterError) -> CopyResult {
+        do throws(ClusterError) { return try await self.run(request) } catch {
+            let first = try await self.versions.idempotency.firstTry(
+                of: self.attempt(of: request),
+                at: request.target,
+                after: error
+            )
+            let mode: CopyRequest.Mode = request.mode == .independent ? .independent : .reference
+            return self.result(
+                repeating: first.request,
+                version: first.version,
+                at: first.location,
+                mode: mode
+            )
+        }
+    }
+
+    func attempt(of request: CopyRequest) -> RequestTry? {
+        self.versions.idempotency.attempt(request.token, operation: .copy, name: request.target) {
+            request.condition.encode(into: &$0)
+            $0.write(request.source)
+            $0.writeString(request.sourceVersion?.description ?? "")
+            $0.writeConditions(of: request.token)
+        }
+    }
+
+    /// Runs a copy in the table of copies: into the cached bucket first, if there is one.
+    private func run(_ request: CopyRequest) async throws(ClusterError) -> CopyResult {
+        try await self.table.run(request.source, to: request.target) {
+            progress throws(ClusterError) in
+            let cached = self.cachedBucket(for: request)
+            do throws(ClusterError) {
+                return try await self.copyLatestSource(of: request, to: cached, progress: progress)
+            } catch {
+                guard cached != nil, error.code == .bucketNotFound else { throw error }
+            }
+            // Nothing was written. The cached bucket is gone; another one may have its name.
+            return try await self.copyLatestSource(of: request, to: nil, progress: progress)
+        }
+    }
+
+    /// The target's bucket if the copy can be committed without revalidating it.
+    ///
+    /// As with a short put, a successful accept proves that the bucket exists; otherwise the
+    /// reference is discarded. A copy that moves content calls ``revalidateBucket(_:)`` first.
+    private func cachedBucket(for request: CopyRequest) -> BucketRecord? {
+        guard request.condition == .none, request.mode != .independent, request.lock.isEmpty else {
+            return nil
+        }
+        return self.metadata.freshCachedBucket(of: request.target.bucket)
+    }
+
+    /// - Throws: `bucketNotFound` if the target's bucket is not the cached one any more.
+    func revalidateBucket(_ plan: Plan) async throws(ClusterError) {
+        guard plan.hasCachedBucket else { return }
+        let bucket = try await self.metadata.writableBucket(plan.target.name.bucket)
+        guard bucket.isSameGeneration(as: plan.target.bucket) else {
+            throw ClusterError(.bucketNotFound)
+        }
+    }
+
+    /// Reads the source and, unless it is cached, the target's bucket at the same time.
+    func findBucketAndSource(
+        of request: CopyRequest,
+        cached: BucketRecord?
+    ) async throws(ClusterError) -> (BucketRecord, (ObjectLocation, Version)) {
+        let archive = self.manifests.archive
+        if let cached {
+            return (cached, try await archive.findSource(request.source, request.sourceVersion))
+        }
+        async let found = outcome { () throws(ClusterError) in
+            try await archive.findSource(request.source, request.sourceVersion)
+        }
+        let bucket = try await self.metadata.writableBucket(request.target.bucket)
+        return (bucket, try await found.get())
+    }
+
+    /// The id for the next attempt; the last one may still get a late reference (rule R10).
+    func newVersion(after last: VersionID) -> VersionID {
+        #if INJECTED_BUGS
+        if self.metadata.settings.injects(.orphanSearchIgnoresManifest) { return last }
+        #endif
+        return self.metadata.newVersion()
+    }
+
+    func result(
+        of committed: CommittedVersion,
+        copied: CopiedContent,
+        mode: CopyRequest.Mode,
+        plan: Plan
+    ) -> CopyResult {
+        let version = committed.version
+        if let first = committed.firstTry {
+            return self.result(repeating: first, version: version, at: plan.target, mode: mode)
+        }
+        var result = CopyResult(
+            summary: version.summary(asCurrentOf: plan.target, self.lifecycleDay),
+            mode: mode,
+            chunksPulled: copied.chunksPulled,
+            bytesMoved: copied.bytesMoved
+        )
+        result.source = plan.sourceName
+        return result
+    }
+
+    /// Builds the result of a retry from its first try, and reports no bytes as moved.
+    private func result(
+        repeating first: RecentRequest,
+        version: Version,
+        at target: ObjectLocation,
+        mode: CopyRequest.Mode
+    ) -> CopyResult {
+        self.versions.idempotency.countRepetition(.copy)
+        let summary = version.summary(asCurrentOf: target, self.lifecycleDay)
+        var result = CopyResult(summary: summary, mode: mode, chunksPulled: 0, bytesMoved: 0)
+        if case .stored(let source) = first.effect { result.source = source }
+        return result
+    }
+}
+
+extension CopyRequest {
+    /// Throws unless the request's conditions and its limit of size allow this source.
+    func check(_ version: Version, at source: ObjectLocation) throws(ClusterError) {
+        try self.sourceCheck(version.summary(in: source.bucket))
+        guard version.size <= self.sizeMax else {
+            throw ClusterError(
+                .entityTooLarge,
+                facts: ["bytes": "\(version.size)", "max": "\(self.sizeMax)"]
+            )
+        }
+    }
+}

@@ -1,0 +1,70 @@
+import MetadataClient
+import ObjectStore
+import StoreModel
+
+/// One kind of job: which keys it visits, and what it does with each.
+///
+/// ``JobWorker`` does all that jobs have in common: turns, checkpoints, takeovers and progress.
+/// Every call may be repeated, and may run on two nodes at once. A new kind is a type and a line in
+/// ``JobDefinition/Operation/kind``. Source: docs/protocol/jobs.md.
+protocol JobKind: Sendable {
+    /// Reads the job's buckets and the rights of its sender; a problem ends the job.
+    static func basis(of job: JobRecord, operations: ClientOperations, authority: any JobAuthority)
+        async throws(ClusterError) -> Result<JobBasis, JobProblem>
+
+    /// Cleans up after the job's record has ended.
+    static func finish(_ job: JobRecord, operations: ClientOperations) async throws(ClusterError)
+
+    init(_ context: JobContext)
+
+    /// Whether a key that is done vanishes from ``nextPage(after:limit:)``.
+    var consumesKeys: Bool { get }
+
+    /// Whether the job's report names the keys that it has skipped, too.
+    var reportsSkippedKeys: Bool { get }
+
+    /// Lists at most `limit` keys after a position; from the first key on if that is nil.
+    func nextPage(after position: [UInt8]?, limit: Int) async throws(ClusterError) -> JobPage
+
+    /// Does the job's work on a key.
+    ///
+    /// - Throws: a ``JobProblem`` if the key stays as it is; a ``ClusterError`` of a step.
+    func execute(_ key: ObjectKey) async throws
+}
+
+extension JobKind {
+    static func finish(_ job: JobRecord, operations: ClientOperations) async throws(ClusterError) {}
+}
+
+extension JobDefinition.Operation {
+    var kind: any JobKind.Type {
+        switch self {
+        case .copy, .move, .delete: PrefixJob.self
+        case .rollback: RollbackJob.self
+        case .fork: ForkJob.self
+        }
+    }
+}
+
+/// The present state of a job's buckets, and of its sender's rights.
+struct JobBasis: Sendable {
+    /// A job without a target has its source as both.
+    let buckets: (source: BucketRecord, target: BucketRecord)
+    let rights: any JobRights
+}
+
+/// What a job works with during one step.
+struct JobContext: Sendable {
+    let job: JobRecord
+    let buckets: (source: BucketRecord, target: BucketRecord)
+    let control: JobControl
+    let operations: ClientOperations
+
+    var metadata: MetadataClient { self.operations.versions.metadata }
+
+    /// The location of a key in the source's bucket.
+    func source(_ key: ObjectKey) -> ObjectLocation {
+        let name = ObjectName(self.job.definition.source.bucket, key)
+        return ObjectLocation(name: name, bucket: self.buckets.source)
+    }
+}

@@ -1,0 +1,48 @@
+import MetadataClient
+import ObjectStore
+import StoreModel
+
+/// A job that restores keys from a snapshot, by conditional writes.
+///
+/// No quota is reserved: the content exists already. Source: docs/protocol/snapshots.md, rules
+/// RESTORE-1 to RESTORE-5.
+protocol SnapshotJob: JobKind {
+    var context: JobContext { get }
+}
+
+extension SnapshotJob {
+    static func basis(of job: JobRecord, operations: ClientOperations, authority: any JobAuthority)
+        async throws(ClusterError) -> Result<JobBasis, JobProblem>
+    {
+        // Rollbacks and forks keep the owners of objects, so they need no rights.
+        try await operations.buckets.buckets(of: job, job.restoredSnapshot).map {
+            JobBasis(buckets: $0, rights: AllRights())
+        }
+    }
+
+    var snapshot: JobSnapshot { self.context.job.restoredSnapshot }
+
+    /// The copy of a snapshot's version: by reference, and encrypted as it is.
+    func copy(
+        of version: Version,
+        at source: ObjectLocation,
+        to target: ObjectLocation,
+        if condition: WriteCondition
+    ) -> JobCopy {
+        let mark = self.context.job.mark(of: version)
+        var copy = JobCopy(of: version, at: source, to: target, mark: mark, if: condition)
+        copy.admission = .diskOnly
+        copy.request.access = version.access
+        copy.request.keepsEncryption = true
+        return copy
+    }
+}
+
+extension JobRecord {
+    fileprivate var restoredSnapshot: JobSnapshot {
+        guard let snapshot = self.definition.snapshot else {
+            preconditionFailure("Job \(self.id) is neither a rollback nor a fork.")
+        }
+        return snapshot
+    }
+}

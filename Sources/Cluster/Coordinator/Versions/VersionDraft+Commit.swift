@@ -1,0 +1,244 @@
+import Content
+import Manifests
+import MetadataClient
+import ObjectStore
+import PeerProtocol
+import Register
+import StoreModel
+
+/// The version that a draft has committed.
+struct CommittedVersion {
+    let version: Version
+    /// The earlier try of the request that added the version; nil if this try added it.
+    let firstTry: RecentRequest?
+}
+
+/// The changes that add a draft's version to its key; a draft proposes one of them, once.
+///
+/// Each is built anew for every generation of the bucket, so it follows the settings under which it
+/// is accepted. After `outcomeUnknown` the version may be added, now or later; after any other
+/// error nothing was written.
+extension VersionDraft {
+    /// The version that consists of this content.
+    func version(of content: DraftContent, attributes: ObjectAttributes, modified: HybridTime)
+        -> Version
+    {
+        var version = Version(
+            id: self.id,
+            etag: content.etag,
+            size: content.size,
+            modified: modified,
+            checksums: content.checksums,
+            content: content.stored,
+            parts: content.parts,
+            attributes: attributes
+        )
+        version.encryption = content.encryption
+        return version
+    }
+
+    /// The version that equals one of another key or cluster, but has these stored bytes.
+    func version(of content: DraftContent, like other: Version) -> Version {
+        var version = other
+        version.id = self.id
+        version.content = content.stored
+        version.encryption = content.encryption
+        // The upload belongs to the other key.
+        version.upload = nil
+        return version
+    }
+
+    /// Makes the version the newest one of its key: the null version unless the bucket keeps them.
+    ///
+    /// - Returns: the version as it was committed, by this try of `request` or by an earlier one.
+    /// - Throws: `preconditionFailed`, `objectNotFound` (a condition on an absent target),
+    ///   `tooManyVersions`, `bucketNotFound`, `busy`, `quorumUnavailable`, `lockNotEnabled`,
+    ///   `timeUnconfirmed`, `outcomeUnknown`.
+    func commit(_ version: Version, if condition: WriteCondition, request: PutChange.Request? = nil)
+        async throws(ClusterError) -> CommittedVersion
+    {
+        let outcome = try await self.propose(version) { terms throws(ClusterError) in
+            try await self.metadata.change(self.target, as: .put, terms) { bucket in
+                try self.checkStillValid(version, in: bucket)
+                var put = PutChange(version, condition: condition, request: request)
+                try await self.metadata.applySettings(of: bucket, to: &put.version)
+                return put
+            }
+        }
+        switch outcome {
+        case .stored(let stored): return CommittedVersion(version: stored, firstTry: nil)
+        case .repeated(let first):
+            let answered = Version(answering: first, like: version)
+            return CommittedVersion(version: answered, firstTry: first)
+        case .refused(let refusal): throw ClusterError(refusal)
+        }
+    }
+
+    /// Adds the version and closes its upload, in one change.
+    ///
+    /// `entry` guards the entry of this completion in the upload's register (rule U2).
+    func complete(
+        _ upload: Upload,
+        with version: Version,
+        if condition: WriteCondition,
+        attempt: RequestTry?,
+        entry: ReferenceGuard
+    ) async throws(ClusterError) -> CompleteUploadChange.Outcome {
+        var version = version
+        version.upload = upload.id
+        guard
+            var change = CompleteUploadChange(
+                version,
+                manifest: upload.manifest,
+                condition: condition
+            )
+        else { preconditionFailure("The version names its upload.") }
+        change.attempt = attempt
+        change.base = upload.base
+        return try await self.propose(version, entry: entry) { terms throws(ClusterError) in
+            try await self.metadata.change(self.target, terms) { bucket in
+                var change = change
+                try await self.metadata.applySettings(of: bucket, to: &change.version)
+                return change
+            }
+        }
+    }
+
+    /// Records the version of a rename at its target, where it has no effect until the source's
+    /// change decides the rename.
+    ///
+    /// `check` gets the object that the target has, and may refuse to replace it.
+    ///
+    /// - Returns: the outcome, and the generation of the bucket in which it was decided.
+    func offer(
+        _ incoming: IncomingVersion,
+        check: @escaping @Sendable (ObjectSummary?) -> WriteRefusal?
+    ) async throws(ClusterError) -> (outcome: PrepareRenameChange.Outcome, generation: UInt64) {
+        var generation = self.target.bucket.generation
+        let outcome = try await self.propose(incoming.version) { terms throws(ClusterError) in
+            try await self.metadata.change(self.target, terms) { bucket in
+                generation = bucket.generation
+                var incoming = incoming
+                try await self.metadata.keyring.renew(&incoming.version)
+                return PrepareRenameChange(
+                    incoming,
+                    isAllowed: bucket.settings.versioning == .never,
+                    now: self.metadata.ballots.now()
+                ) { current in check(current?.summary(in: bucket)) }
+            }
+        }
+        return (outcome, generation)
+    }
+
+    /// Adds a version of another cluster as it was there, if the key's newest one is `previous`.
+    ///
+    /// - Returns: the version as stored; nil if the key has another newest version.
+    func restore(_ version: Version, after previous: VersionID?) async throws(ClusterError)
+        -> Version?
+    {
+        let outcome = try await self.propose(version) { terms throws(ClusterError) in
+            try await self.metadata.change(self.target, terms) { _ in
+                var version = version
+                version.sequence = 0
+                try await self.metadata.keyring.renew(&version)
+                return RestoreChange(version, after: previous)
+            }
+        }
+        switch outcome {
+        case .restored(let stored): return stored
+        case .overtaken: return nil
+        case .refused(let refusal): throw ClusterError(refusal)
+        }
+    }
+
+    /// Runs the change of the key, again after a compaction if its record is full, and records
+    /// whether the version was added.
+    private func propose<Outcome: AdditionOutcome>(
+        _ version: Version,
+        entry: ReferenceGuard? = nil,
+        _ change: (WriteTerms) async throws(ClusterError) -> Outcome
+    ) async throws(ClusterError) -> Outcome {
+        precondition(self.state == .unproposed && version.id == self.id, "A draft is one version.")
+        precondition(
+            SharedContent(of: version)?.manifest == self.reference?.manifest,
+            "The draft's own reference keeps the content (rule R1)."
+        )
+        self.state = .notAdded
+        if let (etag, refusal) = self.room.onlyForRetry, version.etag != etag { throw refusal }
+
+        // The guard raises the reference's ceiling to cover each ballot of the change (rule R2).
+        let own = self.reference.map { self.manifests.referenceGuard($0) }
+        var terms = WriteTerms(promised: self.promised, reference: own)
+        if let entry { terms.reference = ReferenceGuard(all: [entry, own].compactMap { $0 }) }
+        do throws(ClusterError) {
+            let outcome = try await self.metadata.makingRoom(at: self.target) {
+                () throws(ClusterError) in
+                try await change(terms)
+            } refusal: {
+                $0.refusal
+            }
+            if outcome.addedVersion?.id == self.id { self.state = .added }
+            return outcome
+        } catch {
+            if error.code == .outcomeUnknown { self.state = .unknown }
+            throw error
+        }
+    }
+
+    /// Throws if the bucket has changed, since the draft began, in a way that voids the version.
+    private func checkStillValid(_ version: Version, in bucket: BucketRecord) throws(ClusterError) {
+        let before = self.target.bucket
+        if before.state == .filling, bucket.state != .filling {
+            // A client may have deleted the object since (rule RESTORE-4).
+            throw ClusterError(.cancelled, "the job of the fork has ended")
+        }
+        let isPlain = version.encryption == nil && !version.isMarker
+        if isPlain, bucket.settings[.encryption] != nil, before.settings[.encryption] == nil {
+            // The client sends the content again, and the new default then applies.
+            throw ClusterError(.busy, "the bucket has got a default encryption")
+        }
+    }
+}
+
+/// The outcome of a change that adds a version.
+private protocol AdditionOutcome {
+    /// The version that the key's record has got; it may be that of another request.
+    var addedVersion: Version? { get }
+    var refusal: WriteRefusal? { get }
+}
+
+extension PutChange.Outcome: AdditionOutcome {
+    fileprivate var addedVersion: Version? {
+        if case .stored(let version) = self { version } else { nil }
+    }
+    fileprivate var refusal: WriteRefusal? {
+        if case .refused(let refusal) = self { refusal } else { nil }
+    }
+}
+
+extension CompleteUploadChange.Outcome: AdditionOutcome {
+    fileprivate var addedVersion: Version? {
+        if case .completed(let version) = self { version } else { nil }
+    }
+    fileprivate var refusal: WriteRefusal? {
+        if case .refused(let refusal) = self { refusal } else { nil }
+    }
+}
+
+extension PrepareRenameChange.Outcome: AdditionOutcome {
+    fileprivate var addedVersion: Version? {
+        if case .offered(let incoming) = self { incoming.version } else { nil }
+    }
+    fileprivate var refusal: WriteRefusal? {
+        if case .refused(let refusal) = self { refusal } else { nil }
+    }
+}
+
+extension RestoreChange.Outcome: AdditionOutcome {
+    fileprivate var addedVersion: Version? {
+        if case .restored(let version) = self { version } else { nil }
+    }
+    fileprivate var refusal: WriteRefusal? {
+        if case .refused(let refusal) = self { refusal } else { nil }
+    }
+}
