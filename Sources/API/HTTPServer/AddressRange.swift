@@ -31,27 +31,37 @@ package struct AddressRange: Hashable, Sendable {
         // `inet_pton` would stop at a zero byte, and accept what precedes it.
         guard !address.utf8.contains(0) else { return nil }
         // It refuses leading zeros, which policies that were stored by release 0.2.0 may have.
-        let text = address.split(separator: ".", omittingEmptySubsequences: false)
-            .map { part in UInt8(digits: part).map { String($0) } ?? String(part) }
-            .joined(separator: ".")
+        let parts = address.split(separator: ".", omittingEmptySubsequences: false)
+        let text = parts.map(Self.withoutLeadingZeros).joined(separator: ".")
         let isVersion6 = text.contains(":")
         var bytes = [UInt8](repeating: 0, count: isVersion6 ? 16 : 4)
-        return unsafe inet_pton(isVersion6 ? AF_INET6 : AF_INET, text, &bytes) == 1 ? bytes : nil
+        let family: Int32 = isVersion6 ? AF_INET6 : AF_INET
+        let status = unsafe bytes.withUnsafeMutableBytes {
+            unsafe inet_pton(family, text, $0.baseAddress)
+        }
+        return status == 1 ? bytes : nil
+    }
+
+    private static func withoutLeadingZeros(_ part: Substring) -> String {
+        guard let number = UInt8(digits: part) else { return String(part) }
+        return String(number)
     }
 
     /// Whether the bits behind the prefix are 0: true for `10.0.0.0/8`, false for `10.0.0.9/8`.
     package var isNetwork: Bool {
-        (self.bits..<self.bytes.count * 8).allSatisfy { self.bytes[$0 / 8] & 0x80 >> ($0 % 8) == 0 }
+        !(self.bits..<self.bytes.count * 8).contains(where: self.isSet(bit:))
     }
 
     /// Whether all addresses of the other range are in this one.
     package func contains(_ other: AddressRange) -> Bool {
         guard other.bytes.count == self.bytes.count, other.bits >= self.bits else { return false }
-        for bit in 0..<self.bits {
-            let mask = UInt8(0x80) >> UInt8(bit % 8)
-            guard self.bytes[bit / 8] & mask == other.bytes[bit / 8] & mask else { return false }
-        }
-        return true
+        return (0..<self.bits).allSatisfy { self.isSet(bit: $0) == other.isSet(bit: $0) }
+    }
+
+    /// Bit 0 is the highest one of the first byte.
+    private func isSet(bit: Int) -> Bool {
+        let mask = UInt8(0x80) >> UInt8(bit % 8)
+        return self.bytes[bit / 8] & mask != 0
     }
 }
 
