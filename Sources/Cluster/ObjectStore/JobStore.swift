@@ -67,7 +67,7 @@ package protocol JobRights: Sendable {
 
 /// The rights of the root user.
 package struct AllRights: JobRights, JobAuthority {
-    package var access = AccessList()
+    package let access = AccessList()
 
     package init() {}
 

@@ -45,18 +45,10 @@ extension AccessControl {
         request: GatewayRequest,
         context: PolicyContext
     ) async throws(S3Error) {
-        guard let access = try request.sender.bound(by: request.access) else { return }
-        let (action, authority) = (
-            S3Operation.getObject.action(hasVersion: version != nil),
-            S3Operation.getObject.authority
-        )
-        var context = context
-        context["s3:VersionId"] = version.map { [$0.description] }
-        let authorization = try access.authorization(
-            action,
-            authority: authority,
+        let authorization = try request.authorize(
+            .init(.getObject, hasVersion: version != nil),
             key: name.key,
-            context: context
+            context: context.with("s3:VersionId", version?.description)
         )
         guard authorization.verdict == .open else { return }
         let object: any ObjectHandle

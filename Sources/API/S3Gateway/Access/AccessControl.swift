@@ -3,9 +3,8 @@ import ObjectStore
 import S3Protocol
 import StoreModel
 
-/// Authorization of requests, and the access control lists (ACLs) of buckets and objects.
-///
-/// ``BucketAccess`` decides by ACL, policy and settings of the bucket.
+/// Reads what ``Authorizer`` needs for a request, and builds the access control lists (ACLs) of new
+/// buckets and objects.
 final class AccessControl: StoreClient {
     let store: any ObjectStore
     let credentials: any Credentials
@@ -30,29 +29,25 @@ final class AccessControl: StoreClient {
         operation: S3Operation
     ) async throws(S3Error) -> GatewayRequest {
         let version = request.target["versionId"]
-        let (action, authority) = (
-            operation.action(hasVersion: version != nil), operation.authority
-        )
-        if authority == .allUsers { return request }
-        if authority == .authenticatedUsers {
-            guard request.sender.user != nil else { throw S3Error(.accessDenied) }
+        var action = Authorizer.Action(operation, hasVersion: version != nil)
+        let user = request.sender.user
+        if action.authority == .allUsers || action.authority == .authenticatedUsers {
+            try Authorizer.authorize(user, action, on: .service)
             return request
         }
         try await self.checkExpectedOwner(request)
-        guard !request.sender.isRoot else { return request }
-        let access = await self.access(of: request.sender, to: try await self.bucket(request))
-            .reading(isSnapshot: request.snapshot != nil)
+        if Authorizer.isUnrestricted(user) { return request }
+        let access = await BucketAccess(
+            try await self.bucket(request),
+            credentials: self.credentials
+        )
+        .reading(isSnapshot: request.snapshot != nil)
         // The keys of a DeleteObjects are authorized one by one, a part together with its upload.
         guard !operation.traits.contains(.authorizedByHandler) else {
-            let isAnonymousDeletion = operation == .deleteObjects && request.sender.user == nil
-            if isAnonymousDeletion || authority == .bucketOwner, !access.hasPolicy {
+            let isAnonymousDeletion = operation == .deleteObjects && user == nil
+            if isAnonymousDeletion || action.authority == .bucketOwner, !access.hasPolicy {
                 // Without a policy the body changes no decision, so it need not be waited for.
-                _ = try access.authorization(
-                    action,
-                    authority: authority,
-                    key: nil,
-                    context: PolicyContext()
-                )
+                try Authorizer.authorize(user, action, on: .bucket(access))
             }
             return request.with(.none, access: access)
         }
@@ -61,20 +56,16 @@ final class AccessControl: StoreClient {
         {
             try await self.setEncryptionOfUpload(in: &context, request)
         }
-        let authorization = try access.authorization(
+        action.further = operation.furtherActions(request, hasVersion: version != nil)
+        let authorization = try Authorizer.authorize(
+            user,
             action,
-            also: operation.furtherActions(request, hasVersion: version != nil),
-            authority: authority,
-            key: request.resource.key,
+            on: .bucket(access, key: request.resource.key),
             context: context
         )
         let authorized = request.with(authorization, access: access)
         try await self.checkCondition(of: operation, authorized)
         return authorized
-    }
-
-    private func access(of sender: Principal, to bucket: BucketSummary) async -> BucketAccess {
-        await BucketAccess(sender.user, bucket) { await self.credentials.users() }
     }
 
     /// Authorizes reading the source of a part copy, by the same rules as GetObject.
@@ -98,15 +89,10 @@ final class AccessControl: StoreClient {
         as operation: S3Operation = .getObject,
         also further: [String] = []
     ) throws(S3Error) -> Authorization {
-        guard let access else { return .root }
-        let (action, authority) = (
-            operation.action(hasVersion: source.version != nil), operation.authority
-        )
-        return try access.authorization(
-            action,
-            also: further,
-            authority: authority,
-            key: source.key,
+        try Authorizer.authorize(
+            request.sender.user,
+            .init(operation, hasVersion: source.version != nil, also: further),
+            on: .bucket(access, key: source.key),
             context: try request.policyContext(version: source.version)
         )
     }
@@ -116,7 +102,7 @@ final class AccessControl: StoreClient {
         async throws(S3Error)
         -> BucketAccess?
     {
-        guard !request.sender.isRoot else { return nil }
+        if Authorizer.isUnrestricted(request.sender.user) { return nil }
         if let own = request.access, own.bucket.name == name.bucket {
             return own.reading(isSnapshot: name.snapshot != nil)
         }
@@ -130,7 +116,7 @@ final class AccessControl: StoreClient {
                 throw ClusterError(.sourceBucketNotFound)
             }
         }
-        return await self.access(of: request.sender, to: bucket).reading(
+        return await BucketAccess(bucket, credentials: self.credentials).reading(
             isSnapshot: name.snapshot != nil
         )
     }
@@ -145,16 +131,11 @@ final class AccessControl: StoreClient {
         request: GatewayRequest,
         context: PolicyContext
     ) throws(S3Error) {
-        guard let access = try request.sender.bound(by: request.access) else { return }
-        let hasVersion = version != nil
-        let (action, authority) = (
-            S3Operation.deleteObject.action(hasVersion: hasVersion),
-            S3Operation.deleteObject.authority
+        try request.authorize(
+            .init(.deleteObject, hasVersion: version != nil),
+            key: key,
+            context: context.with("s3:VersionId", version).with("s3:if-match", etag)
         )
-        var context = context
-        context["s3:VersionId"] = version.map { [$0] }
-        context["s3:if-match"] = etag.map { [$0] }
-        _ = try access.authorization(action, authority: authority, key: key, context: context)
     }
 
     private static let ownerHeaders = [

@@ -13,12 +13,13 @@ struct Authorization: Sendable {
 
     /// A policy decision that depends on the tags of the object.
     struct DeferredDecision: Sendable {
+        let identity: S3User?
         let access: BucketAccess
         var request: BucketPolicy.DecisionRequest
     }
 
-    /// The root user may do everything.
-    static let root = Authorization(
+    /// Allows everything, whatever the object is.
+    static let unrestricted = Authorization(
         sender: "",
         hasSignature: true,
         verdict: .allowed,
@@ -67,7 +68,7 @@ struct Authorization: Sendable {
         if let deferred = self.deferred {
             var request = deferred.request
             request.context.add(existingTags: object.tags)
-            switch deferred.access.decision(on: request) {
+            switch deferred.access.decision(on: request, of: deferred.identity) {
             case .allowed: verdict = .allowed
             case .denied: throw deferred.access.denial
             case .silent: break

@@ -3,32 +3,25 @@ import S3Protocol
 import StoreModel
 import Synchronization
 
-/// Access control of a bucket for one sender: ACL, policy and settings combined.
+/// The rules of one bucket as one request has read them: access list, policy and settings.
 ///
-/// The only place that decides, for all operations, including reads of the source of a copy.
-/// Source: docs/reference/s3.md, "Authorization".
+/// ``Authorizer`` decides by them. The value also has the request's budget of policy steps.
 final class BucketAccess: Sendable {
     let bucket: BucketSummary
-    /// Nil for a request without a signature.
-    private let user: S3User?
+    let block: PublicAccessBlock
+    /// Whether a decision of the policy may depend on the tags of an object.
+    let dependsOnTags: Bool
+    /// Whether a snapshot of the bucket is read, and not the bucket itself.
+    let isSnapshot: Bool
     private let policy: BucketPolicy?
-    private let block: PublicAccessBlock
     /// The account of the bucket's owner; nil without a policy.
     private let account: String?
-    private let dependsOnTags: Bool
     /// Whether the policy is public, and so applies only to users of the owner's account.
     private let isRestricted: Bool
-    /// Whether a snapshot of the bucket is read, and not the bucket itself.
-    private let isSnapshot: Bool
     private let stepsLeft = Atomic(PolicyBudget.requestSteps)
 
-    /// `users` is called only if the bucket has a policy.
-    init(
-        _ user: S3User?,
-        _ bucket: BucketSummary,
-        users: () async -> UserDirectory
-    ) async {
-        self.user = user
+    /// The users of `credentials` are read only if the bucket has a policy.
+    init(_ bucket: BucketSummary, credentials: any Credentials) async {
         self.bucket = bucket
         self.isSnapshot = false
         self.block = PublicAccessBlock(of: bucket.settings)
@@ -38,14 +31,18 @@ final class BucketAccess: Sendable {
         self.dependsOnTags = self.policy?.dependsOnTags ?? false
         self.isRestricted = self.block.restrictsPublicBuckets && self.policy?.isPublic == true
         self.account =
-            self.policy == nil ? nil : await users().account(of: bucket.settings.access.owner)
+            self.policy == nil
+            ? nil : await credentials.users().account(of: bucket.settings.access.owner)
     }
 
     private init(_ other: BucketAccess, isSnapshot: Bool) {
         self.isSnapshot = isSnapshot
-        (self.user, self.bucket, self.policy) = (other.user, other.bucket, other.policy)
-        (self.block, self.account) = (other.block, other.account)
-        (self.dependsOnTags, self.isRestricted) = (other.dependsOnTags, other.isRestricted)
+        self.bucket = other.bucket
+        self.policy = other.policy
+        self.block = other.block
+        self.account = other.account
+        self.dependsOnTags = other.dependsOnTags
+        self.isRestricted = other.isRestricted
     }
 
     /// The same access control, for another request: no step of the policy's budget is spent.
@@ -59,12 +56,6 @@ final class BucketAccess: Sendable {
     func reading(isSnapshot: Bool) -> BucketAccess {
         isSnapshot == self.isSnapshot ? self : BucketAccess(self, isSnapshot: isSnapshot)
     }
-
-    private static let ofSnapshots = [
-        "s3:GetObject": "s3:GetObjectVersion", "s3:GetObjectTagging": "s3:GetObjectVersionTagging",
-        "s3:GetObjectAttributes": "s3:GetObjectVersionAttributes",
-        "s3:ListBucket": "s3:ListBucketVersions",
-    ]
 
     var hasPolicy: Bool { self.policy != nil }
 
@@ -85,103 +76,27 @@ final class BucketAccess: Sendable {
 
     var ownership: ObjectOwnership { ObjectOwnership(of: self.bucket.settings) }
 
-    private var recordID: String { self.user?.recordID ?? Principal.anonymousID }
-    private var isOfOwnersAccount: Bool { self.user != nil && self.user?.account == self.account }
-    private var owner: String { self.bucket.settings.access.owner }
+    /// The id of the bucket's owner in stored records.
+    var owner: String { self.bucket.settings.access.owner }
 
-    private var isOwner: Bool { self.user != nil && self.recordID == self.owner }
-
-    /// Authorizes an action, except for what depends on the object.
-    ///
-    /// - Throws: `AccessDenied`.
-    func authorization(
-        _ action: String,
-        also furtherActions: [String] = [],
-        authority: S3Operation.Authority,
-        key: ObjectKey?,
-        context: PolicyContext
-    ) throws(S3Error) -> Authorization {
-        let ofSnapshot = self.isSnapshot ? Self.ofSnapshots[action] : nil
-        var request = self.request(ofSnapshot ?? action, key: key, context: context)
-        // What a policy denies of the bucket, it denies of its snapshots, too.
-        request.furtherActions = ofSnapshot == nil ? furtherActions : furtherActions + [action]
-        var authorization = Authorization(
-            sender: self.recordID,
-            hasSignature: self.user != nil,
-            verdict: .open,
-            mayList: false,
-            ignoresPublicGrants: self.block.ignoresPublicAcls,
-            enforcedOwner: self.ownership == .enforced ? self.owner : nil
-        )
-        authorization.ignoresGrants = self.isSnapshot
-        let decision = self.decision(on: request)
-        if case .object = authority { authorization.mayList = self.mayList(key, context: context) }
-        if case .object = authority, let policy = self.policy, self.dependsOnTags {
-            // Decisions that depend on tags are made when the object is known. Without an object
-            // there are no tags.
-            guard !self.withBudget({ policy.deniesRegardlessOfTags(request, budget: &$0) }) else {
-                throw self.denial
-            }
-            authorization.deferred = .init(access: self, request: request)
-            authorization.mayList = authorization.mayList && decision != .denied
-            return authorization
-        }
-        switch decision {
-        case .allowed: authorization.verdict = .allowed
-        case .denied where self.isOwner && Self.ofPolicies.contains(action): break
-        case .denied: throw self.denial
-        case .silent: break
-        }
-        switch authority {
-        case .object: return authorization
-        case .bucket(let permission):
-            guard
-                authorization.verdict == .allowed
-                    || authorization.isGranted(permission, by: self.bucket.settings.access)
-            else { throw S3Error(.accessDenied) }
-        case .bucketOwner:
-            guard authorization.verdict == .allowed || self.isOwner else {
-                throw S3Error(.accessDenied)
-            }
-        case .authenticatedUsers, .allUsers: break
-        }
-        authorization.verdict = .allowed
-        return authorization
-    }
-
-    /// Actions that no policy can deny the bucket's owner, who could not replace it otherwise.
-    ///
-    /// Source: S3 API Reference, "PutBucketPolicy".
-    private static let ofPolicies: Set<String> = [
-        "s3:GetBucketPolicy", "s3:PutBucketPolicy", "s3:DeleteBucketPolicy",
-    ]
-
-    /// Whether the sender may learn that a key is absent: S3 judges a list with it as the prefix.
-    private func mayList(_ key: ObjectKey?, context: PolicyContext) -> Bool {
-        var context = context
-        if self.hasPolicy { context["s3:prefix"] = key.map { [$0.description] } }
-        return switch self.decision(on: self.request("s3:ListBucket", key: nil, context: context)) {
-        case .allowed: true
-        case .denied: false
-        case .silent:
-            self.bucket.settings.access.grants(
-                .read,
-                to: self.recordID,
-                hasSignature: self.user != nil,
-                ignoringPublic: self.block.ignoresPublicAcls
-            )
-        }
-    }
+    func isOwned(by user: S3User?) -> Bool { user?.recordID == self.owner }
 
     /// The policy's decision, limited by the bucket's public access block.
-    func decision(on request: BucketPolicy.DecisionRequest) -> BucketPolicy.Decision {
+    func decision(on request: BucketPolicy.DecisionRequest, of user: S3User?)
+        -> BucketPolicy.Decision
+    {
         guard let policy = self.policy else { return .silent }
         let decision = self.withBudget { policy.decision(on: request, &$0) }
+        guard decision == .allowed, self.isRestricted else { return decision }
         // A public policy applies only to users of the owner's account (`RestrictPublicBuckets`).
-        if decision == .allowed, self.isRestricted, !self.isOwner, !self.isOfOwnersAccount {
-            return .silent
-        }
-        return decision
+        let isOfOwnersAccount = user != nil && user?.account == self.account
+        return self.isOwned(by: user) || isOfOwnersAccount ? .allowed : .silent
+    }
+
+    /// Whether the policy denies a request whatever tags the object has.
+    func deniesRegardlessOfTags(_ request: BucketPolicy.DecisionRequest) -> Bool {
+        guard let policy = self.policy else { return false }
+        return self.withBudget { policy.deniesRegardlessOfTags(request, budget: &$0) }
     }
 
     /// Runs one evaluation; one that exceeds its budget uses up that of the request.
@@ -197,8 +112,10 @@ final class BucketAccess: Sendable {
         return value
     }
 
-    private func request(
+    /// What the policy is asked for an action on the bucket, or on a key in it.
+    func request(
         _ action: String,
+        of user: S3User?,
         key: ObjectKey?,
         context: PolicyContext
     ) -> BucketPolicy.DecisionRequest {
@@ -208,7 +125,7 @@ final class BucketAccess: Sendable {
             for name in ["aws:ResourceAccount", "s3:ResourceAccount"] { context[name] = [account] }
         }
         return BucketPolicy.DecisionRequest(
-            principal: self.user?.principal,
+            principal: user?.principal,
             action: action,
             resource: key.map { "\(resource)/\($0)" } ?? resource,
             context: context

@@ -14,7 +14,7 @@ extension BucketSummary {
 
     /// Whether the user is root or the bucket's owner.
     package func isOwned(by user: S3User) -> Bool {
-        user.isRoot || self.settings.access.owner == user.recordID
+        Authorizer.allows(user, .listBuckets, onPropertyOf: self.settings.access.owner)
     }
 
     /// Whether an administrator's grant or the bucket's ACL names the user.

@@ -23,25 +23,11 @@ enum Principal: Sendable {
         return nil
     }
 
-    var isRoot: Bool { self.user?.isRoot == true }
-
     /// The sender's id in stored records.
     var recordID: String { self.user?.recordID ?? Self.anonymousID }
-
-    /// The bucket's access control; nil for the root user, who is exempt from it.
-    ///
-    /// - Throws: `AccessDenied` for other senders if the bucket has not been read.
-    func bound(by access: BucketAccess?) throws(S3Error) -> BucketAccess? {
-        guard !self.isRoot else { return nil }
-        guard let access else { throw S3Error(.accessDenied) }
-        return access
-    }
 }
 
 extension S3User {
-    /// The user's id in stored records: empty for the root user, whose key may change.
-    var recordID: String { self.isRoot ? "" : self.id }
-
     var principal: BucketPolicy.Principal {
         BucketPolicy.Principal(
             canonicalID: self.id,

@@ -65,13 +65,8 @@ struct SourceAuthorization: Sendable {
                 [$0]
             }
         }
-        let (action, authority) = (
-            self.operation.action(hasVersion: false), self.operation.authority
-        )
-        _ = try target.authorization(
-            action,
-            also: further,
-            authority: authority,
+        try self.request.authorize(
+            .init(self.operation, also: further),
             key: self.request.resource.key,
             context: context
         )

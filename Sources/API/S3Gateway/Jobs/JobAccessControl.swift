@@ -23,24 +23,22 @@ package struct JobAccessControl: JobAuthority {
         else {
             return .failure(.accessKeyDeleted)
         }
+        if Authorizer.isUnrestricted(user) { return .success(AllRights()) }
         let isEnforced = ObjectOwnership(of: target.settings) == .enforced
-        let access = AccessList(
-            owner: isEnforced && !user.isRoot ? target.settings.access.owner : user.recordID
-        )
-        guard !user.isRoot else {
-            var rights = AllRights()
-            rights.access = access
-            return .success(rights)
-        }
         let rights = UserRights(
+            user: user,
             definition: job.definition,
             context: PolicyContext(of: job.sender, at: self.time.calendarTime),
-            source: await BucketAccess(user, source) { await self.credentials.users() },
-            target: await BucketAccess(user, target) { await self.credentials.users() },
-            access: access
+            source: await BucketAccess(source, credentials: self.credentials),
+            target: await BucketAccess(target, credentials: self.credentials),
+            access: AccessList(owner: isEnforced ? target.settings.access.owner : user.recordID)
         )
         do throws(S3Error) {
-            try rights.source.checkListing(for: job.definition, context: rights.context)
+            try job.definition.authorizeListing(
+                for: user,
+                in: rights.source,
+                context: rights.context
+            )
         } catch { return .failure(.accessDenied) }
         return .success(rights)
     }
@@ -48,6 +46,7 @@ package struct JobAccessControl: JobAuthority {
 
 /// The rights of a user other than root; each question has the policy budget of one request.
 private struct UserRights: JobRights {
+    let user: S3User
     let definition: JobDefinition
     let context: PolicyContext
     let source: BucketAccess
@@ -79,11 +78,10 @@ private struct UserRights: JobRights {
             ?? (version.storageClass == .standard ? nil : version.storageClass)
         context["s3:x-amz-storage-class"] = storageClass.map { [$0.rawValue] }
         context.set(requestTags: version.tags)
-        let writing = try? self.target.withNewBudget.authorization(
-            S3Operation.copyObject.action(hasVersion: false),
-            also: version.tags.isEmpty ? [] : ["s3:PutObjectTagging"],
-            authority: S3Operation.copyObject.authority,
-            key: target,
+        let writing = try? Authorizer.authorize(
+            self.user,
+            .init(.copyObject, also: version.tags.isEmpty ? [] : ["s3:PutObjectTagging"]),
+            on: .bucket(self.target.withNewBudget, key: target),
             context: context
         )
         return writing != nil
@@ -106,30 +104,28 @@ private struct UserRights: JobRights {
         version: VersionName? = nil,
         in bucket: BucketAccess
     ) -> Authorization? {
-        var context = self.context
-        context["s3:VersionId"] = version.map { [$0.description] }
-        return try? bucket.withNewBudget.authorization(
-            operation.action(hasVersion: version != nil),
-            authority: operation.authority,
-            key: key,
-            context: context
+        try? Authorizer.authorize(
+            self.user,
+            .init(operation, hasVersion: version != nil),
+            on: .bucket(bucket.withNewBudget, key: key),
+            context: self.context.with("s3:VersionId", version?.description)
         )
     }
 }
 
-extension BucketAccess {
-    /// Throws `AccessDenied` unless the sender may list the keys of a job.
-    func checkListing(for definition: JobDefinition, context: PolicyContext) throws(S3Error) {
-        let operation: S3Operation =
-            definition.includesVersions ? .listObjectVersions : .listObjectsV2
-        var context = context
-        context["s3:prefix"] = [definition.source.text]
-        context["s3:max-keys"] = [String(Limit.listEntries)]
-        _ = try self.authorization(
-            operation.action(hasVersion: false),
-            authority: operation.authority,
-            key: nil,
-            context: context
+extension JobDefinition {
+    /// Throws `AccessDenied` unless a user may list the keys of the job in its source's bucket.
+    func authorizeListing(for user: S3User, in source: BucketAccess?, context: PolicyContext)
+        throws(S3Error)
+    {
+        try Authorizer.authorize(
+            user,
+            .init(self.includesVersions ? .listObjectVersions : .listObjectsV2),
+            on: .bucket(source),
+            context: context.with("s3:prefix", self.source.text).with(
+                "s3:max-keys",
+                String(Limit.listEntries)
+            )
         )
     }
 }

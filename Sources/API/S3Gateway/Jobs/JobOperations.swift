@@ -56,7 +56,10 @@ final class JobOperations: StoreClient {
             parsing: try await request.wholeBody(bytesMax: JobDefinition.documentBytesMax),
             bucket: request.bucket
         )
-        let attributes = user.isRoot ? [] : try request.policyContext(version: nil).senderAttributes
+        // No condition of a policy applies to the root user.
+        let attributes =
+            Authorizer.isUnrestricted(user)
+            ? [] : try request.policyContext(version: nil).senderAttributes
         guard
             let sender = JobSender(
                 accessKey: verified.accessKey,
@@ -66,8 +69,9 @@ final class JobOperations: StoreClient {
         else {
             throw S3Error(.invalidRequest, "User-Agent and Referer are too long for a job.")
         }
-        try request.sender.bound(by: request.access)?.checkListing(
-            for: definition,
+        try definition.authorizeListing(
+            for: user,
+            in: request.access,
             context: PolicyContext(of: sender, at: request.received)
         )
 
@@ -117,7 +121,9 @@ final class JobOperations: StoreClient {
         let all = try await self.withS3Errors(ErrorSubject()) { () throws(ClusterError) in
             try await jobs.jobs()
         }
-        return all.filter { request.sender.isRoot || $0.sender.user == request.sender.recordID }
+        return all.filter {
+            Authorizer.allows(request.sender.user, .getJobs, onPropertyOf: $0.sender.user)
+        }
     }
 
     private func job(_ request: GatewayRequest) async throws(S3Error) -> JobRecord {

@@ -55,12 +55,10 @@ extension GatewayRequest {
         at key: ObjectKey,
         context: () throws(S3Error) -> PolicyContext
     ) throws(S3Error) {
-        guard let access = try self.sender.bound(by: self.access) else { return }
-        _ = try access.authorization(
-            action,
-            authority: .bucketOwner,
+        try self.authorize(
+            .init(name: action, authority: .bucketOwner),
             key: key,
-            context: try context()
+            context: context()
         )
     }
 }

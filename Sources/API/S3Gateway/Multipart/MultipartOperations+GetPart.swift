@@ -132,19 +132,18 @@ extension GatewayRequest {
     /// its initiator, and by users with both actions in a policy: the object's ACL takes effect
     /// only when the object exists.
     fileprivate func check(_ whole: FoundPart.Whole) throws(S3Error) {
-        guard let access = try self.sender.bound(by: self.access) else { return }
         switch whole {
         case .object(let object):
             let action = object.name == nil ? "s3:GetObject" : "s3:GetObjectVersion"
-            try self.authorization(action, access: access, version: object.name).check(
+            try self.authorizeReading(action, version: object.name).check(
                 .read,
                 on: object
             )
         case .upload(let upload):
-            let keepsVersions = access.bucket.settings.versioning != .never
+            let keepsVersions = self.access?.bucket.settings.versioning != .never
             let read = keepsVersions ? "s3:GetObjectVersion" : "s3:GetObject"
             for action in [read, "s3:GetIncompleteUpload"] {
-                try self.authorization(action, access: access, version: nil).check(
+                try self.authorizeReading(action, version: nil).check(
                     .read,
                     on: upload.object
                 )
@@ -154,20 +153,16 @@ extension GatewayRequest {
 
     /// Throws unless the sender may list the keys and uploads of the bucket.
     fileprivate func checkMayList() throws(S3Error) {
-        guard let access = try self.sender.bound(by: self.access) else { return }
-        guard try self.authorization("s3:GetObject", access: access, version: nil).mayList else {
+        guard try self.authorizeReading("s3:GetObject", version: nil).mayList else {
             throw S3Error(.accessDenied)
         }
     }
 
-    private func authorization(
-        _ action: String,
-        access: BucketAccess,
-        version: VersionName?
-    ) throws(S3Error) -> Authorization {
-        try access.authorization(
-            action,
-            authority: .object(.read),
+    private func authorizeReading(_ action: String, version: VersionName?) throws(S3Error)
+        -> Authorization
+    {
+        try self.authorize(
+            .init(name: action, authority: .object(.read)),
             key: self.resource.key,
             context: try self.policyContext(version: version?.description)
         )

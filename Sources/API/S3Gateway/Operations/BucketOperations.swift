@@ -31,7 +31,13 @@ final class BucketOperations: StoreClient {
             try await self.store.buckets()
         }
         // Only the root user sees the buckets of other users.
-        .filter { request.sender.isRoot || $0.settings.access.owner == request.sender.recordID }
+        .filter {
+            Authorizer.allows(
+                request.sender.user,
+                .listBuckets,
+                onPropertyOf: $0.settings.access.owner
+            )
+        }
         let (shown, next) = page.select(from: buckets)
         let document = XMLWriter.document("ListAllMyBucketsResult") { writer in
             writer.owner(request.sender.user ?? self.credentials.root)

@@ -33,6 +33,13 @@ struct PolicyContext: Hashable, Sendable {
         set { self.values[ExactText(key.lowercased())] = newValue }
     }
 
+    /// The same context with one value for a key, or with none.
+    func with(_ key: String, _ value: String?) -> PolicyContext {
+        var context = self
+        context[key] = value.map { [$0] }
+        return context
+    }
+
     /// Adds the tags that the object has.
     mutating func add(existingTags tags: [Tag]) {
         self.add(tags, prefix: PolicyConditionKey.existingTag)

@@ -61,7 +61,8 @@ final class GatewayRequest: Sendable {
         self.region = region
         self.receivedBody = receivedBody
         self.access = access
-        self.authorization = authorization ?? (sender.isRoot ? .root : .none)
+        self.authorization =
+            authorization ?? (Authorizer.isUnrestricted(sender.user) ? .unrestricted : .none)
         self.isForm = isForm
         self.recognizesRetries = recognizesRetries
     }

@@ -8,8 +8,10 @@ package final class S3User: Hashable, Sendable {
     package let displayName: String
     /// 12 digits, for `x-amz-expected-bucket-owner`.
     package let account: String
-    /// The root user may do everything, and owns everything without another owner.
-    package let isRoot: Bool
+    /// The root user may do everything; only ``Authorizer`` asks for this.
+    let isRoot: Bool
+    /// The user's id in stored records: empty for the root user, whose key may change.
+    let recordID: String
 
     package init(
         id: String,
@@ -21,11 +23,12 @@ package final class S3User: Hashable, Sendable {
         self.displayName = displayName
         self.account = account
         self.isRoot = isRoot
+        self.recordID = isRoot ? "" : id
     }
 
     package static func == (left: S3User, right: S3User) -> Bool {
-        (left.id, left.displayName, left.account, left.isRoot)
-            == (right.id, right.displayName, right.account, right.isRoot)
+        (left.id, left.displayName, left.account, left.recordID)
+            == (right.id, right.displayName, right.account, right.recordID)
     }
 
     package func hash(into hasher: inout Hasher) { hasher.combine(self.id) }

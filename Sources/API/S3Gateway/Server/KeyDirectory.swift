@@ -117,7 +117,7 @@ package final class KeyDirectory: Credentials {
     }
 
     private func rotated(_ credential: Credential) -> Credential {
-        guard credential.owner.isRoot else { return credential }
+        guard credential.owner == self.root else { return credential }
         return self.rotation.withLock { $0.root } ?? credential
     }
 

@@ -53,7 +53,7 @@ extension ObjectOperations {
         request: GatewayRequest
     ) async throws(S3Error) -> ObjectSummary {
         var opened: VersionID?
-        if !request.sender.isRoot {
+        if !Authorizer.isUnrestricted(request.sender.user) {
             opened = try await self.openedObject(request, permission: .write).summary.version
         }
         let version = try request.version()

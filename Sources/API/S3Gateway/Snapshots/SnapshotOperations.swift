@@ -62,7 +62,11 @@ final class SnapshotOperations: StoreClient {
                 text
             )
         }
-        let (snapshots, _) = try await self.owned(request.bucket, by: request)
+        let (snapshots, _) = try await self.authorize(
+            .createSnapshot,
+            of: request.bucket,
+            for: request
+        )
         var creation = SnapshotRequest(of: request.bucket, name: name)
         creation.token = request.invocationID
         let created = try await self.withS3Errors(request.subject) { () throws(ClusterError) in
@@ -73,9 +77,10 @@ final class SnapshotOperations: StoreClient {
 
     /// Lists the snapshots as buckets, newest first.
     func list(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
-        let (_, bucket) = try await self.owned(
-            try request.bucket(in: SnapshotHeaders.snapshot),
-            by: request
+        let (_, bucket) = try await self.authorize(
+            .listSnapshots,
+            of: try request.bucket(in: SnapshotHeaders.snapshot),
+            for: request
         )
         let document = XMLWriter.document("ListAllMyBucketsResult") { writer in
             writer.element("Buckets") { writer in
@@ -94,7 +99,11 @@ final class SnapshotOperations: StoreClient {
     }
 
     func delete(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
-        let (snapshots, _) = try await self.owned(request.bucket, by: request)
+        let (snapshots, _) = try await self.authorize(
+            .deleteSnapshot,
+            of: request.bucket,
+            for: request
+        )
         let label = request.snapshotParameter(SnapshotHeaders.version) ?? ""
         try await self.withS3Errors(request.subject) { () throws(ClusterError) in
             try await snapshots.delete(label, of: request.bucket, asAdministrator: false)
@@ -104,9 +113,10 @@ final class SnapshotOperations: StoreClient {
 
     /// Answers when the fork has all its objects, or with 503; the same request then waits again.
     func fork(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
-        let (snapshots, source) = try await self.owned(
-            try request.bucket(in: SnapshotHeaders.forkSource),
-            by: request
+        let (snapshots, source) = try await self.authorize(
+            .createFork,
+            of: try request.bucket(in: SnapshotHeaders.forkSource),
+            for: request
         )
         guard case .user(let verified, let user) = request.sender,
             let sender = JobSender(accessKey: verified.accessKey, user: user.recordID)
@@ -156,15 +166,22 @@ final class SnapshotOperations: StoreClient {
     }
 
     /// - Throws: `AccessDenied` unless the sender owns the bucket, or is root.
-    private func owned(_ name: BucketName, by request: GatewayRequest) async throws(S3Error) -> (
+    private func authorize(
+        _ operation: S3Operation,
+        of name: BucketName,
+        for request: GatewayRequest
+    ) async throws(S3Error) -> (
         any SnapshotStore, BucketSummary
     ) {
         guard let snapshots = self.snapshots else { throw .notImplemented("A snapshot") }
         let bucket = try await self.withS3Errors(ErrorSubject(bucket: name.text)) {
             () throws(ClusterError) in try await self.store.bucket(name)
         }
-        guard request.sender.isRoot || bucket.settings.access.owner == request.sender.recordID
-        else { throw S3Error(.accessDenied) }
+        try Authorizer.authorize(
+            request.sender.user,
+            .init(operation),
+            on: .property(of: bucket.settings.access.owner)
+        )
         return (snapshots, bucket)
     }
 }

@@ -1,0 +1,205 @@
+import ObjectStore
+import S3Protocol
+import StoreModel
+
+/// Decides whether an identity may perform an action on a resource; pure.
+///
+/// Problem: requests, sources of copies, jobs, snapshots and the console all need rights, and a
+/// path that decides for itself misses a rule. Idea: each of them only describes what it wants, and
+/// ``authorize(_:_:on:context:)`` applies the rules in this order:
+///
+///     1. the root user may do everything
+///     2. a Deny of the bucket's policy refuses
+///     3. an Allow of that policy permits, within the bucket's public access block
+///     4. otherwise the access list of the bucket or the object decides, or ownership
+///
+/// Invariant: no other type asks whether a user is root, and any other identity is refused unless
+/// a rule allows the action. Source: docs/reference/s3.md, "Authorization".
+enum Authorizer {
+    /// What an identity wants to do.
+    struct Action: Sendable {
+        /// The name in policies: `s3:GetObject`.
+        let name: String
+        /// Who may perform it where no policy decides.
+        let authority: S3Operation.Authority
+        /// Further actions that it includes, and for which a policy may deny it.
+        var further: [String] = []
+    }
+
+    /// What an action is performed on.
+    enum Resource {
+        /// The cluster as a whole.
+        case service
+        /// A bucket or one of its snapshots, or a key in it; nil if the bucket has not been read.
+        case bucket(BucketAccess?, key: ObjectKey? = nil)
+        /// What no policy and no access list can grant, such as a job or the snapshots of a bucket.
+        ///
+        /// `owner` is the user's id in stored records.
+        case property(of: String)
+    }
+
+    /// Actions that no policy can deny the bucket's owner, who could not replace it otherwise.
+    ///
+    /// Source: S3 API Reference, "PutBucketPolicy".
+    private static let ofPolicies: Set<String> = [
+        "s3:GetBucketPolicy", "s3:PutBucketPolicy", "s3:DeleteBucketPolicy",
+    ]
+
+    /// A snapshot has old versions, so reading it needs the actions for those.
+    private static let ofSnapshots = [
+        "s3:GetObject": "s3:GetObjectVersion", "s3:GetObjectTagging": "s3:GetObjectVersionTagging",
+        "s3:GetObjectAttributes": "s3:GetObjectVersionAttributes",
+        "s3:ListBucket": "s3:ListBucketVersions",
+    ]
+
+    /// Whether all decisions for an identity are known in advance, so that no bucket has to be read.
+    static func isUnrestricted(_ identity: S3User?) -> Bool { identity?.isRoot == true }
+
+    /// Authorizes an action, except for what depends on an object that has not been read yet.
+    ///
+    /// - Parameters:
+    ///   - identity: The user; nil for a request without a signature.
+    ///   - action: What it wants to do.
+    ///   - resource: What it wants to do that to.
+    ///   - context: The values of condition keys; it is evaluated only for a bucket.
+    /// - Returns: for an action on an object, what is left to check against that object.
+    /// - Throws: `AccessDenied`, or the error of `context`.
+    @discardableResult
+    static func authorize(
+        _ identity: S3User?,
+        _ action: Action,
+        on resource: Resource,
+        context: @autoclosure () throws(S3Error) -> PolicyContext = PolicyContext()
+    ) throws(S3Error) -> Authorization {
+        if Self.isUnrestricted(identity) { return .unrestricted }
+        switch resource {
+        case .service:
+            let isSigned = identity != nil && action.authority == .authenticatedUsers
+            guard isSigned || action.authority == .allUsers else { throw S3Error(.accessDenied) }
+            return .none
+        case .property(let owner):
+            guard identity?.recordID == owner else { throw S3Error(.accessDenied) }
+            return .none
+        case .bucket(let access, let key):
+            guard let access else { throw S3Error(.accessDenied) }
+            return try Self.decide(action, of: identity, in: access, key: key, context: context())
+        }
+    }
+
+    /// Whether ``authorize(_:_:on:context:)`` allows an action on the property of a user.
+    static func allows(_ identity: S3User?, _ operation: S3Operation, onPropertyOf owner: String)
+        -> Bool
+    {
+        (try? Self.authorize(identity, Action(operation), on: .property(of: owner))) != nil
+    }
+
+    private static func decide(
+        _ action: Action,
+        of identity: S3User?,
+        in access: BucketAccess,
+        key: ObjectKey?,
+        context: PolicyContext
+    ) throws(S3Error) -> Authorization {
+        let ofSnapshot = access.isSnapshot ? Self.ofSnapshots[action.name] : nil
+        var request = access.request(
+            ofSnapshot ?? action.name,
+            of: identity,
+            key: key,
+            context: context
+        )
+        // What a policy denies of the bucket, it denies of its snapshots, too.
+        request.furtherActions = action.further + (ofSnapshot == nil ? [] : [action.name])
+        var authorization = Authorization(
+            sender: identity?.recordID ?? Principal.anonymousID,
+            hasSignature: identity != nil,
+            verdict: .open,
+            mayList: false,
+            ignoresPublicGrants: access.block.ignoresPublicAcls,
+            enforcedOwner: access.ownership == .enforced ? access.owner : nil
+        )
+        authorization.ignoresGrants = access.isSnapshot
+        let decision = access.decision(on: request, of: identity)
+        if case .object = action.authority {
+            authorization.mayList = Self.mayList(key, as: identity, in: access, context: context)
+            if access.dependsOnTags {
+                // Decisions that depend on tags are made when the object is known. Without an
+                // object there are no tags.
+                guard !access.deniesRegardlessOfTags(request) else { throw access.denial }
+                authorization.deferred = .init(identity: identity, access: access, request: request)
+                authorization.mayList = authorization.mayList && decision != .denied
+                return authorization
+            }
+        }
+
+        let isOwner = access.isOwned(by: identity)
+        switch decision {
+        case .allowed: authorization.verdict = .allowed
+        case .denied where isOwner && Self.ofPolicies.contains(action.name): break
+        case .denied: throw access.denial
+        case .silent: break
+        }
+        let isGranted: Bool
+        switch action.authority {
+        case .object: return authorization
+        case .bucket(let permission):
+            isGranted = authorization.isGranted(permission, by: access.bucket.settings.access)
+        case .bucketOwner: isGranted = isOwner
+        case .authenticatedUsers, .allUsers: isGranted = true
+        }
+        guard authorization.verdict == .allowed || isGranted else { throw S3Error(.accessDenied) }
+        assert(decision != .denied || isOwner, "A Deny binds all users but the owner.")
+        authorization.verdict = .allowed
+        return authorization
+    }
+
+    /// Whether the sender may learn that a key is absent: S3 judges a list with it as the prefix.
+    private static func mayList(
+        _ key: ObjectKey?,
+        as identity: S3User?,
+        in access: BucketAccess,
+        context: PolicyContext
+    ) -> Bool {
+        var context = context
+        if access.hasPolicy { context["s3:prefix"] = key.map { [$0.description] } }
+        let request = access.request("s3:ListBucket", of: identity, key: nil, context: context)
+        return switch access.decision(on: request, of: identity) {
+        case .allowed: true
+        case .denied: false
+        case .silent:
+            access.bucket.settings.access.grants(
+                .read,
+                to: identity?.recordID ?? Principal.anonymousID,
+                hasSignature: identity != nil,
+                ignoringPublic: access.block.ignoresPublicAcls
+            )
+        }
+    }
+}
+
+extension Authorizer.Action {
+    /// The action of an operation, for a request that names a version or not.
+    init(_ operation: S3Operation, hasVersion: Bool = false, also further: [String] = []) {
+        self.init(
+            name: operation.action(hasVersion: hasVersion),
+            authority: operation.authority,
+            further: further
+        )
+    }
+}
+
+extension GatewayRequest {
+    /// Authorizes an action of the sender on the request's bucket, or on a key in it.
+    @discardableResult
+    func authorize(
+        _ action: Authorizer.Action,
+        key: ObjectKey?,
+        context: @autoclosure () throws(S3Error) -> PolicyContext
+    ) throws(S3Error) -> Authorization {
+        try Authorizer.authorize(
+            self.sender.user,
+            action,
+            on: .bucket(self.access, key: key),
+            context: context()
+        )
+    }
+}
