@@ -11,8 +11,15 @@ import StoreModel
 /// Makes writes idempotent: derives the idempotency key of a request, and looks up its first try if
 /// a retry is refused before it reaches the register.
 ///
-/// Otherwise the register changes compare and record the idempotency keys. Source:
-/// docs/protocol/idempotency.md.
+/// Problem: a client whose answer is lost sends its request again, perhaps to another node, and
+/// must not write twice. Idea: the change that writes also records a key of the request in the same
+/// register, and a retry that finds it gets the first answer. This type derives those keys, and
+/// looks one up if a retry is refused before it reaches the register.
+///
+/// Invariant: a retry is only ever answered by a try with the same token, user, operation, object
+/// and parameters.
+///
+/// Source: docs/protocol/idempotency.md.
 final class Idempotency: Sendable {
     /// An idempotent operation; its raw value is hashed into the key and used as a metric label.
     enum Operation: String {
@@ -100,6 +107,7 @@ final class Idempotency: Sendable {
         let value = try await self.metadata.state(location).value
         do throws(RecordError) {
             if let first = try value?.recentRequests.find(key, at: self.metadata.ballots.now()) {
+                assert(first.key == key, "The answer is that of the same request.")
                 let stored = try ObjectRecord(value).versions.first { $0.id == first.version }
                 let version = Version(answering: first, like: stored)
                 return FirstTry(request: first, location: location, version: version)

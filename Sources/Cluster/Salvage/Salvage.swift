@@ -27,8 +27,12 @@ package struct SalvageSource: Sendable {
 
 /// Reads what is left of a cluster from any of its data directories, without a quorum.
 ///
-/// A register has the value with the highest ballot in any directory, as a Paxos proposer would
-/// choose it. Directories may be of different times, incomplete or damaged. None is changed.
+/// Problem: after the loss of most nodes no register has a quorum, although the remaining
+/// directories hold most of the data. They may be of different times, incomplete or damaged. Idea:
+/// a register has the value with the highest ballot in any directory, as a Paxos proposer would
+/// choose it, and a chunk comes from any directory with an intact copy.
+///
+/// Invariant: no directory is changed; they are opened only for reading.
 ///
 /// Source: docs/operate/backup.md.
 package struct Salvage: Sendable {

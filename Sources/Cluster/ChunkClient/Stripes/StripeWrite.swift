@@ -9,10 +9,17 @@ import Wire
 
 /// The write of one stripe: sends the requests that ``StripePlacement`` decides.
 ///
+/// Problem: erasure coding saves disk space, but a write that waited for all chunks of a stripe
+/// would wait for the slowest node. Idea: the write ends once any one further node may fail. Writes
+/// that the acknowledgement does not need go on in the background, and primary locations that miss
+/// their chunk are queued for repair.
+///
 ///     add each chunk ─► wait (acknowledged, or failed) ─► end
 ///
-/// Writes that the acknowledgement does not need go on in the background, and primary locations
-/// that miss their chunk are queued for repair.
+/// Invariant: a stripe is acknowledged only if it stays readable after the loss of any single node
+/// (rule E12).
+///
+/// Source: docs/protocol/erasure-coding.md.
 final class StripeWrite: Sendable {
     private typealias Request = StripePlacement.Request
 
@@ -104,6 +111,7 @@ final class StripeWrite: Sendable {
         guard let last else { return }
         for (_, held) in last.chunks.sorted(by: { $0.key < $1.key }) { held.users.leave() }
         let placement = last.placement
+        assert(error != nil || self.isAcknowledged(placement), "The stripe has its spare chunk.")
         for (request, _) in placement.pending {
             self.replicas.stragglers.add(last.tasks[request], to: request.node)
         }

@@ -10,9 +10,15 @@ import StoreModel
 
 /// Creates parts of uploads from ranges of objects.
 ///
-/// A part references the source's chunks where possible; otherwise the target's replicas pull the
-/// bytes. The bytes pass through the coordinator if the content is inline, the part is empty or has
-/// too many runs, a checksum has to be computed, or it changes between plain and encrypted.
+/// Problem: clients copy large objects in hundreds of parts, and the copy should still move no
+/// content. Idea: a part names the source's chunks, and the upload references the source once for
+/// all its parts. Where that is not possible, ``CopyMethod`` has the target's replicas pull the
+/// bytes. They pass through the coordinator only if the content is inline, the part is empty or has
+/// too many runs, a checksum has to be computed, or the part changes between plain and encrypted.
+///
+/// Invariant: a part names chunks of another manifest only after its upload references that
+/// manifest (rule R1).
+///
 /// Source: docs/protocol/content.md, "Part copies".
 final class PartCopier: Sendable {
     /// What a copy of a part has decided before it reads content.
@@ -150,6 +156,10 @@ final class PartCopier: Sendable {
         promised: SharedBallot?
     ) async throws(ClusterError) -> CopyPartResult {
         let own = part.segments.filter { $0.manifest == plan.upload.manifest }
+        assert(
+            own.count == part.segments.count || part.source != nil,
+            "Foreign chunks have a lender."
+        )
         let storageClass = plan.upload.storageClass
         let epoch = try await self.manifests.ensureReplicated(
             own,

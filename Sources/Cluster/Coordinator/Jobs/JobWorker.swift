@@ -7,7 +7,14 @@ import StoreModel
 
 /// Runs the jobs of this node in turn, one page a step, and takes over those that stand still.
 ///
-/// Safety never depends on there being one runner. Source: docs/protocol/jobs.md.
+/// Problem: a copy, move or deletion of millions of keys outlasts its client, and any node. Idea:
+/// the job's record has a position, which the runner stores after each page. Another node takes
+/// over when the record stands still. The work on each key (``JobKind``) consists of conditional
+/// writes that can be repeated, so safety never depends on there being one runner.
+///
+/// Invariant: the position only moves forward, and only behind keys that have had their turn.
+///
+/// Source: docs/protocol/jobs.md.
 struct JobWorker: Worker {
     /// Pages that one step counts.
     private static let countedPages = 10
@@ -172,6 +179,10 @@ struct JobWorker: Worker {
             defer { group.cancelAll() }
             return await run.run(page.entries)
         }
+        assert(
+            page.next?.lexicographicallyPrecedes(job.position ?? []) != true,
+            "No page begins again."
+        )
         (job.position, job.page) = (page.next, nil)
         switch control.reasonToStop {
         case .abandoned?: return false

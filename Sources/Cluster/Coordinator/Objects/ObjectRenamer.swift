@@ -9,10 +9,15 @@ import StoreModel
 
 /// Renames objects: a two-phase commit over two keys, which readers see as one step.
 ///
+/// Problem: two keys are two registers, and no change covers both. Idea: the target first records
+/// the incoming version without showing it. One change of the source then decides the rename. If a
+/// coordinator fails in between, the next operation on either key finishes the rename or aborts it.
+///
 ///     target: prepare ─► source: commit (the version leaves) ─► target: apply ─► source: forget
 ///
-/// If a coordinator fails in between, the next operation on either key finishes the rename or
-/// aborts it. Source: docs/protocol/renaming.md.
+/// Invariant: readers find the object at exactly one of the two keys.
+///
+/// Source: docs/protocol/renaming.md.
 final class ObjectRenamer: Sendable {
     /// Maximum attempts of a rename; it is retried if its source changes concurrently.
     private static let attemptsMax = 5
@@ -209,6 +214,7 @@ final class ObjectRenamer: Sendable {
         from promised: SharedBallot?
     ) async throws(ClusterError) -> Version? {
         let versionID = incoming.version.id
+        assert(incoming.sourceVersion == plan.version.id, "The version that leaves was offered.")
         await self.metadata.environment.failpoint(.rename)
         // Prepare a ballot for the target's next change, by this rename or another operation.
         async let ahead = self.metadata.promise(plan.target.key)

@@ -9,8 +9,15 @@ import StoreModel
 
 /// Creates one snapshot: ends a generation of its bucket on every node, and seals it.
 ///
+/// Problem: a snapshot must show one instant of a bucket whose keys are spread over all nodes, and
+/// must not copy them. Idea: each write carries the generation of its bucket. Once all nodes refuse
+/// the old generation, the snapshot is what was written up to it, and later changes keep the
+/// versions that it shows as revisions.
+///
 ///     pause ─► fence all ─► resume, listed ─► decide rows ─► visible
 ///     └───── writers wait ─────┘
+///
+/// Invariant: a snapshot becomes visible only when no write of its generation can still be chosen.
 ///
 /// Source: docs/protocol/snapshots.md, rules B1 to B5.
 struct SnapshotBarrier: Sendable {
@@ -85,6 +92,10 @@ struct SnapshotBarrier: Sendable {
         else {
             throw ClusterError(.snapshotUnavailable, "the snapshot was given up meanwhile")
         }
+        assert(
+            sealed.isSealed && sealed.generation < active.generation,
+            "Writers have left the generation of a visible snapshot."
+        )
         return CreatedSnapshot(sealed, pause: pause)
     }
 

@@ -12,9 +12,15 @@ import StoreModel
 
 /// Completes multipart uploads: creates an object of their parts.
 ///
+/// Problem: parts arrive through any node and can be replaced at any time, while completions and
+/// aborts race. Idea: the upload's manifest is sealed with one list of parts, and one change of the
+/// key both adds the version and closes the upload.
+///
 ///     read the parts ─► copy what the object cannot share ─► seal the manifest ─► commit
 ///
-/// Source: docs/protocol/content.md, "Multipart uploads".
+/// Invariant: an upload creates at most one object, and that consists of exactly the sealed list.
+///
+/// Source: docs/protocol/content.md, "Multipart uploads"; docs/protocol/uploads.md.
 final class UploadCompleter: Sendable {
     /// What a completion has read before it writes anything.
     private struct Plan: Sendable {
@@ -295,6 +301,7 @@ final class UploadCompleter: Sendable {
         plan: Plan,
         in draft: VersionDraft
     ) async throws(ClusterError) -> Version {
+        precondition(assembly.plan.isEmpty, "No part changes after its list is sealed.")
         let id = draft.id
         let now = self.metadata.ballots.now()
         async let entered = outcome { () throws(ClusterError) in

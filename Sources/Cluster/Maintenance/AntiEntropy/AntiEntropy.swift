@@ -10,9 +10,15 @@ import StoreModel
 /// Anti-entropy: compares the rows of the local node with those of the other replicas, and fetches
 /// what it has missed.
 ///
+/// Problem: a write needs only a majority, so each replica misses some, and reads repair only the
+/// keys that are read. Idea: replicas compare digests, and narrow each difference down to its rows.
+/// Each node fetches only for itself, and decides the writes of a minority on either side.
+///
 ///     digest of each partition ─► of each range ─► ballot of each row ─► chosen value
 ///
-/// Each node fetches only for itself, and decides the writes of a minority on either side.
+/// Invariant: a replica takes over only chosen values, never the row of one other replica. The
+/// simulation checks that no value changes by it.
+///
 /// Source: docs/protocol/registers.md, "Anti-entropy".
 package final class AntiEntropy: MaintenancePart, WakeableWorker {
     /// Rows that are fetched together.

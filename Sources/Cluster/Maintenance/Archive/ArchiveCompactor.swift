@@ -11,10 +11,16 @@ package import StoreModel
 
 /// Compaction of versions: moves the old ones of a key from its record to archive pages.
 ///
+/// Problem: a key may have millions of versions, but each write sends its whole record. Idea: old
+/// versions move to pages that never change, and the record only names those. A compaction that
+/// fails needs no repair: the next change of the key, or the orphan search, starts another.
+///
 ///     plan ─► confirm references ─► write pages ─► one change of the record
 ///
-/// One that fails needs no repair: the next change of the key, or the orphan search, starts
-/// another. Source: docs/protocol/archive.md, "Compaction".
+/// Invariant: the newest version and the null version stay in the record, so that a write needs no
+/// page (rule V3).
+///
+/// Source: docs/protocol/archive.md, "Compaction".
 package final class ArchiveCompactor: MaintenancePart {
     /// Keys that are compacted at the same time, above which changes start no more.
     private static let parallelKeys = 32
@@ -74,6 +80,7 @@ package final class ArchiveCompactor: MaintenancePart {
     private func execute(_ plan: CompactionPlan, of key: RegisterKey, generation: UInt64)
         async throws(ClusterError) -> Bool
     {
+        assert(!plan.moved.contains(where: \.isNull), "The null version stays in the record.")
         try await self.confirm(plan.moved, of: key)
         let writer = PageWriter(self.context, of: key)
         var named: [PageReference] = []

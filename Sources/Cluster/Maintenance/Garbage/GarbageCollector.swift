@@ -11,9 +11,15 @@ import Synchronization
 
 /// Garbage collector: deletes what committed changes have dropped, and erases tombstones.
 ///
+/// Problem: content is shared between versions, and a change of one key cannot also change a
+/// manifest. Idea: the change that drops a version lists its reference as garbage in the same
+/// record. The collector releases it later, and the last release deletes the manifest.
+///
 ///     garbage in a record ─► reference released ─► manifest deleted ─► chunks deleted
 ///                                                                            │
 ///                                                 row erased ◄─ tombstone ◄──┘
+///
+/// Invariant: a reference is released only if a chosen record lists it as garbage (rule R4).
 ///
 /// Source: docs/protocol/content.md, "Garbage collection".
 package final class GarbageCollector: MaintenancePart {

@@ -10,9 +10,14 @@ package import StoreModel
 
 /// Lifecycle rules: deletes versions and uploads that the rules of their bucket expire.
 ///
-/// Each node reads its own rows, and changes the keys of its share (``Redundancy/share(of:)``).
-/// The change itself decides what is due (``ExpireChange``), so nodes may repeat it. Source:
-/// docs/protocol/content.md, "Lifecycle rules".
+/// Problem: millions of keys have to be judged each day, while clients write to them and change the
+/// rules. Idea: each node reads its own rows to find candidates among the keys of its share
+/// (``Redundancy/share(of:)``). The change itself then decides what is due (``ExpireChange``), so
+/// nodes may repeat it.
+///
+/// Invariant: a version is deleted only if the rules in force expire it as it is at that change.
+///
+/// Source: docs/protocol/content.md, "Lifecycle rules".
 package final class LifecycleExpiration: MaintenancePart {
     /// Checks a day whether a pass is due: a node that was down, or a pass that failed, is at most
     /// an hour late.

@@ -8,13 +8,19 @@ import StoreModel
 
 /// Orphan search: deletes what crashed operations have left.
 ///
+/// Problem: an operation that crashes leaves references and chunks that no record lists, and a slow
+/// operation looks the same. Idea: every node searches its own rows and chunks, and first makes
+/// sure, by a higher ballot, that the operation can no longer commit.
+///
 ///     references without a live owner   (released)
 ///     chunks without a manifest         (deleted)
 ///     versions without a reference      (reference added again)
 ///     parts of closed uploads           (removed)
 ///
-/// Every node searches its own rows and chunks. Ages and passes only spread the load: nothing is
-/// deleted because of its age. Source: docs/protocol/content.md, "Orphan search".
+/// Invariant: nothing is deleted because of its age; ages and passes only spread the load. That
+/// concerns several nodes, so the simulation checks it.
+///
+/// Source: docs/protocol/content.md, "Orphan search".
 package final class OrphanSearch: MaintenancePart, Worker {
     /// Pages after which a list counts as long: an hour's, by default.
     private static let longPages = 60

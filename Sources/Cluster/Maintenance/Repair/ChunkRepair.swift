@@ -9,9 +9,16 @@ package import StoreModel
 
 /// Chunk repair: every chunk of live manifests and open uploads is intact on its primary replicas.
 ///
+/// Problem: writes are acknowledged before all replicas have them, and disks lose and damage
+/// chunks. Idea: manifests say which chunks must exist and the layout says where, so any node can
+/// find what is missing and have it pulled from a copy or rebuilt from its stripe.
+///
 ///     repair queue    copies that reads, writes and the scrubber have found damaged or missing
 ///     repair round    copies that any primary replica lacks; returns handoffs at the end
 ///     scrubber        verifies every chunk of the local node
+///
+/// Invariant: repair deletes a handoff copy only after its primary replica has an intact one. That
+/// concerns several nodes, so the simulation checks it.
 ///
 /// Source: docs/protocol/content.md, "Repair".
 package final class ChunkRepair: MaintenancePart {

@@ -10,12 +10,16 @@ import Synchronization
 
 /// Partition migration: copies the rows of changed partitions to their new replicas.
 ///
+/// Problem: nodes join and leave while clients write. Idea: during a joint layout each write needs
+/// a majority of the old and of the new replicas, so only older values have to be copied. The
+/// migration remembers the partitions that are done, so that the next attempt continues.
+///
 ///     fences of all buckets ─► rows, page by page ─► floors
 ///
-/// Starts once a majority of each old replica set acts by the joint layout: what was chosen before
-/// is on them, and what is chosen afterwards is also on a majority of the new replicas. Remembers
-/// the partitions that are done, so that the next attempt continues. Source:
-/// docs/protocol/layout.md, "Migrating rows".
+/// Invariant: rows are read from a majority of old replicas that already act by the joint layout;
+/// those have all that was chosen before it.
+///
+/// Source: docs/protocol/layout.md, "Migrating rows".
 final class PartitionMigration: Sendable {
     /// Partitions migrated at once.
     static let parallelPartitions = 16
@@ -123,6 +127,10 @@ final class PartitionMigration: Sendable {
 
     private func migrate(_ task: MigrationTask) async throws(PeerCallError) -> Bool {
         guard task.targets.count >= task.majority else { return false }
+        assert(
+            task.sources.count > (self.joint.oldReplicaSet(of: task.partition)?.count ?? 0) / 2,
+            "The sources are a majority of the old replicas."
+        )
         let floors = try await self.floors(of: task)
         #if INJECTED_BUGS
         if let isDone = try await self.installEarly(task, floors: floors) { return isDone }

@@ -28,7 +28,13 @@ extension MetadataClient {
 
 /// Wraps and unwraps content keys with the node's cluster keys.
 ///
-/// A version of a key wraps only once all members have it; the register `cluster keys` says so.
+/// Problem: content is encrypted at rest, but a copy and a rotation of keys must not rewrite it.
+/// Idea: each version has a content key of its own, and stores it wrapped by a cluster key or by a
+/// customer's key. Copies and rotations only wrap that one key again.
+///
+/// Invariant: a version of a cluster key wraps only once all members have it; the register `cluster
+/// keys` says so (rule KEY-1).
+///
 /// Source: docs/protocol/encryption.md, "Cluster keys".
 package struct Keyring: Sendable {
     /// The age up to which a read of the register decides which version wraps (rule KEY-2).
@@ -82,6 +88,7 @@ package struct Keyring: Sendable {
         guard let wrapper = keys.wrapper(current.id, as: kind) else {
             throw ClusterError(.keyUnavailable, facts: ["key": "\(current)"])
         }
+        assert(wrapper.id == current.id, "Only a version that all members have wraps.")
         return wrapper
     }
 

@@ -6,9 +6,14 @@ package import StoreModel
 
 /// Lists keys: scans the rows of all nodes, and decides each key by a majority of its replicas.
 ///
-/// Every listing sees the writes that have completed before it. A page is not a snapshot: each
-/// entry was true at some instant during the request. Source: docs/protocol/registers.md,
-/// "Listing".
+/// Problem: keys are spread over all nodes by their hash, and each replica may be behind. Idea: all
+/// nodes scan the same range of rows, and a key on which its replicas disagree is read through a
+/// quorum. A page is not a snapshot: each entry was true at some instant during the request.
+///
+/// Invariant: a listing sees all writes that have completed before it, and has each name once, in
+/// order.
+///
+/// Source: docs/protocol/registers.md, "Listing".
 package struct Listing: Sendable {
     let caller: PeerCaller
     let layouts: LayoutHolder
@@ -65,6 +70,12 @@ package struct Listing: Sendable {
         }
 
         mutating func append(_ entry: Entry) {
+            assert(
+                self.entries.last.map {
+                    Listing.name($0).lexicographicallyPrecedes(Listing.name(entry))
+                } ?? true,
+                "Names ascend."
+            )
             self.entries.append(entry)
             if case .row(_, let record) = entry {
                 self.left -= max(1, self.weigh(record))

@@ -4,8 +4,12 @@ import Synchronization
 
 /// Enforces quotas on one coordinator: its own writes are added to the last measured sizes.
 ///
-/// So a write costs no message, and writes through one node cannot exceed a quota. Those of other
-/// nodes count from the next measurement on.
+/// Problem: a counter that all nodes share would cost each write a round trip. Idea: each node
+/// measures the sizes once a second, and adds its own writes since then in memory. So a write costs
+/// no message, and the writes of other nodes count from the next measurement on.
+///
+/// Invariant: an admitted write counts from its admission until a measurement includes it, so
+/// writes through one node cannot exceed a quota.
 ///
 /// Source: docs/operate/quotas.md, "How far a quota can be exceeded".
 package final class QuotaLedger: Sendable {
@@ -134,7 +138,13 @@ package final class QuotaLedger: Sendable {
                     if case .bucket = subject { "the bucket" } else { "the bucket's owner" }
                 throw ClusterError(.quotaExceeded, "\(holder) has a quota of \(limit)")
             }
-            for subject in subjects { accounts[subject]?.inFlight.add(amount) }
+            for subject in subjects {
+                accounts[subject]?.inFlight.add(amount)
+                assert(
+                    accounts[subject]?.inFlight.bytes ?? .max >= amount.bytes,
+                    "The write counts in full."
+                )
+            }
         }
     }
 

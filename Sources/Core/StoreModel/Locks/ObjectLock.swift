@@ -65,7 +65,14 @@ package struct LockAuthority: Hashable, Sendable, BinaryRecord {
 
 /// Retention and legal hold of a version, and the rules that they impose.
 ///
+/// Problem: a locked version must survive its own users, the root user, background jobs and one
+/// wrong clock. Idea: the lock is part of the version, and is evaluated inside the change that
+/// would destroy the version or weaken the lock, by a time that a majority of members has
+/// confirmed.
+///
 ///     retention? | legal hold u8?
+///
+/// Invariant: nothing lifts a COMPLIANCE retention before its end.
 ///
 /// Source: docs/protocol/object-lock.md.
 package struct ObjectLock: Hashable, Sendable, BinaryRecord {
@@ -96,7 +103,12 @@ package struct ObjectLock: Hashable, Sendable, BinaryRecord {
 
     /// Why the version must not be destroyed; nil if it may be (rule K1).
     package func refusalOfDeletion(by authority: LockAuthority) -> WriteRefusal? {
-        self.legalHold == true ? .locked : self.refusal(ofRetention: nil, by: authority)
+        if self.legalHold == true { return .locked }
+        let refusal = self.refusal(ofRetention: nil, by: authority)
+        if let retention = self.retention, retention.mode == .compliance {
+            assert(refusal != nil || authority.now ?? 0 >= retention.until, "Only time lifts it.")
+        }
+        return refusal
     }
 
     /// Why the retention must not be replaced by `new`; nil if it may be (rule K2).

@@ -6,7 +6,12 @@ import Wire
 
 /// The disks of a chunk store, and the choice of the disk for each new record.
 ///
-/// A store that has further disks writes no new chunks to disk 0, which is left to the metadata.
+/// Problem: a node has several disks, and each can fail alone. Idea: the index and all metadata
+/// stay on disk 0, and further disks hold only chunks, which repair can replace. The chunks of one
+/// stripe go to different disks.
+///
+/// Invariant: a store that has further disks writes no new chunks to disk 0.
+///
 /// Source: docs/protocol/erasure-coding.md, "Several disks".
 final class DiskSet: Sendable {
     struct State {
@@ -203,6 +208,7 @@ final class DiskSet: Sendable {
             return tried.isEmpty ? self.first : nil
         }
         let candidates = self.accepting.filter { !tried.contains($0.number) }
+        assert(!candidates.contains { $0.number == 0 }, "Disk 0 is left to the metadata.")
         guard record.name.coded != nil else { return Self.draw(from: candidates, [:], random) }
         return try await self.placing.run { () async throws(ChunkStoreError) in
             let disk = Self.draw(from: candidates, try await self.siblings(of: record.name), random)
