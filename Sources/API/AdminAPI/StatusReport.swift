@@ -90,7 +90,7 @@ package struct EncryptionKeyReport: Hashable, Sendable, Codable {
 
 /// The failures that leave all data available.
 package struct ToleranceReport: Hashable, Sendable, Codable {
-    /// Any so many further nodes; negative without a quorum.
+    /// How many further nodes may fail, whichever they are; negative without a quorum.
     package var nodes = 0
     /// By name, whether the whole zone may fail.
     package var zones: [String: Bool] = [:]
@@ -120,7 +120,7 @@ package struct NodeStatus: Hashable, Sendable, Codable {
         }
     }
 
-    /// A node names so many undecodable records; its log has the others.
+    /// A node names this many undecodable records; its log has the others.
     package static let recordsMax = 10
 
     package var version = ""

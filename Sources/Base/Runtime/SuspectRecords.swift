@@ -6,7 +6,7 @@ import Synchronization
 /// One replica's row may be outdated, so a quorum read decides whether a key becomes a warning.
 /// Source: docs/protocol/registers.md, "Undecodable records".
 package final class SuspectRecords: Sendable {
-    /// The set holds so many keys; further ones are found again when they are read.
+    /// The set holds this many keys; further ones are found again when they are read.
     package static let countMax = 100
 
     private let state = Mutex<Set<RegisterKey>>([])

@@ -8,7 +8,7 @@ package enum FrameKind: UInt8, Hashable, Sendable, CaseIterable {
     case reply = 2
     /// The next bytes of a message after its first frame: head, then body.
     case data = 3
-    /// Flow control: the receiver has room for so many more bytes of the message.
+    /// Flow control: the receiver has room for this many more bytes of the message.
     case credit = 4
     /// The dialer no longer wants the reply.
     case cancel = 5

@@ -7,7 +7,7 @@ import Runtime
 /// Each number is begun at most once, though the network may duplicate and delay messages. A
 /// refused request counts as begun, so that no duplicate of it is executed later.
 struct RequestDeduplicator {
-    /// Numbers below the highest by so many may have been begun.
+    /// The width of the window; numbers further below the highest count as begun.
     static let size: UInt64 = 1_024
     /// Replies that are kept for duplicates.
     private static let repliesMax = 64

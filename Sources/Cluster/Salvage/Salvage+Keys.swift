@@ -39,7 +39,7 @@ package struct SalvageLoss: Hashable, Sendable {
         case encrypted(VersionName, isCustomer: Bool)
         /// The record of the key is damaged in all directories.
         case record
-        /// No directory has an archive page with up to so many old versions.
+        /// No directory has an archive page with up to this many old versions.
         case archivedVersions(Int)
         /// The target has a version that is in no directory; it is left as it is.
         case overwritten

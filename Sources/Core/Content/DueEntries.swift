@@ -109,7 +109,7 @@ extension LifecycleRules {
         let rules = self.rules.filter { $0.isEnabled && $0.filter.matches(key) }.compactMap(
             \.noncurrent
         )
-        // With so many newer ones they are evaluated as among all versions of the key.
+        // With this many newer ones they are evaluated as among all versions of the key.
         let newer = min(Limit.versions, Int(rules.compactMap(\.kept).max() ?? 0)) + 1
         let window = pages.versions(
             of: record,

@@ -10,7 +10,7 @@ package struct FaultTolerance: Hashable, Sendable {
         package var isUnknown = false
     }
 
-    /// Any so many of the nodes that are up may fail; negative if a partition has no quorum.
+    /// How many nodes that are up may fail, whichever they are; negative without a quorum.
     package internal(set) var nodes: Int
     /// The zones of all members, sorted by name.
     package internal(set) var zones: [Zone]

@@ -12,7 +12,7 @@ package struct ChangeOptions: Sendable {
     package var ownLastOperation: OperationID?
     /// Attempts that may be lost to other proposers; nil continues until the deadline.
     ///
-    /// After so many the changes end as `contended`, provided that they can have no effect any
+    /// After this many the changes end as `contended`, provided that they can have no effect any
     /// more. A slow one counts ``Rounds/slowLoss`` times.
     package var lostMax: Int?
     /// Waits for a generation of the bucket that passes a fence; nil if there is none.

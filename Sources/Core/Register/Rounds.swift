@@ -13,7 +13,7 @@ struct Rounds {
     /// An attempt that takes so long is slow: several times as long as with a fast network and idle
     /// disks.
     static let slowAttempt = Duration.milliseconds(50)
-    /// A slow attempt, with the pause after it, counts as so many lost ones.
+    /// A slow attempt, with the pause after it, counts as this many lost ones.
     static let slowLoss = 6
     /// How long a missing row proves that an operation had no effect.
     let absenceTrust: Duration

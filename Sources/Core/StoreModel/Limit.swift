@@ -131,7 +131,7 @@ package enum Limit {
     package static let versionedInlineBytes = 2 << 10
     /// Lifecycle rules of one bucket.
     ///
-    /// Source: S3, PutBucketLifecycleConfiguration. So many fit into a bucket document only if they
+    /// Source: S3, PutBucketLifecycleConfiguration. This many fit into a bucket document only if they
     /// are short.
     package static let lifecycleRules = 1_000
     /// Dropped entries of one key whose references are not released yet.
@@ -174,7 +174,7 @@ package enum Limit {
     /// Jobs that have not ended.
     package static let activeJobs = 32
 
-    /// Active jobs of a user other than root; so many are also reserved for root.
+    /// Active jobs of a user other than root; this many are also reserved for root.
     package static let userJobs = 4
 
     /// Snapshots of one bucket that access keys have created; it can have as many protected ones.

@@ -44,7 +44,7 @@ package struct PeeringSettings: Sendable {
     /// Requests whose replies take longer are logged, at the level `debug`.
     package var slowRequest: Duration = .seconds(1)
 
-    /// Maximum number of connections to one node: each of so many event loops has one of its own.
+    /// Maximum number of connections to one node: each of this many event loops has one of its own.
     package var connectionsPerPeer = 4
     /// Calls to one node that may be queued or in flight at once, for each of the connections.
     package var callsPerPeer = 1_024
@@ -54,7 +54,7 @@ package struct PeeringSettings: Sendable {
     package var streamsPerConnection = 256
     /// Requests of one connection that are executed at once.
     package var requestsPerConnection = 128
-    /// While so many bytes of replies are unsent on a connection, no more of its requests begin.
+    /// While this many bytes of replies are unsent on a connection, no more of its requests begin.
     package var unsentReplyBytes = 16 << 20
     /// Connections that the listener accepts.
     package var connectionsMax = 8 * Limit.nodes

@@ -10,7 +10,7 @@ extension Simulator {
     /// Cancels and resumes them; from now on disks and engines fail, calls are cancelled, and time
     /// passes. This is not part of the run: read its result before.
     ///
-    /// - Parameter stepsMax: gives up after so many steps, since some tasks may never end.
+    /// - Parameter stepsMax: gives up after this many steps, since some tasks may never end.
     /// - Returns: how many tasks have not ended. Their memory is not released.
     package func unwind(steps stepsMax: UInt64 = 2_000_000) -> Int {
         let tasks = self.state.withLock { state in

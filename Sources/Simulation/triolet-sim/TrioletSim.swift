@@ -21,7 +21,7 @@ struct TrioletSim: AsyncParsableCommand {
             """
     )
 
-    /// From so many runs on, the summary counts each pair of features, and none may lack a run.
+    /// From this many runs on, the summary counts each pair of features, and none may lack a run.
     private static let runsForAllPairs = 100
 
     @Option(help: "Run this seed and print its events.")

@@ -80,7 +80,7 @@ struct RecordHeader: Hashable, Sendable {
         self = found
     }
 
-    /// Whether a header may begin so many bytes into a window of a volume.
+    /// Whether a header may begin this many bytes into a window of a volume.
     static func mayBegin(in window: ByteBuffer, at offset: Int) -> Bool {
         window.getInteger(at: window.readerIndex + offset, as: UInt32.self) == Self.magic
     }

@@ -8,7 +8,7 @@ package import Runtime
 package struct RowSettings: Hashable, Sendable {
     /// The newest cluster format that the node reads; tests raise it to act as a later release.
     package var newestFormat = ClusterFormat.newest
-    /// Segment lists of at least so many bytes are stored apart from their rows.
+    /// Segment lists of at least this many bytes are stored apart from their rows.
     package var detachedListBytes = Limit.detachedListBytes
     /// Promises kept in memory; the least recently used one is written to make room.
     ///

@@ -6,7 +6,7 @@ import StoreModel
 
 /// Subjects of garbage collection and of repair.
 extension RowScan {
-    /// The rows of a secondary index; `read` returns at most so many after a row's key.
+    /// The rows of a secondary index; `read` returns at most this many after a row's key.
     mutating func indexed(by read: ([UInt8]?, Int) async throws(MetadataError) -> [StoredRow])
         async throws(MetadataError) -> ScanPage
     {

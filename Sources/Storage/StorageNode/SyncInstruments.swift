@@ -18,7 +18,7 @@ package struct SyncInstruments: Sendable {
         self.writes = Counter(label: "node_synced_writes_total", dimensions: dimensions)
     }
 
-    /// Counts one sync that made so many waiting writes durable.
+    /// Counts one sync that made this many waiting writes durable.
     package func synced(writes: Int) {
         self.syncs.increment()
         self.writes.increment(by: writes)

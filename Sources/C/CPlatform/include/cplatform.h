@@ -37,7 +37,7 @@ int cplatform_space(int descriptor, uint64_t *free_bytes, uint64_t *size_bytes);
 int cplatform_is_file(int directory, const char *name, int *is_file);
 void cplatform_close(int descriptor);
 
-// Has the allocator use at most so many arenas, take blocks of up to `kept` bytes from them, and
+// Has the allocator use at most this many arenas, take blocks of up to `kept` bytes from them, and
 // give back the free end of one only once it is longer than `kept` bytes. Returns 0 where the
 // allocator is another than glibc's, or refuses.
 int cplatform_bound_allocator(int arenas, int kept);

@@ -130,7 +130,7 @@ struct SnapshotScheduler: Worker {
             do throws(ClusterError) {
                 try await self.registry.delete(snapshot.version, of: name, asAdministrator: true)
             } catch {
-                // A job reads it, or another node has deleted it.
+                // Skip a snapshot that a job still reads, or that another node has already deleted.
                 guard error.code == .snapshotConflict || error.code == .snapshotNotFound else {
                     throw error
                 }

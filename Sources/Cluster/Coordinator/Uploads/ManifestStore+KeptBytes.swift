@@ -8,7 +8,7 @@ extension ManifestStore {
     /// Generations of manifests that borrow from one another, at most.
     ///
     /// An object that is copied in ranges and then deleted, again and again, gets chunks of its own
-    /// after so many copies.
+    /// after this many copies.
     private static let generationsMax = 32
 
     /// Content that each source keeps on disk: its own chunks, and those of all manifests that it

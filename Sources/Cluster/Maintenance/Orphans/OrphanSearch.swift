@@ -71,7 +71,7 @@ package final class OrphanSearch: MaintenancePart, Worker {
         }
     }
 
-    /// Searches the next page of each of the four lists whose pass has read so many pages.
+    /// Searches the next page of each of the four lists whose pass has read this many pages.
     package func search(afterPages least: Int = 0) async -> OrphanSummary {
         var summary = OrphanSummary()
         if self.state.references.pages >= least { await self.searchReferences(into: &summary) }

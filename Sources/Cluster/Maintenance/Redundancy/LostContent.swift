@@ -30,7 +30,7 @@ package struct LostContent: MaintenancePart {
     }
 
     private static let pageRows = 500
-    /// A page ends with the row that reaches so many items; a manifest has at most 224 versions.
+    /// A page ends with the row that reaches this many items; a manifest has at most 224 versions.
     private static let itemsMax = 500
     /// The first byte of a marker is the index of its list.
     private static let subjects: [ScanRequest.Subject] = [.partRows, .manifests]

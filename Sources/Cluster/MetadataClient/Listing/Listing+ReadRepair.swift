@@ -138,7 +138,7 @@ extension Listing {
     ///   - index: The key's index in the round.
     ///   - round: The rows of all nodes.
     ///   - reads: Registers of this round that were read before; gets those that are read now.
-    ///   - ahead: A read includes undecided keys behind this one, up to so many live keys.
+    ///   - ahead: A read includes undecided keys behind this one, up to this many live keys.
     /// - Returns: the record; nil if the key is deleted.
     /// - Throws: the errors of a read of a register.
     func record(

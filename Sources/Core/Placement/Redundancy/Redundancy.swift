@@ -16,7 +16,7 @@ package struct Redundancy: Sendable {
         case safe
         /// No survey follows the last event yet.
         case unknown
-        /// So many partitions would lose their quorum.
+        /// The number of partitions that would lose their quorum.
         case losesQuorum(partitions: Int)
         /// A quorum would depend on these nodes, which are full or have damaged rows; sorted.
         case needsImpaired([NodeID])

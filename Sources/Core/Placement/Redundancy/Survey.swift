@@ -41,7 +41,7 @@ package struct NodeEvents: Hashable, Sendable, BinaryRecord {
 ///     missing copies u64 | lost chunks u64 | lost bytes u64 | list of copyset
 ///     | list of manifest id | list of (spare + 1 u8 | stripes u64)
 package struct Deficit: Hashable, Sendable, BinaryRecord {
-    /// The manifests with lost content that are named; with so many, there may be more.
+    /// The manifests with lost content that are named; with this many, there may be more.
     package static let manifestsMax = 256
 
     /// Copies of chunks that their primary replicas lack, or have on a node that is down.

@@ -8,9 +8,11 @@ package struct SnapshotSchedule: Hashable, Sendable, BinaryRecord {
 
     /// Snapshots are due at the multiples of this interval since 1970; it is at least 1.
     package let seconds: UInt32
-    /// So many newest snapshots stay.
+    /// The number of most recent snapshots that the schedule keeps.
     package let last: UInt8
-    /// The newest snapshot stays of each of so many last hours, days and weeks that have one (UTC).
+    /// The numbers of recent hours, days and weeks (UTC) whose newest snapshot the schedule keeps.
+    ///
+    /// Only those that have a snapshot count.
     package let hourly: UInt8
     package let daily: UInt8
     package let weekly: UInt8

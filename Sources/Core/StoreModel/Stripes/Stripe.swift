@@ -36,7 +36,7 @@ package struct Stripe: Hashable, Comparable, Sendable, CustomStringConvertible {
 /// A stripe with its number of data chunks, which the last stripe of a run needs to be complete.
 package struct SizedStripe: Hashable, Sendable {
     package let stripe: Stripe
-    /// So many different chunks of the stripe are enough to compute all others.
+    /// The number of different chunks of the stripe that are enough to compute all others.
     package let dataChunks: Int
 
     package init(_ stripe: Stripe, dataChunks: Int) {

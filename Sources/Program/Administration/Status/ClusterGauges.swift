@@ -11,7 +11,7 @@ import StoreModel
 /// Keeps the metrics up to date that need other nodes, so that a scrape waits for none.
 struct ClusterGauges: Worker {
     private static let interval = Duration.seconds(5)
-    /// Sizes are measured once in so many intervals.
+    /// Sizes are measured once in this many intervals.
     private static let usageIntervals = 3
     /// Buckets with series of their own, and likewise users: three series each.
     private static let accountsMax = 33

@@ -6,7 +6,7 @@ package struct CodeReport: Hashable, Sendable, Codable {
     package struct Code: Hashable, Sendable, Codable {
         /// Data and parity chunks of a stripe: `4+2`.
         package var name: String
-        /// Complete stripes survive the loss of any so many nodes.
+        /// The number of nodes, whichever they are, whose loss complete stripes survive.
         package var nodes: Int
         /// Whether they survive the loss of any one zone.
         package var survivesZone: Bool

@@ -99,13 +99,13 @@ struct SnapshotCommand: AsyncParsableCommand {
         var bucket: String
         @Option(help: "The interval, for example 15m or 24h.")
         var every: String?
-        @Option(help: "Keep so many newest snapshots.")
+        @Option(help: "Keep the n most recent snapshots.")
         var keepLast = 0
-        @Option(help: "Keep the newest one of each of so many hours.")
+        @Option(help: "Keep the newest snapshot of each of the last n hours.")
         var keepHourly = 0
-        @Option(help: "Keep the newest one of each of so many days (UTC).")
+        @Option(help: "Keep the newest snapshot of each of the last n days (UTC).")
         var keepDaily = 0
-        @Option(help: "Keep the newest one of each of so many weeks.")
+        @Option(help: "Keep the newest snapshot of each of the last n weeks.")
         var keepWeekly = 0
         @Flag(help: "End the schedule; its snapshots stay.")
         var off = false

@@ -147,7 +147,7 @@ extension Scenario {
         self.workload.weights = [(.put, 20), (.copy, 60), (.get, 10), (.delete, 5)]
     }
 
-    /// Adds a delay at a failpoint, in microseconds, for so many of 1,000 times.
+    /// Adds a delay at a failpoint, in microseconds, for this many of 1,000 times.
     mutating func delay(
         at failpoint: Failpoint,
         _ permille: Int,

@@ -24,7 +24,7 @@ final class VolumeDisk: Sendable {
         fileprivate var checksMissed: Int?
     }
 
-    /// A disk is out of service if one check takes as long as so many intervals between checks.
+    /// A disk is out of service if one check takes as long as this many intervals between checks.
     private static let checksMissedMax = 12
     /// ENOMEM, ENFILE and EMFILE, which are no faults of a disk.
     private static let exhaustionErrors: Set<Int32> = [12, 23, 24]
