@@ -44,7 +44,8 @@ package struct AdminRequest: Sendable {
         } catch { throw AdminError(.invalid, "\(error)") }
         self.method = head.method
         self.headers = HTTPHeaders(head.headers.map { ($0.name, $0.value.withoutEndSpace) })
-        (self.client, self.scheme) = (exchange.client, exchange.scheme)
+        self.client = exchange.client
+        self.scheme = exchange.scheme
         // An encoded slash stays in its segment. The target has been decoded without an error.
         let path = head.uri.utf8.first == UInt8(ascii: "/") ? head.uri : self.target.canonicalPath
         self.segments = path.utf8.prefix { $0 != UInt8(ascii: "?") }.split(

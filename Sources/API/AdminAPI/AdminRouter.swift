@@ -21,7 +21,9 @@ package struct AdminRouter: HTTPResponder {
         logger: Logger,
         authorize: @escaping @Sendable (AdminRequest, AdminRoute.Access) async throws -> Void
     ) {
-        (self.routes, self.logger, self.authorize) = (routes, logger, authorize)
+        self.routes = routes
+        self.logger = logger
+        self.authorize = authorize
     }
 
     package func answer(_ exchange: HTTPExchange) async {

@@ -40,7 +40,8 @@ struct BearerAuthentication: Sendable {
 
     /// Constant-time comparison: the duration depends on the lengths only.
     static func equal(_ left: String, _ right: String) -> Bool {
-        let (left, right) = (Array(left.utf8), Array(right.utf8))
+        let left = Array(left.utf8)
+        let right = Array(right.utf8)
         guard left.count == right.count else { return false }
         return zip(left, right).reduce(UInt8(0)) { $0 | ($1.0 ^ $1.1) } == 0
     }

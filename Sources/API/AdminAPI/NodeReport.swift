@@ -52,8 +52,12 @@ package struct ClusterSummary: Sendable, Codable {
         self.version = version
         self.node = node
         switch readiness {
-        case .ready: (self.ready, self.reason) = (true, nil)
-        case .notReady(let reason): (self.ready, self.reason) = (false, reason)
+        case .ready:
+            self.ready = true
+            self.reason = nil
+        case .notReady(let reason):
+            self.ready = false
+            self.reason = reason
         }
         self.epoch = epoch
         // The layout keeps nodes that have left, with capacity 0.

@@ -71,6 +71,8 @@ package struct StripeReport: Hashable, Sendable, Codable {
     package init?(_ counts: [Int: Int]) {
         guard !counts.isEmpty else { return nil }
         self.twoSpares = counts.filter { $0.key >= 2 }.values.reduce(0, +)
-        (self.oneSpare, self.noSpare, self.lost) = (counts[1] ?? 0, counts[0] ?? 0, counts[-1] ?? 0)
+        self.oneSpare = counts[1] ?? 0
+        self.noSpare = counts[0] ?? 0
+        self.lost = counts[-1] ?? 0
     }
 }

@@ -21,7 +21,9 @@ struct ConsoleEndpoints: Sendable {
     private let listing = AsyncMutex()
 
     init(settings: ConsoleSettings, sessions: Sessions, cluster: any ConsoleCluster) {
-        (self.settings, self.sessions, self.cluster) = (settings, sessions, cluster)
+        self.settings = settings
+        self.sessions = sessions
+        self.cluster = cluster
     }
 
     /// The routes, and that of their OpenAPI document; each handler checks its session.
@@ -38,16 +40,19 @@ struct ConsoleEndpoints: Sendable {
 
     private var describedRoutes: [AdminRoute] {
         var signIn = OperationDescription("signIn", "Begin a session.")
-        (signIn.request, signIn.response) = (SignInRequest.self, SessionReport.self)
+        signIn.request = SignInRequest.self
+        signIn.response = SessionReport.self
         var session = OperationDescription("getSession", "Get the user and the expiry.")
         session.response = SessionReport.self
         let signOut = OperationDescription("signOut", "End the session.", statuses: [.noContent])
         var buckets = OperationDescription("listBuckets", "List owned and granted buckets.")
         buckets.response = VisibleBuckets.self
         var share = OperationDescription("createLink", "Presign a GetObject on the S3 port.")
-        (share.request, share.response) = (LinkRequest.self, Link.self)
+        share.request = LinkRequest.self
+        share.response = Link.self
         var download = OperationDescription("createDownload", "Get a path for one download.")
-        (download.request, download.response) = (LinkRequest.self, Link.self)
+        download.request = LinkRequest.self
+        download.response = Link.self
 
         return [
             AdminRoute(.POST, "/api/session", access: .open, description: signIn) {
@@ -148,15 +153,13 @@ struct ConsoleEndpoints: Sendable {
                     owned: summary.isOwned(by: user)
                 )
                 guard bucket.owned else { return bucket }
-                (bucket.public, bucket.versioning) = (
-                    summary.isPublic, "\(summary.settings.versioning)"
-                )
+                bucket.public = summary.isPublic
+                bucket.versioning = "\(summary.settings.versioning)"
                 bucket.documents = BucketDocument.Kind.allCases.filter {
                     summary.settings[$0] != nil
                 }.map { "\($0)" }
-                (bucket.usage, bucket.quota) = (
-                    byName[bucket.name]?.usage, byName[bucket.name]?.quota
-                )
+                bucket.usage = byName[bucket.name]?.usage
+                bucket.quota = byName[bucket.name]?.quota
                 return bucket
             }
         )

@@ -79,7 +79,10 @@ package struct ConsoleServer: Service, HTTPResponder {
             time: time
         )
         let endpoints = ConsoleEndpoints(settings: settings, sessions: sessions, cluster: cluster)
-        (self.settings, self.s3, self.sessions, self.logger) = (settings, s3, sessions, logger)
+        self.settings = settings
+        self.s3 = s3
+        self.sessions = sessions
+        self.logger = logger
         self.own = AdminRouter(routes: WebFile.routes + endpoints.routes, logger: logger) { _, _ in
         }
         self.admin = AdminRouter(routes: adminRoutes, logger: logger) { request, access in
@@ -94,7 +97,8 @@ package struct ConsoleServer: Service, HTTPResponder {
         var limits = HTTPLimits()
         limits.connectionsMax = Self.connectionsMax
         // A client without a session must not keep connections busy by bodies that never end.
-        (limits.bodyWindow, limits.drainBytes) = (.seconds(10), 0)
+        limits.bodyWindow = .seconds(10)
+        limits.drainBytes = 0
         // The S3 port closes only after this one, and the node's time to stop is limited.
         limits.stopTimeout = .seconds(3)
         let channel = HTTPChannel(

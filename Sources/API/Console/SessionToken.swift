@@ -47,7 +47,8 @@ package struct SessionToken: Sendable, CustomStringConvertible, CustomReflectabl
     init(_ claims: Claims, secrets: [SecretKey]) {
         // Strings and integers always encode.
         let payload = Array((try? JSONEncoder().encode(claims)) ?? Data())
-        (self.claims, self.payload) = (claims, payload)
+        self.claims = claims
+        self.payload = payload
         self.codes = secrets.map { $0.derivedKey(for: Self.purpose).code(for: payload) }
     }
 
@@ -60,7 +61,9 @@ package struct SessionToken: Sendable, CustomStringConvertible, CustomReflectabl
             (try? budget.charge(json: parts[0], valuesUpTo: TextBudget.fieldBytes)) != nil,
             let claims = try? JSONDecoder().decode(Claims.self, from: Data(parts[0]))
         else { return nil }
-        (self.claims, self.payload, self.codes) = (claims, parts[0], Array(parts.dropFirst()))
+        self.claims = claims
+        self.payload = parts[0]
+        self.codes = Array(parts.dropFirst())
     }
 
     package var text: String {

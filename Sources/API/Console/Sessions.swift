@@ -51,8 +51,10 @@ final class Sessions: Sendable {
         cluster: any ConsoleCluster,
         time: any TimeSource
     ) {
-        (self.settings, self.credentials) = (settings, credentials)
-        (self.cluster, self.time) = (cluster, time)
+        self.settings = settings
+        self.credentials = credentials
+        self.cluster = cluster
+        self.time = time
     }
 
     /// In seconds since 1970.
@@ -142,7 +144,8 @@ final class Sessions: Sendable {
     ///
     /// - Throws: `unavailable` if it has ended on this node only.
     func signOut(_ session: Session) async throws(AdminError) {
-        let (entry, now) = (session.token.signOut, UInt64(clamping: self.now))
+        let entry = session.token.signOut
+        let now = UInt64(clamping: self.now)
         self.known.withLock { _ = $0.own.add(entry, at: now) }
         do throws(ClusterError) { try await self.cluster.signOut(entry, at: now) } catch {
             throw AdminError(

@@ -285,7 +285,9 @@ struct HTTPConnectionState {
         }
         self.isDiscarding = true
         self.buffered.removeAll()
-        (self.bufferedBytes, self.bufferedHeads, self.bufferedEnds) = (0, 0, 0)
+        self.bufferedBytes = 0
+        self.bufferedHeads = 0
+        self.bufferedEnds = 0
         return .lingering
     }
 }

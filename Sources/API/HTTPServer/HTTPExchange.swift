@@ -39,9 +39,12 @@ package final class HTTPExchange: Sendable {
     }
 
     private init(_ other: HTTPExchange, head: HTTPRequestHead, fixedHeaders: ResponseHeaders) {
-        (self.head, self.fixedHeaders) = (head, fixedHeaders)
-        (self.client, self.connection) = (other.client, other.connection)
-        (self.hasUnclearLength, self.isHead) = (other.hasUnclearLength, other.isHead)
+        self.head = head
+        self.fixedHeaders = fixedHeaders
+        self.client = other.client
+        self.connection = other.connection
+        self.hasUnclearLength = other.hasUnclearLength
+        self.isHead = other.isHead
     }
 
     /// The same exchange with another head, for a responder that passes it to another one.

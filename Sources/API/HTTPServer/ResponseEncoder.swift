@@ -54,7 +54,10 @@ struct ResponseEncoder {
         self.buffer.clear(minimumCapacity: self.text.count)
         self.buffer.writeBytes(self.text)
         let head = self.buffer
-        if self.text.count > Self.keptBytesMax { (self.text, self.buffer) = ([], ByteBuffer()) }
+        if self.text.count > Self.keptBytesMax {
+            self.text = []
+            self.buffer = ByteBuffer()
+        }
         return head
     }
 

@@ -68,7 +68,8 @@ package struct TrustedProxies: Hashable, Sendable {
     /// Parses `192.0.2.7`, `192.0.2.7:4711`, `2001:db8::7`, `[2001:db8::7]`, `[2001:db8::7]:4711`.
     private static func address(_ node: Substring.UTF8View) -> SocketAddress? {
         if let plain = SocketAddress(numericHost: Substring(node), port: 0) { return plain }
-        var (host, port) = (node, UInt16(0))
+        var host = node
+        var port = UInt16(0)
         if node.last != UInt8(ascii: "]"), let colon = node.lastIndex(of: UInt8(ascii: ":")) {
             host = node[..<colon]
             // RFC 7239 allows obfuscated ports.

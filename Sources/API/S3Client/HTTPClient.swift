@@ -67,7 +67,8 @@ package struct HTTPClient: Sendable {
     }
 
     private func connect() async throws -> Connection {
-        let (idleTimeout, tls) = (self.idleTimeout, self.tls)
+        let idleTimeout = self.idleTimeout
+        let tls = self.tls
         do {
             return try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
                 .connectTimeout(.seconds(5))

@@ -163,7 +163,8 @@ private final class CipherContext {
 
     /// Ends GCM, which has no output left.
     func finish() -> Bool {
-        var (rest, count): (UInt8, Int32) = (0, 0)
+        var rest: UInt8 = 0
+        var count: Int32 = 0
         return unsafe EVP_CipherFinal_ex(self.context, &rest, &count) == 1
     }
 
@@ -173,7 +174,8 @@ private final class CipherContext {
 
     /// The output for a short input of whole blocks, without padding.
     func run(_ input: [UInt8]) -> [UInt8]? {
-        var (output, count) = ([UInt8](repeating: 0, count: input.count + 16), Int32(0))
+        var output = [UInt8](repeating: 0, count: input.count + 16)
+        var count = Int32(0)
         unsafe EVP_CIPHER_CTX_set_padding(self.context, 0)
         let result = unsafe EVP_CipherUpdate(
             self.context,

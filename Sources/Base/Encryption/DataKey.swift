@@ -37,7 +37,8 @@ package struct DataKey: Sendable {
         let first = offset / UInt64(Limit.blockBytes)
         return try slice.content { index, entry, contentBytes, stored, target in
             let data = Self.associatedData(entry.codec, contentBytes)
-            let (nonce, tag) = (first + UInt64(index), entry.tag?.encoded ?? [])
+            let nonce = first + UInt64(index)
+            let tag = entry.tag?.encoded ?? []
             var isAuthentic = false
             _ = unsafe stored.withUnsafeReadableBytes { source in
                 unsafe target.writeWithUnsafeMutableBytes(minimumWritableBytes: source.count) {

@@ -156,7 +156,8 @@ package struct BoundedCache<Key: Hashable & Sendable, Value: Sendable>: Sendable
     }
 
     private mutating func unlink(_ index: Int) {
-        let (older, newer) = (self.slots[index].older, self.slots[index].newer)
+        let older = self.slots[index].older
+        let newer = self.slots[index].newer
         if let older { self.slots[older].newer = newer } else { self.oldest = newer }
         if let newer { self.slots[newer].older = older } else { self.newest = older }
     }

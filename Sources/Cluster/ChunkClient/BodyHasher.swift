@@ -24,9 +24,9 @@ struct BodyHasher {
         guard piece.readableBytes > Self.inlineBytes else {
             return unsafe piece.withUnsafeReadableBytes { unsafe self.digest.update($0) }
         }
-        let (before, after, threads) = (
-            self.digest, AsyncPromise<Digest>(), self.environment.threads
-        )
+        let before = self.digest
+        let after = AsyncPromise<Digest>()
+        let threads = self.environment.threads
         self.pending = after
         self.environment.background.run {
             let digest = await threads.run {

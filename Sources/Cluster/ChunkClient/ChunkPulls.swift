@@ -54,7 +54,8 @@ package struct ChunkPulls: Sendable {
     /// - Returns: runs of the same lengths with the chunks of the target.
     package mutating func pull(_ source: [SegmentRun], mayCode: Bool = true) -> [SegmentRun] {
         source.map { run in
-            var (code, chunkBytes) = (ErasureCode?.none, Int(run.chunkBytes))
+            var code = ErasureCode?.none
+            var chunkBytes = Int(run.chunkBytes)
             // Blocks can form other chunks as they are, if only the last one is short.
             if mayCode, let wanted = self.place.code,
                 run.length > self.chunks.settings.replicatedBytesMax,
@@ -195,7 +196,8 @@ package struct ChunkPulls: Sendable {
     /// An observer of one write, which ``awaitStragglers()`` waits for.
     private func newObserver(release: @escaping @Sendable () -> Void = {}) -> ChunkObserver {
         self.stragglers.enter()
-        let (progress, stragglers) = (self.progress, self.stragglers)
+        let progress = self.progress
+        let stragglers = self.stragglers
         return ChunkObserver(
             stored: { progress.stored(at: $0, bytesMoved: $1) },
             finished: {
@@ -252,7 +254,8 @@ package struct ChunkPulls: Sendable {
         } else {
             transfer = try self.transfer(index, of: step, attempt: attempt)
         }
-        let (bytes, uploads) = (relayed?.chunk.blocks.readableBytes, self.chunks.uploads)
+        let bytes = relayed?.chunk.blocks.readableBytes
+        let uploads = self.chunks.uploads
         if let bytes {
             try await self.chunks.reserveUploadMemory(bytes, within: ChunkSettings.memoryTimeout)
         }
@@ -262,7 +265,10 @@ package struct ChunkPulls: Sendable {
             transfer: transfer,
             observer: self.newObserver { if let bytes { uploads.release(bytes) } }
         )
-        if let bytes { (stored.bytesMoved, stored.digest) = (UInt64(bytes), relayed?.digest) }
+        if let bytes {
+            stored.bytesMoved = UInt64(bytes)
+            stored.digest = relayed?.digest
+        }
         self.progress.completed(chunks: 1, bytes: UInt64(target.bytes(ofChunk: index)))
         return stored
     }

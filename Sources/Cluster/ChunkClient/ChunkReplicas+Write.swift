@@ -276,8 +276,12 @@ private struct ChunkWrite {
         guard let node = self.takeNext() else { return }
         self.hedging.recordRequest(to: node)
         self.writes.enter()
-        let (replicas, chunk, transfer) = (self.replicas, self.chunk, self.transfer)
-        let (observer, writes, holders) = (self.observer, self.writes, self.holders)
+        let replicas = self.replicas
+        let chunk = self.chunk
+        let transfer = self.transfer
+        let observer = self.observer
+        let writes = self.writes
+        let holders = self.holders
         let inbox = self.events.continuation
         let isPrimary = self.primaryReplicas.contains(node)
         self.tasks[node] = replicas.environment.background.run {

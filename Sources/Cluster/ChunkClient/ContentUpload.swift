@@ -139,7 +139,8 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
         defer { writer.abandon() }
         var body = Progress(hasher: BodyHasher(self.replicas.environment))
         while true {
-            let (piece, offset) = (try await pieces.next(upTo: chunkBytes), body.bytes)
+            let piece = try await pieces.next(upTo: chunkBytes)
+            let offset = body.bytes
             if piece.readableBytes == 0 { break }
             try await self.add(piece, to: &body, announced: announced)
             try await writer.add(
@@ -243,7 +244,8 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
 
     /// The work that compresses and encrypts the content at an offset of the body.
     private func encoder(of content: ByteBuffer, at offset: UInt64) -> @Sendable () -> StoredChunk {
-        let (codec, key) = (self.replicas.codec(), self.key)
+        let codec = self.replicas.codec()
+        let key = self.key
         return {
             let chunk = StoredChunk.encode(content, with: codec)
             return key?.encrypt(chunk, at: offset) ?? chunk
@@ -259,7 +261,8 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
         as name: ChunkName,
         creation: ManifestCreation? = nil
     ) async throws(ClusterError) -> ChunkReplicas.Stored {
-        let (bytes, encode) = (content.readableBytes, self.encoder(of: content, at: offset))
+        let bytes = content.readableBytes
+        let encode = self.encoder(of: content, at: offset)
         let threads = self.replicas.environment.threads
         let chunk = bytes <= Self.encodedInlineBytes ? encode() : await threads.run(encode)
         let observer = ChunkObserver(finished: {

@@ -33,7 +33,8 @@ final class PassLog<Summary: PassSummary>: Sendable {
             }
             if let last = state.lastLine, now.elapsed(since: last) < self.interval { return nil }
             guard let total = state.total else { return nil }
-            (state.total, state.lastLine) = (nil, now)
+            state.total = nil
+            state.lastLine = now
             return total
         }
     }

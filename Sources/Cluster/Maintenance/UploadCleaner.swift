@@ -33,7 +33,8 @@ package final class UploadCleaner: MaintenancePart {
         of manifest: ManifestID,
         key: RegisterKey
     ) async throws(ClusterError) {
-        var (parts, borrowed): ([PartNumber], Set<ManifestID>) = ([], [])
+        var parts: [PartNumber] = []
+        var borrowed: Set<ManifestID> = []
         try await self.metadata.forEachPart(of: upload, key: key, bucket: nil) { number, part in
             parts.append(number)
             borrowed.formUnion(part.borrowed)

@@ -63,7 +63,8 @@ package final class VersionArchive: Sendable {
     ) async throws(ClusterError) -> Change.Outcome {
         // No ceiling exceeds this ballot, so a dry run with it visits all pages the change needs.
         let highest = Ballot(round: Ballot.highestRound, node: .max, incarnation: 0, sequence: 0)
-        var (pages, bucket) = (PageSet(), target.bucket)
+        var pages = PageSet()
+        var bucket = target.bucket
         for _ in 0..<Self.attemptsMax {
             let outcome = try await self.metadata.change(target, terms) { current in
                 bucket = current

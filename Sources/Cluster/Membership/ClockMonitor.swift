@@ -54,7 +54,8 @@ package final class ClockMonitor: Sendable {
             request: { await self.read($0) },
             enough: { _ in false }
         )
-        let (now, own) = (self.time.now, Double(self.time.wallMicroseconds) / 1e6)
+        let now = self.time.now
+        let own = Double(self.time.wallMicroseconds) / 1e6
         let (last, skew) = self.state.withLock { state in
             for case (let node, let reading?) in replies { state.readings[node] = reading }
             state.readings = state.readings.filter { node, reading in

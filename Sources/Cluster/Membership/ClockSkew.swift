@@ -32,7 +32,8 @@ package struct ClockSkew: Hashable, Sendable {
     package init(up: [Double], down: [Double] = [], after last: ClockSkew? = nil) {
         let all = (up + down + [0]).sorted()
         // An even number of clocks has two medians: the nearer one counts.
-        let (low, high) = (all[(all.count - 1) / 2], all[all.count / 2])
+        let low = all[(all.count - 1) / 2]
+        let high = all[all.count / 2]
         let median = abs(low) < abs(high) ? low : high
         let hasAlternative = up.contains { abs($0 - median) < Self.excessiveSeconds * 0.9 }
         self.seconds = median

@@ -38,7 +38,8 @@ package struct BucketSummary: Hashable, Sendable {
 
     package init(_ name: BucketName, _ record: BucketRecord) {
         self.init(name: name, created: record.created, settings: record.settings)
-        (self.snapshots, self.origin) = (record.snapshots.filter(\.isSealed), record.origin)
+        self.snapshots = record.snapshots.filter(\.isSealed)
+        self.origin = record.origin
         self.isFilling = record.state == .filling
     }
 }

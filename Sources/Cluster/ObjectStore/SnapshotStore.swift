@@ -40,7 +40,9 @@ package struct SnapshotRequest: Sendable {
     package var token: ClientToken?
 
     package init(of bucket: BucketName, name: SnapshotName? = nil, isProtected: Bool = false) {
-        (self.bucket, self.name, self.isProtected) = (bucket, name, isProtected)
+        self.bucket = bucket
+        self.name = name
+        self.isProtected = isProtected
     }
 }
 
@@ -50,7 +52,8 @@ package struct CreatedSnapshot: Sendable {
     package let pause: Duration
 
     package init(_ snapshot: Snapshot, pause: Duration) {
-        (self.snapshot, self.pause) = (snapshot, pause)
+        self.snapshot = snapshot
+        self.pause = pause
     }
 }
 

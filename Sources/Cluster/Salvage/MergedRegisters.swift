@@ -24,7 +24,8 @@ struct MergedRegisters {
         for index in self.cursors.indices {
             while self.cursors[index].page.isEmpty, let start = self.cursors[index].next {
                 let page = await self.cursors[index].rows.page(from: start, to: self.end)
-                (self.cursors[index].page, self.cursors[index].next) = (page.rows[...], page.next)
+                self.cursors[index].page = page.rows[...]
+                self.cursors[index].next = page.next
             }
         }
         guard let key = self.cursors.compactMap({ $0.page.first?.key }).min() else { return nil }

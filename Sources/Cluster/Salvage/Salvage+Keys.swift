@@ -131,7 +131,8 @@ extension Salvage {
     /// All versions of a record, oldest first, and the number of those in missing pages.
     private func versions(of record: ObjectRecord) async -> (versions: [Version], lost: Int) {
         guard let root = record.archive else { return (record.versions.reversed(), 0) }
-        var (versions, lost) = (record.versions, 0)
+        var versions = record.versions
+        var lost = 0
         let hidden = Set(versions.map(\.sequence))
         var pages = root.pages
         while let reference = pages.popLast() {
@@ -163,7 +164,8 @@ extension Salvage {
         if segments.isEmpty {
             segments = records.first { $0.list.digest == digest }?.segments ?? []
         }
-        var (extents, parts) = (version.encryption?.extent.map { [$0] } ?? [], PartList?.none)
+        var extents = version.encryption?.extent.map { [$0] } ?? []
+        var parts = PartList?.none
         if version.encryption != nil, extents.isEmpty {
             parts = records.first { $0.list.digest == digest }?.parts
             extents = parts?.extents ?? []

@@ -91,7 +91,8 @@ package enum BucketChange: RegisterChange {
             assert(record.created == old.created, "A bucket keeps its creation time.")
             assert(record.generation >= old.generation, "Generations never decrease.")
             if record.generation == old.generation {
-                let (after, before) = (record.settings, old.settings)
+                let after = record.settings
+                let before = old.settings
                 assert(record.state == old.state, "A new state starts a new generation.")
                 assert(
                     after.versioning == before.versioning,

@@ -30,7 +30,8 @@ package struct DeleteVersionsChange: PagedChange {
     ) throws(RecordError) -> ChangeDecision<[DeleteChange.Outcome]> {
         var record = try ObjectRecord(value)
         var outcomes: [DeleteChange.Outcome] = []
-        var (isChanged, ceiling) = (false, Ballot.zero)
+        var isChanged = false
+        var ceiling = Ballot.zero
         for deletion in self.deletions {
             switch deletion.apply(to: &record, at: ballot, &pages) {
             case .changed(let outcome):

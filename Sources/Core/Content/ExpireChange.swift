@@ -131,7 +131,8 @@ package struct ExpireChange: PagedChange {
             }
         }
         guard let next, removal.outcome.versions == due.count else { return }
-        (removal.outcome.next, removal.outcome.isMoreDue) = (next, true)
+        removal.outcome.next = next
+        removal.outcome.isMoreDue = true
     }
 }
 

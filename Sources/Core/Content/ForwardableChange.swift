@@ -181,7 +181,8 @@ extension DeleteChange: ForwardableChange {
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         let condition = try WriteCondition(from: &reader)
-        var (ahead, authority) = (reader, LockAuthority.none)
+        var ahead = reader
+        var authority = LockAuthority.none
         if try ahead.read(UInt8.self) == Self.authorityTag {
             authority = try LockAuthority(from: &ahead)
             guard authority != .none else { throw .invalid("empty authority") }

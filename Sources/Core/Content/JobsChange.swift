@@ -48,10 +48,12 @@ package enum JobsChange: RegisterChange {
         case (.claim(_, let revision, let node), let old?)
         where old.state.isActive && old.revision == revision:
             job = old
-            (job.runner, job.revision) = (node, old.revision &+ 1)
+            job.runner = node
+            job.revision = old.revision &+ 1
         case (.update(let new), let old?) where old.state.isActive && old.runner == new.runner:
             job = new
-            (job.isCancelling, job.revision) = (old.isCancelling, old.revision &+ 1)
+            job.isCancelling = old.isCancelling
+            job.revision = old.revision &+ 1
         case (.cancel, let old?):
             guard old.state.isActive, !old.isCancelling else { return .keep(.stored(old)) }
             job = old

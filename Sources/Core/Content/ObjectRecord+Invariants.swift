@@ -112,7 +112,8 @@ extension ObjectRecord {
             self.garbage.suffix(dropped.count).allSatisfy { dropped.contains($0) },
             "Garbage is in the order of its drops."
         )
-        let (before, after) = (old.names, self.names)
+        let before = old.names
+        let after = self.names
         for (name, ceiling) in before where after[name] == nil {
             assert(
                 ballot > ceiling,

@@ -44,9 +44,11 @@ package struct PartChange: RegisterChange {
             // A concurrent completion may still use the old part (trap H5).
             borrowed.formUnion(before.borrowed)
             if self.keepsChunks, part.hasBytes(of: before) {
-                (part.segments, part.extents) = (before.segments, before.extents)
+                part.segments = before.segments
+                part.extents = before.extents
             }
-            (part.replaced, part.retainedBytes) = (before.replaced, before.retainedBytes)
+            part.replaced = before.replaced
+            part.retainedBytes = before.retainedBytes
             if !part.listLeftovers(of: before) { return .keep(.crowded) }
         }
         guard borrowed.count <= Limit.partBorrows else { return .keep(.full) }
@@ -134,9 +136,11 @@ package struct MaterializePartChange: RegisterChange {
         ballot: Ballot
     ) throws(RecordError) -> ChangeDecision<Bool> {
         guard let body = value?.body else { return .keep(false) }
-        var (stored, copied) = (try PartRecord(decoding: body), self.copied)
+        var stored = try PartRecord(decoding: body)
+        var copied = self.copied
         // Garbage collection changes the replaced runs alone.
-        (copied.replaced, stored.replaced) = (stored.replaced, self.part.replaced)
+        copied.replaced = stored.replaced
+        stored.replaced = self.part.replaced
         guard stored == self.part else { return .keep(false) }
         return .write(body: copied.encoded, hasGarbage: !copied.replaced.isEmpty, true)
     }

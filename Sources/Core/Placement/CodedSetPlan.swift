@@ -72,7 +72,8 @@ struct CodedSetPlan {
 
     /// Whether the limits allow a member at one more position of a partition.
     private func hasRoom(for member: Int, in partition: Int) -> Bool {
-        var (node, zone) = (0, 0)
+        var node = 0
+        var zone = 0
         for case let other? in self.lists[partition] {
             if other == member { node += 1 }
             if self.members.zones[other] == self.members.zones[member] { zone += 1 }

@@ -107,7 +107,8 @@ enum FairShare {
         var whole = values.map { Int(($0 + self.tolerance).rounded(.down)) }
         func rest(_ place: Int) -> Double { values[place] - Double(whole[place]) }
         let order = values.indices.filter { rest($0) > self.tolerance }.sorted { left, right in
-            let (leftKeeps, rightKeeps) = (loads[left] > whole[left], loads[right] > whole[right])
+            let leftKeeps = loads[left] > whole[left]
+            let rightKeeps = loads[right] > whole[right]
             if leftKeeps != rightKeeps { return leftKeeps }
             return (rest(right), left) < (rest(left), right)
         }

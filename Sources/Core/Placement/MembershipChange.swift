@@ -31,7 +31,8 @@ package enum MembershipChange: Hashable, Sendable, CustomStringConvertible {
             systemSet: layout.systemSet,
             entries: layout.entries
         )
-        (previous.codes, previous.defaultCode) = (layout.codes, layout.defaultCode)
+        previous.codes = layout.codes
+        previous.defaultCode = layout.defaultCode
         var joint = try LayoutPlan.joint(after: previous, nodes: self.members(after: layout))
         guard case .enable(let code, let isDefault) = self else { return joint }
         if joint.sets(of: code) == nil {

@@ -43,7 +43,8 @@ struct Rebalance {
 
     mutating func run() {
         for partition in self.order { self.enforceZoneRule(partition) }
-        var (missing, highestCost) = (self.missing, Int.min)
+        var missing = self.missing
+        var highestCost = Int.min
         while let (chain, moves) = self.shortestChain() {
             assert(moves >= highestCost, "Costs never decrease from chain to chain.")
             for link in chain {
@@ -53,7 +54,8 @@ struct Rebalance {
             // now the cheapest.
             if moves == 1 { self.moveDirectly() }
             assert(self.missing < missing, "Each chain brings a member closer to its quota.")
-            (missing, highestCost) = (self.missing, moves)
+            missing = self.missing
+            highestCost = moves
         }
         for partition in self.order {
             precondition(self.table.vacancies(of: partition) == 0, "No replica is missing.")
@@ -135,7 +137,8 @@ struct Rebalance {
         var waiting: [Int] = []
         func reach(_ member: Int, _ newCost: Int, _ link: Link?) {
             guard newCost < cost[member] else { return }
-            (cost[member], last[member]) = (newCost, link)
+            cost[member] = newCost
+            last[member] = link
             if !isWaiting[member] {
                 isWaiting[member] = true
                 waiting.append(member)

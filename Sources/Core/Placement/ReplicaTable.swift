@@ -131,12 +131,12 @@ struct ReplicaTable {
     private mutating func shuffle() {
         var random = StableRandom(seed: 1)
         for _ in 0..<(Limit.partitions * self.members.replicas * Self.mixing) {
-            let (left, right) = (random.below(Limit.partitions), random.below(Limit.partitions))
+            let left = random.below(Limit.partitions)
+            let right = random.below(Limit.partitions)
             let leftPlace = random.below(self.sets[left].count)
             let rightPlace = random.below(self.sets[right].count)
-            let (leftMember, rightMember) = (
-                self.sets[left][leftPlace], self.sets[right][rightPlace]
-            )
+            let leftMember = self.sets[left][leftPlace]
+            let rightMember = self.sets[right][rightPlace]
             guard
                 self.accepts(rightMember, in: left, for: leftMember),
                 self.accepts(leftMember, in: right, for: rightMember)

@@ -82,7 +82,8 @@ package struct AcceptorRow: Hashable, Sendable, BinaryRecord {
             return .fenced(generation: rules.leastGeneration)
         }
         self.promised = max(ballot, next ?? ballot)
-        (self.accepted, self.value) = (ballot, value)
+        self.accepted = ballot
+        self.value = value
         self.checkInvariants()
         assert(self.promised >= newest, "A promise is never taken back.")
         return .accepted
@@ -144,7 +145,9 @@ package struct AcceptorRow: Hashable, Sendable, BinaryRecord {
     ) -> AcceptorRow? {
         guard ballot.round >= ceiling, ballot > .zero else { return nil }
         var row = AcceptorRow()
-        (row.promised, row.accepted, row.value) = (ballot, ballot, value)
+        row.promised = ballot
+        row.accepted = ballot
+        row.value = value
         row.checkInvariants()
         return row
     }

@@ -253,7 +253,8 @@ extension RegisterProposer {
         _ progress: inout Progress,
         rounds: Rounds
     ) async throws(RegisterError) -> Progress.Completion? {
-        var (newest, unchanged) = (Ballot.zero, 0)
+        var newest = Ballot.zero
+        var unchanged = 0
         for read in 0..<Self.resolvingReadsMax where progress.hasSent {
             let tally = try await self.readOnce(progress.key)
             guard tally.isQuorum else { return nil }

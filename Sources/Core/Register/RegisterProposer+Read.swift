@@ -89,7 +89,8 @@ extension RegisterProposer {
         generation: UInt64,
         rounds: inout Rounds
     ) async throws(RegisterError) -> RegisterState? {
-        var (newest, unchanged) = (Ballot.zero, 0)
+        var newest = Ballot.zero
+        var unchanged = 0
         for attempt in 0..<Self.readAttemptsMax {
             let tally = try await self.readQuorum(key, isRepeated: attempt > 0, rounds: &rounds)
             if let agreed = tally.agreed { return agreed }

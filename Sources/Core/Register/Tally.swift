@@ -27,7 +27,9 @@ struct PrepareTally {
         case .promised(let accepted, let value):
             self.promised.append(replica)
             if self.promised.count == 1 || accepted > self.accepted {
-                (self.accepted, self.value, self.holders) = (accepted, value, [replica])
+                self.accepted = accepted
+                self.value = value
+                self.holders = [replica]
             } else if accepted == self.accepted {
                 self.holders.append(replica)
             }

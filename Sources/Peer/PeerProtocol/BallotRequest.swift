@@ -74,7 +74,8 @@ package struct RowBallot: Hashable, Sendable, BinaryRecord {
 
     /// The order of a page: by range, then by key.
     package static func precedes(_ left: RowBallot, _ right: RowBallot) -> Bool {
-        let (one, two) = (RowDigest.range(of: left.row), RowDigest.range(of: right.row))
+        let one = RowDigest.range(of: left.row)
+        let two = RowDigest.range(of: right.row)
         return one == two ? left.row.lexicographicallyPrecedes(right.row) : one < two
     }
 }

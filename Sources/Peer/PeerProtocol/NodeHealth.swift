@@ -86,7 +86,8 @@ package final class NodeHealth: Sendable {
         let now = self.time.now
         return self.suspects.withLock { suspects in
             if suspects.isEmpty { return (nodes, []) }
-            var (trusted, suspect): ([NodeID], [NodeID]) = ([], [])
+            var trusted: [NodeID] = []
+            var suspect: [NodeID] = []
             for (index, node) in nodes.enumerated() {
                 guard let suspicion = suspects[node] else {
                     trusted.append(node)

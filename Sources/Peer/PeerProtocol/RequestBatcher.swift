@@ -148,7 +148,8 @@ extension PeerMessage {
     }
 
     init(inBatch reader: inout ByteReader) throws(RecordError) {
-        let (kind, epoch) = (try reader.read(UInt8.self), try reader.read(UInt64.self))
+        let kind = try reader.read(UInt8.self)
+        let epoch = try reader.read(UInt64.self)
         let head = try reader.readBytes(limit: Self.headBytesMax)
         self.init(kind: kind, epoch: epoch, head: ByteBuffer(bytes: head))
     }

@@ -150,7 +150,8 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
         case 14:
             self.subject = .judged(try BucketID(from: &reader), prefix: try text(&reader))
         case 15:
-            let (bucket, prefix) = (try BucketID(from: &reader), try text(&reader))
+            let bucket = try BucketID(from: &reader)
+            let prefix = try text(&reader)
             let delimiter = try reader.readOptional(text)
             self.subject = .snapshot(
                 bucket,

@@ -143,7 +143,8 @@ final class ClientConnection: ConnectionEnd {
         self.streams[stream]?.reply = reply
         guard reply.bytesToReserve > 0 else { return }
         let bound = NIOLoopBound((self, connection), eventLoop: connection.loop)
-        let (budget, bytes) = (self.budget, reply.bytesToReserve)
+        let budget = self.budget
+        let bytes = reply.bytesToReserve
         budget.take(bytes, on: connection.loop) {
             let (client, connection) = bound.value
             guard let credit = client.streams[stream]?.reply?.grant(at: .now()) else {

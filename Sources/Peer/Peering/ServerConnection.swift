@@ -100,7 +100,8 @@ final class ServerConnection: ConnectionEnd {
         self.streams[stream] = .receiving(incoming)
         guard incoming.bytesToReserve > 0 else { return }
         let bound = NIOLoopBound((self, connection), eventLoop: connection.loop)
-        let (budget, bytes) = (self.budget, incoming.bytesToReserve)
+        let budget = self.budget
+        let bytes = incoming.bytesToReserve
         budget.take(bytes, on: connection.loop) {
             let (server, connection) = bound.value
             guard case .receiving(var incoming)? = server.streams.removeValue(forKey: stream) else {
@@ -161,7 +162,9 @@ final class ServerConnection: ConnectionEnd {
             }
             self.runningTasks += 1
             let bound = NIOLoopBound((self, connection), eventLoop: connection.loop)
-            let (handler, node, loop) = (self.handler, self.node, connection.loop)
+            let handler = self.handler
+            let node = self.node
+            let loop = connection.loop
             // Unstructured: the request outlives this event, and a cancel frame can cancel it.
             let task = Task(executorPreference: connection.executor) {
                 let reply = await handler.handle(request, from: node, of: context)
@@ -185,7 +188,8 @@ final class ServerConnection: ConnectionEnd {
     }
 
     private func send(_ reply: PeerMessage, of stream: UInt64, on connection: FrameConnection) {
-        let (head, body) = (reply.head.readableBytes, reply.body.readableBytes)
+        let head = reply.head.readableBytes
+        let body = reply.body.readableBytes
         guard head <= PeerMessage.headBytesMax, body <= PeerMessage.bodyBytesMax else {
             self.streams[stream] = nil
             self.logger.error(

@@ -123,7 +123,8 @@ struct ClusterOperations: Sendable {
     // MARK: Secrets
 
     func rotate(_ request: RotationRequest) async throws(AdminError) -> RotationReport {
-        let (members, challenge) = (self.members, SecretFile.random(32).text)
+        let members = self.members
+        let challenge = SecretFile.random(32).text
         func execute(_ step: RotatingSecret.Step, fingerprint: String?, on node: LayoutNode)
             async throws(AdminError) -> RotatingSecret.State
         {

@@ -41,10 +41,8 @@ extension NodeAdmin {
         let deficit = await self.redundancy.check(within: .zero, until: \.isCounted)?.deficit(
             of: self.node.id
         )
-        let (repair, scrub) = (
-            self.coordinator.maintenance.repair.status,
-            self.coordinator.maintenance.repair.scrubStatus
-        )
+        let repair = self.coordinator.maintenance.repair.status
+        let scrub = self.coordinator.maintenance.repair.scrubStatus
         func seconds(_ microseconds: UInt64) -> Double? {
             microseconds > 0 ? Double(microseconds) / 1e6 : nil
         }

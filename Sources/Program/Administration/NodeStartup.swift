@@ -130,7 +130,8 @@ package final class NodeStartup: Sendable {
     }
 
     private func localReadiness() async -> NodeReadiness {
-        let (node, coordinator) = (self.node.storage, self.node.coordinator)
+        let node = self.node.storage
+        let coordinator = self.node.coordinator
         if let outage = node.outageText {
             return .notReady("out of service, the data directory has failed: \(outage)")
         }

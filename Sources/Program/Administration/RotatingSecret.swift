@@ -42,7 +42,8 @@ package final class RotatingSecret: Sendable {
                 try SecretFile.read($0)
             }
         ) {
-            (self.path, self.read) = (path, read)
+            self.path = path
+            self.read = read
         }
     }
 

@@ -20,7 +20,8 @@ package enum DirectoryFormat {
             }
             text = "0"
         }
-        let (first, newest) = (ClusterFormat.first.number, ClusterFormat.newest.number)
+        let first = ClusterFormat.first.number
+        let newest = ClusterFormat.newest.number
         let reason: String
         switch UInt8(text.trimmed()) {
         case (first...newest)?: return

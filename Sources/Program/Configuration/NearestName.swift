@@ -13,7 +13,8 @@ package enum NearestName {
     ///
     /// - Complexity: the product of the lengths.
     static func distance(_ left: String, _ right: String) -> Int {
-        let (left, right) = (Array(left.utf8), Array(right.utf8))
+        let left = Array(left.utf8)
+        let right = Array(right.utf8)
         var row = Array(0...right.count)
         for (line, character) in left.enumerated() {
             var diagonal = row[0]

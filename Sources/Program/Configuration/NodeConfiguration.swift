@@ -78,7 +78,8 @@ package struct NodeConfiguration: Sendable {
         package var secretKey: Secret
 
         package init(accessKey: String, secretKey: Secret) {
-            (self.accessKey, self.secretKey) = (accessKey, secretKey)
+            self.accessKey = accessKey
+            self.secretKey = secretKey
         }
     }
 
@@ -272,7 +273,8 @@ package struct NodeConfiguration: Sendable {
 
     private static func tls(_ reader: inout SettingReader) -> TLS? {
         let reload = reader.duration("tls.reload")
-        let (certificate, key) = (reader.given("tls.cert"), reader.given("tls.key"))
+        let certificate = reader.given("tls.cert")
+        let key = reader.given("tls.key")
         guard (certificate == nil) == (key == nil) else {
             reader.addError(
                 certificate == nil ? "tls.key needs tls.cert" : "tls.cert needs tls.key"

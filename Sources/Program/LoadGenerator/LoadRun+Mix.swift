@@ -19,7 +19,8 @@ extension LoadRun {
                 }
                 guard let operation = share?.operation else { return }
                 let chosen = Int.random(in: 0..<objects.count, using: &client.generator)
-                let (path, target) = (objects.path(chosen), "\(prefix)/\(number)")
+                let path = objects.path(chosen)
+                let target = "\(prefix)/\(number)"
                 let began = ContinuousClock.now
                 switch operation {
                 case .put: try client.put(target, Content(key: target, size: objects.size))

@@ -38,7 +38,8 @@ extension LoadRun {
     /// - Returns: the whole upload as one operation.
     func compose(_ multipartCopy: MultipartCopy, clients: Int) async -> PhaseResult {
         let target = multipartCopy.target
-        let (path, bytes) = (multipartCopy.source.path(0), multipartCopy.source.size)
+        let path = multipartCopy.source.path(0)
+        let bytes = multipartCopy.source.size
         let upload = Mutex("")
         let etags = Mutex([String](repeating: "", count: multipartCopy.parts))
         func limit(_ clients: Int, _ operations: Int) -> PhaseLimit {

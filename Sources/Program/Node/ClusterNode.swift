@@ -120,7 +120,8 @@ package struct ClusterNode: Sendable {
         connector: any SeedConnector,
         plan: @escaping @Sendable ([LayoutNode]) throws -> LayoutRecord
     ) async throws(ClusterError) {
-        let (membership, own) = (self.coordinator.membership, self.storage.description)
+        let membership = self.coordinator.membership
+        let own = self.storage.description
         if self.coordinator.layout == nil {
             self.logger.info(
                 "waiting for all seeds to form the cluster",

@@ -102,7 +102,8 @@ final class CertificateFiles: Sendable {
     private struct Unusable: Error { let reason: String }
 
     private static func read(_ settings: NodeConfiguration.TLS) throws(Unusable) -> Pair {
-        let (certificate, key) = (settings.certificate, settings.key)
+        let certificate = settings.certificate
+        let key = settings.key
         let chain = try self.parse(certificate, kind: "PEM certificate") {
             try NIOSSLCertificate.fromPEMBytes($0)
         }

@@ -47,7 +47,8 @@ extension NodeConfiguration {
         let encryption = self.peerEncryption
         if encryption != .off { settings.tls = try PeerTLS(isRequired: encryption == .required) }
         if let bytes = self.memory?.peerBytes {
-            (settings.requestBytes, settings.replyBytes) = (bytes, bytes)
+            settings.requestBytes = bytes
+            settings.replyBytes = bytes
         }
         return settings
     }
@@ -149,12 +150,16 @@ extension NodeConfiguration {
     ) -> PortService? {
         guard let console else { return nil }
         var settings = ConsoleSettings()
-        (settings.host, settings.port) = (console.listen.host, console.listen.port)
-        (settings.tls, settings.proxies) = (tls, self.s3.proxies)
+        settings.host = console.listen.host
+        settings.port = console.listen.port
+        settings.tls = tls
+        settings.proxies = self.s3.proxies
         settings.adminToken = (console.token ?? self.admin.token).map { SecretKey($0.text) }
         settings.sessionLifetime = console.sessionLifetime
-        (settings.s3URL, settings.s3Port) = (console.s3URL, self.s3.listen.port)
-        (settings.region, settings.version) = (self.s3.region, ProductVersion.text)
+        settings.s3URL = console.s3URL
+        settings.s3Port = self.s3.listen.port
+        settings.region = self.s3.region
+        settings.version = ProductVersion.text
         let server = ConsoleServer(
             settings: settings,
             s3: gateway.service,

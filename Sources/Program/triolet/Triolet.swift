@@ -67,7 +67,8 @@ struct Triolet: AsyncParsableCommand {
             return failure.kind.rawValue
         } catch {
             // Help and the version arrive as errors, too.
-            let (code, message) = (self.exitCode(for: error), self.fullMessage(for: error))
+            let code = self.exitCode(for: error)
+            let message = self.fullMessage(for: error)
             if !message.isEmpty {
                 code.isSuccess ? Terminal.print(message) : Terminal.printError(message)
             }

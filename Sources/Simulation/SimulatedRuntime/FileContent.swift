@@ -132,7 +132,8 @@ struct FileContent {
     mutating func truncate(to size: UInt64) {
         self.punchHole(at: size, count: self.size - min(size, self.size))
         self.sync(self.snapshot)
-        (self.size, self.durableSize) = (min(size, self.size), min(size, self.durableSize))
+        self.size = min(size, self.size)
+        self.durableSize = min(size, self.durableSize)
         self.holes = self.holes.filter { $0 < Self.sectors(self.size) }
     }
 

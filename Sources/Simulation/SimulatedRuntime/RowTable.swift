@@ -88,7 +88,8 @@ struct RowTable {
         of key: [UInt8],
         in rows: [(key: [UInt8], value: [UInt8])]
     ) -> Int {
-        var (low, high) = (0, rows.count)
+        var low = 0
+        var high = rows.count
         while low < high {
             let middle = (low + high) / 2
             if rows[middle].key.lexicographicallyPrecedes(key) {

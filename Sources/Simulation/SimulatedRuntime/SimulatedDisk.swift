@@ -203,7 +203,8 @@ extension SimulatedDisk {
             var random = random
             for name in state.files.keys.sorted() { state.files[name]?.crash(&random) }
             state.generation += 1
-            (state.failsNextSync, state.isBroken) = (false, false)
+            state.failsNextSync = false
+            state.isBroken = false
         }
     }
 

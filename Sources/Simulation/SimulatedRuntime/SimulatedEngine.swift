@@ -117,7 +117,8 @@ package final class SimulatedEngine: KeyValueEngine {
         // Iterates over a snapshot, outside the lock.
         let (failure, rows) = self.state.withLock { ($0.failure, $0.rows) }
         if let failure { throw failure }
-        var (state, counts) = (state, IterationCounts(iterations: 1))
+        var state = state
+        var counts = IterationCounts(iterations: 1)
         rows.iterate(family, from: start, to: end) { key, value in
             let step = visit(&state, key, value)
             counts.rows += 1
@@ -148,7 +149,8 @@ package final class SimulatedEngine: KeyValueEngine {
     /// Starts to write all queued batches.
     private func write() {
         let (isDurable, generation) = self.state.withLock { state in
-            (state.inFlight, state.waiting) = (state.waiting, [])
+            state.inFlight = state.waiting
+            state.waiting = []
             return (state.inFlight.contains { $0.isDurable }, state.generation)
         }
         let range = isDurable ? Self.syncMicroseconds : Self.writeMicroseconds
@@ -200,8 +202,11 @@ package final class SimulatedEngine: KeyValueEngine {
                 state.durable.apply(batch)
             }
             state.rows = state.durable
-            (state.unsynced, state.waiting, state.inFlight) = ([], [], [])
-            (state.failure, state.failsNextSync) = (nil, false)
+            state.unsynced = []
+            state.waiting = []
+            state.inFlight = []
+            state.failure = nil
+            state.failsNextSync = false
             state.generation += 1
             return lost
         }
@@ -236,7 +241,8 @@ package final class SimulatedEngine: KeyValueEngine {
             }
             guard !rows.isEmpty else { return nil }
             let (family, key) = random.pick(rows)
-            let (index, bit) = (random.next(), random.number(in: 0...7))
+            let index = random.next()
+            let bit = random.number(in: 0...7)
             state.durable.flip(family, key, index, bit)
             state.rows.flip(family, key, index, bit)
             return family
@@ -266,7 +272,8 @@ package final class SimulatedEngine: KeyValueEngine {
     /// - Precondition: the machine is down.
     package func restore(_ snapshot: Snapshot) {
         self.state.withLock { state in
-            (state.durable, state.rows) = (snapshot.rows, snapshot.rows)
+            state.durable = snapshot.rows
+            state.rows = snapshot.rows
         }
     }
 
@@ -314,7 +321,9 @@ package struct IterationCounts: Hashable, Sendable {
     package var seeks = 0
 
     package init(iterations: Int = 0, rows: Int = 0, seeks: Int = 0) {
-        (self.iterations, self.rows, self.seeks) = (iterations, rows, seeks)
+        self.iterations = iterations
+        self.rows = rows
+        self.seeks = seeks
     }
 
     package static func += (left: inout Self, right: Self) {

@@ -77,7 +77,10 @@ struct SimulatedFile: DiskFile {
         let snapshot = try self.content { $0.snapshot }
         try await self.disk.wait(.sync, self.generation)
         let isBroken = self.disk.state.withLock { state in
-            if state.failsNextSync { (state.failsNextSync, state.isBroken) = (false, true) }
+            if state.failsNextSync {
+                state.failsNextSync = false
+                state.isBroken = true
+            }
             state.syncCount += 1
             return state.isBroken
         }

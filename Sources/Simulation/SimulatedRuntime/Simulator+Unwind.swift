@@ -20,7 +20,10 @@ extension Simulator {
         for task in tasks { task.cancel() }
         let waits = self.state.withLock { state in
             state.ready += state.cutJobs
-            defer { (state.cutJobs, state.cutWaits) = ([], []) }
+            defer {
+                state.cutJobs = []
+                state.cutWaits = []
+            }
             return state.cutWaits
         }
         for resume in waits { resume() }

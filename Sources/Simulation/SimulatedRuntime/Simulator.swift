@@ -162,7 +162,8 @@ package final class Simulator: Sendable {
                 state.ready = []
                 state.alarms = AlarmQueue()
                 state.tasks = [:]
-                (state.cutJobs, state.cutWaits) = ([], [])
+                state.cutJobs = []
+                state.cutWaits = []
             }
             return state
         }

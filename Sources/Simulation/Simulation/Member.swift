@@ -272,7 +272,8 @@ final class Member: Sendable {
         let id = self.state.withLock { state in
             state.rowsToReplay += unsynced
             state.writes = state.writes + (state.running?.coordinator.writeCounts ?? WriteCounts())
-            (state.running, state.isReady) = (nil, false)
+            state.running = nil
+            state.isReady = false
             return state.id
         }
         if let id { network.crashed(id) }

@@ -153,9 +153,8 @@ package struct World: Sendable {
         if scenario.hasLongTransfers { settings.chunks.readBlocks = 1 }
         if let bytes = scenario.uploadBytes { settings.chunks.uploadBytes = bytes }
         if scenario.repairsOften {
-            (settings.maintenance.repairInterval, settings.maintenance.repairRetry) = (
-                .seconds(1), .seconds(1)
-            )
+            settings.maintenance.repairInterval = .seconds(1)
+            settings.maintenance.repairRetry = .seconds(1)
             settings.maintenance.probeInterval = .milliseconds(500)
         }
         #if INJECTED_BUGS

@@ -26,7 +26,8 @@ extension TrioletSim {
     }
 
     private func row(_ study: PlacementStudy) -> String {
-        let (load, repair) = (study.load, study.repair)
+        let load = study.load
+        let repair = study.repair
         let seconds = study.repairSeconds(
             bytesPerNode: Self.bytesPerNode,
             bytesPerSecond: Self.bytesPerSecond

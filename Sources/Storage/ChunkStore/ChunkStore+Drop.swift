@@ -60,7 +60,8 @@ extension ChunkStore {
                 rows += found
                 if rows.count >= Self.pageRows {
                     try await self.remove(rows)
-                    (rows, names) = ([], [])
+                    rows = []
+                    names = []
                 }
                 guard let last = page.last, page.rows.count == Self.pageRows else { break }
                 start = last + [0]

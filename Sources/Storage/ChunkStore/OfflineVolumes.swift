@@ -75,7 +75,8 @@ package struct OfflineVolumes: Sendable {
     }
 
     private mutating func scan(_ file: any DiskFile, volume: UInt32) async {
-        let (name, size) = (VolumeHeader.fileName(volume), try? await file.size())
+        let name = VolumeHeader.fileName(volume)
+        let size = try? await file.size()
         // A crash can leave a volume that has no record yet.
         if let size, size <= VolumeHeader.byteCount { return }
         guard let size, let nonce = await Self.nonce(of: file) else {
@@ -96,7 +97,10 @@ package struct OfflineVolumes: Sendable {
             var window = try? await file.read(count, at: start, .passing)
             // Beside a bad sector, page by page.
             if window == nil { window = try? await file.read(Int(pageEnd - start), at: start) }
-            if window == nil { (position, badPages) = (pageEnd, badPages + 1) }
+            if window == nil {
+                position = pageEnd
+                badPages = badPages + 1
+            }
             while let window, position < start + UInt64(window.readableBytes) {
                 guard RecordHeader.mayBegin(in: window, at: Int(position - start)),
                     let header = try? await RecordHeader(

@@ -85,7 +85,8 @@ extension MetadataStore {
         _ detachedList: [UInt8]?,
         in batch: inout RowBatch
     ) {
-        let (old, new) = (before.value?.detachedList, after.value?.detachedList)
+        let old = before.value?.detachedList
+        let new = after.value?.detachedList
         if old == new { return }
         if let new, let detachedList {
             batch.put(.detachedLists, key, DetachedListRow(new, detachedList).sealed(under: key))

@@ -73,7 +73,8 @@ final class DiskReserve: Disk {
     /// The engine would wait for more writes, which a full node does not get.
     func compactIfWorthwhile(_ rows: RowSpace) async {
         guard self.isFull else { return }
-        let (obsolete, least) = (rows.obsoleteBytes, await self.engine.headroomBytes() / 50)
+        let obsolete = rows.obsoleteBytes
+        let least = await self.engine.headroomBytes() / 50
         let isDue = self.state.withLock { state in
             guard let last = state.compactedAt, obsolete - last > least else { return false }
             state.compactedAt = nil

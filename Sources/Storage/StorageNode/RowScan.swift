@@ -87,7 +87,8 @@ struct RowScan: Sendable {
         async throws(MetadataError) -> ScanPage
     {
         guard let first = self.first(prefix) else { return ScanPage(rows: [], next: nil) }
-        let (start, end) = (rowPrefix + first, CommonPrefix.end(of: rowPrefix + prefix))
+        let start = rowPrefix + first
+        let end = CommonPrefix.end(of: rowPrefix + prefix)
         return try await self.range(from: start, to: end, nameStart: rowPrefix.count)
     }
 

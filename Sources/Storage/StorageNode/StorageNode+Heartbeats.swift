@@ -104,7 +104,8 @@ package struct Heartbeats: Sendable {
         else {
             return
         }
-        let (progress, isFull) = (self.node.rows.marks.progress, self.node.reserve.isFull)
+        let progress = self.node.rows.marks.progress
+        let isFull = self.node.reserve.isFull
         let now = self.node.environment.time.now
         for node in self.node.otherMembers {
             let heartbeat: Heartbeat? = self.node.peers.withLock { peers in
@@ -121,7 +122,9 @@ package struct Heartbeats: Sendable {
                     mark.start == progress.start,
                     "A node reports only marks of its present start."
                 )
-                (peer.pending, peer.isInFlight, peer.hasReconnected) = (mark, true, false)
+                peer.pending = mark
+                peer.isInFlight = true
+                peer.hasReconnected = false
                 peer.serial += 1
                 return Heartbeat(mark, serial: peer.serial, isFull: isFull)
             }

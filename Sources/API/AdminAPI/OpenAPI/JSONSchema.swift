@@ -21,15 +21,24 @@ final class JSONSchema {
         let schema: Object
         let value: Any?
         switch type {
-        case is String.Type: (schema, value) = (["type": "string"], "")
-        case is Bool.Type: (schema, value) = (["type": "boolean"], false)
-        case is Double.Type: (schema, value) = (["type": "number"], 0.0)
+        case is String.Type:
+            schema = ["type": "string"]
+            value = ""
+        case is Bool.Type:
+            schema = ["type": "boolean"]
+            value = false
+        case is Double.Type:
+            schema = ["type": "number"]
+            value = 0.0
         case let integer as any FixedWidthInteger.Type:
-            (schema, value) = (integer.schema, integer.placeholder)
+            schema = integer.schema
+            value = integer.placeholder
         case let container as any ContainerType.Type:
-            (schema, value) = (try container.schema(in: self), container.empty)
+            schema = try container.schema(in: self)
+            value = container.empty
         case let enumeration as any (CaseIterable & RawRepresentable).Type:
-            (schema, value) = (enumeration.schema, enumeration.placeholder)
+            schema = enumeration.schema
+            value = enumeration.placeholder
         default:
             let fields = FieldRecorder(schemas: self)
             value = try Value(from: fields)

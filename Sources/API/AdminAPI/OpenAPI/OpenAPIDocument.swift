@@ -12,7 +12,9 @@ package struct OperationDescription: Sendable {
         let isRequired: Bool
 
         package init(_ name: String, _ text: String, isRequired: Bool = false) {
-            (self.name, self.text, self.isRequired) = (name, text, isRequired)
+            self.name = name
+            self.text = text
+            self.isRequired = isRequired
         }
     }
 
@@ -32,7 +34,10 @@ package struct OperationDescription: Sendable {
         query: [Parameter] = [],
         statuses: [HTTPResponseStatus] = [.ok]
     ) {
-        (self.id, self.summary, self.query, self.statuses) = (id, summary, query, statuses)
+        self.id = id
+        self.summary = summary
+        self.query = query
+        self.statuses = statuses
     }
 }
 
@@ -60,7 +65,9 @@ package struct OpenAPIDocument: Sendable {
     private let routes: [AdminRoute]
 
     package init(title: String, version: String, routes: [AdminRoute]) {
-        (self.title, self.version, self.routes) = (title, version, routes)
+        self.title = title
+        self.version = version
+        self.routes = routes
     }
 
     /// The document as JSON.

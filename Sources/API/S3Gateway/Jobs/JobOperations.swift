@@ -89,7 +89,8 @@ final class JobOperations: StoreClient {
         guard request.target[Self.subresource] == "" else {
             return await self.response(try await self.job(request))
         }
-        let (jobs, users) = (try await self.visibleJobs(request), await self.credentials.users())
+        let jobs = try await self.visibleJobs(request)
+        let users = await self.credentials.users()
         let document = XMLWriter.document("ListJobsResult") { writer in
             for job in jobs {
                 writer.element("Job") {
@@ -101,7 +102,8 @@ final class JobOperations: StoreClient {
     }
 
     func cancel(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
-        let (job, jobs) = (try await self.job(request), try self.jobStore())
+        let job = try await self.job(request)
+        let jobs = try self.jobStore()
         guard job.sender != .administrator else {
             throw S3Error(.accessDenied, "Only the admin API can cancel a job that it has started.")
         }

@@ -90,7 +90,9 @@ private struct PartResponse {
         headers.addState(of: whole)
         let modified = part.modified.calendarTime
         guard try request.needsContent(etag: part.etag, modified: modified, at: now) else {
-            (self.status, self.headers, self.range) = (.notModified, headers, nil)
+            self.status = .notModified
+            self.headers = headers
+            self.range = nil
             return
         }
         let range = try request.range(of: part.size, etag: part.etag, modified: modified)

@@ -96,7 +96,8 @@ final class CopyOperations: StoreClient {
         )
         copy.websiteRedirect = directives.websiteRedirect
         copy.tags = directives.tags
-        (copy.encryption, copy.sourceKey) = (try request.newEncryption(self.settings), sourceKey)
+        copy.encryption = try request.newEncryption(self.settings)
+        copy.sourceKey = sourceKey
         copy.token = request.invocationID
         copy.sourceVersion = directives.source.versionName
         if let algorithm = directives.algorithm {

@@ -73,7 +73,8 @@ private struct PartsPage {
     let limit: Int
 
     init(_ headers: [HeaderField]) throws(S3Error) {
-        let (limit, marker) = ("x-amz-max-parts", "x-amz-part-number-marker")
+        let limit = "x-amz-max-parts"
+        let marker = "x-amz-part-number-marker"
         let most = Limit.listEntries
         self.limit = min(
             most,

@@ -35,7 +35,8 @@ enum Wildcard {
         _ text: [Element],
         _ budget: inout PolicyBudget
     ) -> Bool {
-        var (index, at) = (0, 0)
+        var index = 0
+        var at = 0
         // Backtracking point: the last star, and the end of its current match.
         var star: (index: Int, at: Int)?
         while at < text.count {

@@ -22,7 +22,8 @@ final class RequestSlots: Sendable {
     /// - Returns: false if the user has its share, or `share` slots, or no slot is free.
     func take(for user: String, atMost share: Int = .max) -> Bool {
         self.slots.withLock { slots in
-            let (used, free) = (slots.used[user, default: 0] + 1, slots.free - 1)
+            let used = slots.used[user, default: 0] + 1
+            let free = slots.free - 1
             guard free >= 0, used <= share, used == 1 || used <= 3 * free else { return false }
             slots.free = free
             slots.used[user] = used

@@ -24,7 +24,8 @@ final class S3Authenticator: Sendable {
         acceptsVersion2: Bool = false,
         domains: [String] = []
     ) {
-        (self.acceptsVersion2, self.domains) = (acceptsVersion2, domains)
+        self.acceptsVersion2 = acceptsVersion2
+        self.domains = domains
         self.credentials = credentials
         self.region = region
     }

@@ -150,7 +150,8 @@ struct CORSRules: Hashable, Sendable {
         headers: [String] = []
     ) -> ResponseHeaders? {
         guard method.isASCII, headers.count <= Self.headersMax else { return nil }
-        let (site, names) = (Array(origin.utf8), headers.map { Array($0.lowercased().utf8) })
+        let site = Array(origin.utf8)
+        let names = headers.map { Array($0.lowercased().utf8) }
         for rule in self.rules where rule.methods.contains(method) {
             guard
                 let pattern = rule.origins.first(where: { $0.matches(site) }),
@@ -191,10 +192,10 @@ extension BucketOperations {
                 "Insufficient information. Origin request header needed."
             )
         }
-        let (method, headers) = (
-            request.headers.first("access-control-request-method"), Self.requestedHeaders(request)
-        )
-        var (rules, problem): (CORSRules?, String) = (nil, "CORS is not enabled for this bucket.")
+        let method = request.headers.first("access-control-request-method")
+        let headers = Self.requestedHeaders(request)
+        var rules: CORSRules? = nil
+        var problem: String = "CORS is not enabled for this bucket."
         do throws(S3Error) { rules = try await self.corsRules(request) } catch
             where error.code == .noSuchBucket
         {

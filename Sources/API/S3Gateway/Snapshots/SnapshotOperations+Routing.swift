@@ -23,7 +23,8 @@ final class ReadSnapshot: Sendable {
     let addressed: BucketName
 
     init(_ snapshot: Snapshot, as addressed: BucketName) {
-        (self.generation, self.addressed) = (snapshot.generation, addressed)
+        self.generation = snapshot.generation
+        self.addressed = addressed
     }
 }
 

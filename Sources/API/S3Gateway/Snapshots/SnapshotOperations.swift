@@ -45,7 +45,10 @@ final class SnapshotOperations: StoreClient {
         jobs: (any JobStore)?,
         time: any TimeSource
     ) {
-        (self.store, self.snapshots, self.jobs, self.time) = (store, snapshots, jobs, time)
+        self.store = store
+        self.snapshots = snapshots
+        self.jobs = jobs
+        self.time = time
     }
 
     func create(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {

@@ -9,7 +9,8 @@ extension S3Operation {
     /// New operations of S3 are parameters without a value: a store that ignores the one of `PUT
     /// /bucket/key?annotation` replaces the object by its annotation.
     func check(_ item: RequestTarget.Item, method: HTTPMethod) throws(S3Error) {
-        let (name, value) = (item.name, item.value)
+        let name = item.name
+        let value = item.value
         // Names with the prefix x- are headers, parameters of the signature, or the client's own.
         if self.parameters.contains(name) || name.lowercased().hasPrefix("x-") { return }
         switch name {

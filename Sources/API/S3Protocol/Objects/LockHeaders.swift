@@ -24,7 +24,8 @@ package enum LockHeaders {
             }
             lock.legalHold = isOn
         }
-        let (name, date) = (headers.first(Self.mode), headers.first(Self.date))
+        let name = headers.first(Self.mode)
+        let date = headers.first(Self.date)
         if name == nil, date == nil { return lock }
         guard let name, let date else {
             throw S3Error(
@@ -95,7 +96,8 @@ extension CalendarTime {
     /// never count as a shorter retention.
     package init?(retainUntil text: String) {
         let bytes = Array(text.utf8)
-        var (utc, offset) = (text, Int64(0))
+        var utc = text
+        var offset = Int64(0)
         let isAhead = bytes.dropLast(5).last == UInt8(ascii: "+")
         if bytes.count > 19, isAhead || bytes.dropLast(5).last == UInt8(ascii: "-") {
             let clock = String(decoding: bytes.suffix(5), as: UTF8.self)

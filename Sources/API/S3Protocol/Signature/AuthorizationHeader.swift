@@ -35,7 +35,9 @@ struct AuthorizationHeader {
             }
         }
         guard let credential, let headers, let signature else { throw .incomplete }
-        (self.credential, self.signedHeaders, self.signature) = (credential, headers, signature)
+        self.credential = credential
+        self.signedHeaders = headers
+        self.signature = signature
     }
 }
 

@@ -19,7 +19,8 @@ struct SignedHeaders: Sendable {
         guard text.isLowerCaseASCII,
             text.isEmpty || text[text.count - 1] != UInt8(ascii: ";")
         else { return false }
-        var (previous, rest) = (text[0..<0], text)
+        var previous = text[0..<0]
+        var rest = text
         while !rest.isEmpty {
             let name = rest.removePrefix(before: ";")
             guard previous.precedes(name) else { return false }

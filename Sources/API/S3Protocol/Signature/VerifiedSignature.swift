@@ -61,7 +61,8 @@ package final class VerifiedSignature: Sendable {
     {
         guard key.isSignature(claim.signature, of: textToSign) else { throw SignatureMismatch() }
         self.proof = .version4(claim, key, body: body)
-        (self.isPresigned, self.signedAt) = (claim.isPresigned, claim.signedAt)
+        self.isPresigned = claim.isPresigned
+        self.signedAt = claim.signedAt
     }
 
     /// - Precondition: ``Version2Claim`` has verified the signature.
@@ -72,7 +73,8 @@ package final class VerifiedSignature: Sendable {
         isPresigned: Bool
     ) {
         self.proof = .version2(accessKey: accessKey, payload: payload)
-        (self.isPresigned, self.signedAt) = (isPresigned, signedAt)
+        self.isPresigned = isPresigned
+        self.signedAt = signedAt
     }
 }
 

@@ -54,7 +54,8 @@ package struct Version2Claim: Sendable {
         signing parameters: Set<String>
     ) throws(S3Error) {
         try request.checkSingleSignature()
-        let (target, header) = (request.target, request.headers.first("authorization"))
+        let target = request.target
+        let header = request.headers.first("authorization")
         let inQuery = target.query.map { HeaderField($0.name, $0.value) }
         let own = (request.headers + inQuery).map(\.name).filter { $0.hasPrefix("x-triolet-") }
         // Only the query of a link counts as headers; a line break would let one stand for two.
@@ -84,9 +85,8 @@ package struct Version2Claim: Sendable {
                     header
                 )
             }
-            (self.accessKey, self.signature) = (
-                String(header[..<colon].dropFirst(4)), String(header[colon...].dropFirst())
-            )
+            self.accessKey = String(header[..<colon].dropFirst(4))
+            self.signature = String(header[colon...].dropFirst())
             let date = request.headers.first("x-amz-date") ?? request.headers.first("date") ?? ""
             guard
                 let signedAt = CalendarTime(
@@ -111,9 +111,9 @@ package struct Version2Claim: Sendable {
                 )
             }
             // Some clients leave the plus signs of the signature unescaped.
-            (self.accessKey, self.signature, time) = (
-                key, signature.replacing(" ", with: "+"), text
-            )
+            self.accessKey = key
+            self.signature = signature.replacing(" ", with: "+")
+            time = text
             self.validity = .expires(CalendarTime(seconds: seconds))
         }
 
@@ -141,8 +141,11 @@ package struct Version2Claim: Sendable {
             guard let value = fields.first(name.lowercased()) else { throw .missingField(name) }
             return value
         }
-        (self.accessKey, self.signature) = (try value("AWSAccessKeyId"), try value("Signature"))
-        (self.texts, self.validity, self.payload) = ([try value("policy")], .policy, .unsigned)
+        self.accessKey = try value("AWSAccessKeyId")
+        self.signature = try value("Signature")
+        self.texts = [try value("policy")]
+        self.validity = .policy
+        self.payload = .unsigned
     }
 
     /// Compares the signature, in constant time, and checks the time.
@@ -166,7 +169,8 @@ package struct Version2Claim: Sendable {
             )
         }
         // A link does not say when it was signed, so a policy on its age takes it for old.
-        var (signedAt, isPresigned) = (CalendarTime(seconds: 0), false)
+        var signedAt = CalendarTime(seconds: 0)
+        var isPresigned = false
         switch self.validity {
         case .signed(let time, let text):
             try SignatureClaim.checkSkew(of: time, text: text, at: now)

@@ -34,7 +34,8 @@ package enum EncodedWord {
     /// So do those with control characters, which a node of release 0.2.0 would put into a header.
     package static func decode(_ value: String) -> String {
         guard value.utf8.contains(0x3F) else { return value }
-        var (text, followsWord) = ("", false)
+        var text = ""
+        var followsWord = false
         for (index, token) in value.utf8.split(separator: 0x20, omittingEmptySubsequences: false)
             .enumerated()
         {

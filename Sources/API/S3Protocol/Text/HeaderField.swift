@@ -40,9 +40,11 @@ extension [HeaderField] {
 
     /// How often a header occurs; `name` in lower case.
     package func count(named name: String) -> Int {
-        var (count, start) = (0, 0)
+        var count = 0
+        var start = 0
         while let index = self.firstIndex(named: name, from: start) {
-            (count, start) = (count + 1, index + 1)
+            count = count + 1
+            start = index + 1
         }
         return count
     }

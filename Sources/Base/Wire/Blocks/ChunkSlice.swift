@@ -84,7 +84,9 @@ package struct ChunkSlice: Hashable, Sendable {
             Bool
     ) throws(BlockError) -> ByteBuffer {
         var content = ByteBufferAllocator().buffer(capacity: self.header.contentRange.count)
-        var (decoder, compressed, offset) = (BlockDecoder(), ByteBuffer(), 0)
+        var decoder = BlockDecoder()
+        var compressed = ByteBuffer()
+        var offset = 0
         for (index, entry) in self.header.table.enumerated() {
             let block = self.header.firstBlock + index
             let bytes = ChunkHeader.contentBytes(ofBlock: block, in: self.header.contentBytes)

@@ -56,7 +56,8 @@ private final class Libdeflate: CodecLibrary {
     {
         unsafe self.decompressor = self.decompressor ?? libdeflate_alloc_decompressor()
         precondition(unsafe self.decompressor != nil, "Memory is exhausted.")
-        var (read, written) = (0, 0)
+        var read = 0
+        var written = 0
         let result = unsafe libdeflate_zlib_decompress_ex(
             self.decompressor,
             stored.baseAddress,

@@ -64,7 +64,8 @@ package struct StripeTable: Hashable, Sendable, BinaryRecord {
             let end = ChunkHeader.blockCount(contentBytes: min(range.upperBound, self.parityBytes))
             return (range.lowerBound / Limit.blockBytes + 1)..<(end + 1)
         }
-        var (start, covering) = (0, [Int]())
+        var start = 0
+        var covering = [Int]()
         for (block, entry) in self.headers[place].table.enumerated() {
             if range.overlaps(start..<(start + entry.storedBytes)) { covering.append(block) }
             start += entry.storedBytes

@@ -96,7 +96,9 @@ extension ChunkReplicas {
     ) async -> (found: [(Item, Value)], silent: [Item]) {
         // Nil stands for the end of a hedge delay.
         let (events, inbox) = AsyncStream.makeStream(of: (index: Int, value: Value?)?.self)
-        var (started, pending, found) = (0, [Int](), [(Item, Value)]())
+        var started = 0
+        var pending = [Int]()
+        var found = [(Item, Value)]()
         func start() {
             guard started < items.count else { return }
             let index = started
@@ -213,7 +215,8 @@ private struct DegradedRead: Sendable {
         guard let table = await self.table(at: places, holders), self.place < table.headers.count,
             self.blocks.upperBound <= table.headers[self.place].table.count
         else { return nil }
-        let (header, count) = (table.headers[self.place], table.headers.count)
+        let header = table.headers[self.place]
+        let count = table.headers.count
         let range = header.storedRange(ofBlocks: self.blocks)
         let existing = SizedStripe(self.stripe, dataChunks: count).places
         let found = await self.replicas.first(count, of: places.filter(existing.contains)) {

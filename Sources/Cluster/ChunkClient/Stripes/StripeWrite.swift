@@ -51,7 +51,8 @@ final class StripeWrite: Sendable {
         guard let locations = layout.locations(of: stripe) else {
             preconditionFailure("The layout has the code \(stripe.code).")
         }
-        let (candidates, health) = (layout.preferenceList(of: stripe), replicas.health)
+        let candidates = layout.preferenceList(of: stripe)
+        let health = replicas.health
         // A handoff costs more here than for replicas, so a node that is merely slow keeps its
         // chunks.
         let suspects = health.split(candidates, asking: candidates.count).suspects.filter {
@@ -105,7 +106,10 @@ final class StripeWrite: Sendable {
         let last: State? = self.state.withLock { state in
             guard !state.isOver else { return nil }
             state.owesRepairs = error == nil
-            defer { (state.isOver, state.chunks) = (true, [:]) }
+            defer {
+                state.isOver = true
+                state.chunks = [:]
+            }
             return state
         }
         guard let last else { return }
@@ -242,7 +246,8 @@ final class StripeWrite: Sendable {
 
     /// Marks the requests to silent nodes as late, for as long as any request is in flight.
     private func hedge() async {
-        let (health, time) = (self.replicas.health, self.replicas.environment.time)
+        let health = self.replicas.health
+        let time = self.replicas.environment.time
         var isRunning = true
         while isRunning {
             await time.sleep(for: health.hedgeDelay / 2)

@@ -63,9 +63,9 @@ struct StripeWriter {
         if let open { stripe = open } else { stripe = try await self.begin(within: timeout) }
         self.open = stripe
         try await self.replicas.reserveUploadMemory(bytes, within: timeout)
-        let (replicas, place, header) = (
-            self.replicas, stripe.headers.count, AsyncPromise<ChunkHeader>()
-        )
+        let replicas = self.replicas
+        let place = stripe.headers.count
+        let header = AsyncPromise<ChunkHeader>()
         stripe.users.enter()
         replicas.environment.background.run {
             defer { stripe.users.leave() }
@@ -95,9 +95,11 @@ struct StripeWriter {
     }
 
     private mutating func begin(within timeout: Duration) async throws(ClusterError) -> OpenStripe {
-        let (stripe, chunkBytes) = (self.next, self.chunkBytes)
+        let stripe = self.next
+        let chunkBytes = self.chunkBytes
         let layout = try self.replicas.layout(for: stripe)
-        let (memory, environment) = (self.replicas.parityMemory, self.replicas.environment)
+        let memory = self.replicas.parityMemory
+        let environment = self.replicas.environment
         let bytes = StripeCoder.parityBytes(of: stripe.code, chunkBytes: chunkBytes)
         guard let release = await memory.take(bytes, for: self.sender, within: timeout, environment)
         else {
@@ -122,7 +124,8 @@ struct StripeWriter {
     /// Starts to send the parity of the open stripe, and waits for the stripe before it.
     private mutating func close() async throws(ClusterError) {
         guard let stripe = self.open.take() else { return }
-        let (environment, result) = (self.replicas.environment, AsyncPromise<ClusterError?>())
+        let environment = self.replicas.environment
+        let result = AsyncPromise<ClusterError?>()
         environment.background.run {
             await Self.addParity(of: stripe, environment)
             do throws(ClusterError) {

@@ -23,7 +23,8 @@ struct CoveringRuns: Hashable, Sendable {
         let chunk = UInt64(run.chunkBytes)
         let lower = max(range.lowerBound, start) - start
         let upper = min(range.upperBound - start, run.length)
-        let (first, last) = (lower / chunk, (upper - 1) / chunk)
+        let first = lower / chunk
+        let last = (upper - 1) / chunk
         if self.runs.isEmpty { self.skippedBytes = UInt32(lower - first * chunk) }
         self.runs.append(run.chunks(Int(first)...Int(last)))
     }

@@ -85,7 +85,8 @@ extension PartCopier {
     {
         var pulls = self.pulls(for: plan)
         var part = CopiedPart(etag: digests.etag ?? Self.etag(plan), checksums: digests.checksums)
-        (part.segments, part.extents) = (pulls.pull(chunks.runs, with: extents), extents)
+        part.segments = pulls.pull(chunks.runs, with: extents)
+        part.extents = extents
         plan.progress.plan(.independent, chunks: pulls.chunkCount, bytes: plan.size)
         self.record(try await self.run(pulls), of: pulls, in: &part)
         return part

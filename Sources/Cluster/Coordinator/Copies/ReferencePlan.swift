@@ -101,7 +101,8 @@ struct ReferencePlan: Hashable, Sendable {
         }
         return Set(
             ranges.filter { manifest, source in
-                var (bytes, end): (UInt64, UInt64) = (0, 0)
+                var bytes: UInt64 = 0
+                var end: UInt64 = 0
                 for range in source.used.sorted(by: { $0.lowerBound < $1.lowerBound }) {
                     let start = max(range.lowerBound, end)
                     bytes += max(range.upperBound, start) - start

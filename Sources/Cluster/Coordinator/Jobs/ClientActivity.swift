@@ -43,7 +43,8 @@ final class ClientActivity: Sendable {
     }
 
     private func poll() {
-        let (caller, environment) = (self.metadata.caller, self.metadata.environment)
+        let caller = self.metadata.caller
+        let environment = self.metadata.environment
         for node in self.metadata.layouts.layout?.members ?? [] where node != caller.own {
             environment.background.run {
                 // A node that does not answer has no clients.

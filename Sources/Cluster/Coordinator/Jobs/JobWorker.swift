@@ -183,7 +183,8 @@ struct JobWorker: Worker {
             page.next?.lexicographicallyPrecedes(job.position ?? []) != true,
             "No page begins again."
         )
-        (job.position, job.page) = (page.next, nil)
+        job.position = page.next
+        job.page = nil
         switch control.reasonToStop {
         case .abandoned?: return false
         case .cancelled?: job.end(as: .cancelled)

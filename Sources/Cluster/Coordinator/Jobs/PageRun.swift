@@ -54,7 +54,8 @@ struct PageRun: Sendable {
         var outcomes: [(key: JobPage.Entry, outcome: JobProblem?)] = []
         var left = entries[...]
         while !left.isEmpty, self.control.reasonToStop == nil {
-            let (start, isYielding) = (self.time.now, self.registry.activity.areClientsActive())
+            let start = self.time.now
+            let isYielding = self.registry.activity.areClientsActive()
             // Without clients a second batch uses the time in which the first waits for disks.
             let first = Array(left.prefix(RequestBatcher.requestsMax))
             let second = Array(left.dropFirst(first.count).prefix(isYielding ? 0 : first.count))

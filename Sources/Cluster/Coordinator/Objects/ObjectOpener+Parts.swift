@@ -88,7 +88,8 @@ extension ObjectOpener {
         let whole = FoundPart.Whole.object(object.summary)
         guard let parts = try await object.parts() else { return FoundPart(whole, .unknown) }
         guard let index = parts.index(of: number) else { return FoundPart(whole, .absent) }
-        let (part, place) = (parts[index], parts.range(at: index))
+        let part = parts[index]
+        let place = parts.range(at: index)
         guard place.upperBound <= version.size else {
             throw ClusterError(.internalError, facts: ["end": "\(place.upperBound)"])
         }

@@ -42,7 +42,10 @@ struct SnapshotBarrier: Sendable {
                 "the layout is changing, and snapshots wait for its end"
             )
         }
-        (self.registry, self.name, self.bucket, self.layout) = (registry, name, bucket, layout)
+        self.registry = registry
+        self.name = name
+        self.bucket = bucket
+        self.layout = layout
     }
 
     /// - Returns: nil, with nothing changed, if the bucket has another generation by now.

@@ -27,7 +27,9 @@ struct SnapshotScheduler: Worker {
     private let overdue = Gauge(label: "snapshot_overdue_seconds")
 
     init(registry: SnapshotRegistry, local: any LocalStorage, interval: Duration) {
-        (self.registry, self.local, self.interval) = (registry, local, interval)
+        self.registry = registry
+        self.local = local
+        self.interval = interval
     }
 
     var firstPause: Duration { self.interval }
@@ -36,7 +38,8 @@ struct SnapshotScheduler: Worker {
 
     /// - Throws: the last error, after all other buckets have had their turn.
     func step() async throws -> NextStep {
-        var (after, overdue): ([UInt8]?, UInt64) = (nil, 0)
+        var after: [UInt8]? = nil
+        var overdue: UInt64 = 0
         var failure: (any Error)?
         repeat {
             let page = try await self.local.scan(

@@ -53,7 +53,9 @@ extension ManifestStore {
         records: [ManifestID: ManifestRecord],
         unread: Set<ManifestID>
     ) -> UInt64 {
-        var (bytes, seen, next): (UInt64, Set<ManifestID>, [ManifestID]) = (0, [source], [source])
+        var bytes: UInt64 = 0
+        var seen: Set<ManifestID> = [source]
+        var next: [ManifestID] = [source]
         while let manifest = next.popLast() {
             if unread.contains(manifest) { return .max }
             guard let record = records[manifest] else { continue }

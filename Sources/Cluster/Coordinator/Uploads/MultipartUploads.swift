@@ -97,7 +97,8 @@ final class MultipartUploads: Sendable {
     ) async throws(ClusterError) {
         let keyring = self.metadata.keyring
         if let key = try await keyring.newKey(request.encryption, in: bucket) {
-            (upload.key, upload.isEncrypted) = (key.wrapped, true)
+            upload.key = key.wrapped
+            upload.isEncrypted = true
         } else if let wrapper = try await keyring.defaultWrapper() {
             upload.key = ContentKey(wrappedBy: wrapper, self.metadata.environment.random).wrapped
         }

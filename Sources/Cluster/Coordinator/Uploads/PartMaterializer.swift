@@ -165,7 +165,8 @@ final class PartMaterializer: Sendable {
         guard part.extents.isEmpty else {
             // Encrypted chunks are never cut, so the extents stay as they are.
             copied.segments = pulls.pull(part.segments, with: part.extents)
-            (copied.source, copied.range) = (nil, nil)
+            copied.source = nil
+            copied.range = nil
             return copied
         }
         let ranges = PartPieces(part.segments, part.content)

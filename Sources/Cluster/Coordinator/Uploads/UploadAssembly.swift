@@ -62,7 +62,9 @@ struct UploadAssembly: Hashable, Sendable {
 
     /// The chunks and extents of all parts; a chunk that adjacent parts share is listed once.
     private static func content(of parts: [PartRecord]) -> ([SegmentRun], [Extent]) {
-        var (segments, extents, stored) = ([SegmentRun](), [Extent](), UInt64(0))
+        var segments = [SegmentRun]()
+        var extents = [Extent]()
+        var stored = UInt64(0)
         for part in parts where part.size > 0 {
             let own =
                 part.extents.isEmpty

@@ -228,7 +228,8 @@ extension AntiEntropy {
         with peer: NodeID,
         into pass: inout Pass
     ) async throws(PeerCallError) {
-        let (caller, local) = (self.metadata.caller, self.local)
+        let caller = self.metadata.caller
+        let local = self.local
         let timeout = self.metadata.settings.registerTimeout
         var theirs = BallotStream(partition, ranges: ranges) { request throws(PeerCallError) in
             try await caller.ballots(request, on: peer, within: timeout)
@@ -238,7 +239,8 @@ extension AntiEntropy {
         }
         var differences = Differences()
         while !Task.isCancelled {
-            var (our, their) = (try await ours.peek(), try await theirs.peek())
+            var our = try await ours.peek()
+            var their = try await theirs.peek()
             if let left = our, let right = their, left.row != right.row {
                 if RowBallot.precedes(left, right) { their = nil } else { our = nil }
             }
@@ -272,7 +274,8 @@ extension AntiEntropy {
 
         /// Nil stands for a replica without the row, and a row without a ballot is damaged.
         mutating func add(_ key: RegisterKey, our: RowBallot?, their: RowBallot?) {
-            let (own, other) = (our?.accepted ?? .zero, their?.accepted ?? .zero)
+            let own = our?.accepted ?? .zero
+            let other = their?.accepted ?? .zero
             if let our, our.accepted == nil {
                 if their != nil { self.damaged.append(key) }
             } else if our == nil || own < other {

@@ -60,11 +60,14 @@ struct KeyRotation: MaintenancePart {
         var finished: UInt64?
 
         mutating func step() async throws -> NextStep {
-            let (metadata, pause) = (self.rotation.metadata, NextStep.after(KeyRotation.interval))
+            let metadata = self.rotation.metadata
+            let pause = NextStep.after(KeyRotation.interval)
             let record = try await metadata.keyring.record()
             let now = metadata.environment.time.now
             if record.active != self.active {
-                (self.active, self.since, self.hasEncryptedSecrets) = (record.active, now, false)
+                self.active = record.active
+                self.since = now
+                self.hasEncryptedSecrets = false
             }
             guard let since = self.since, let layout = metadata.layouts.layout else { return pause }
             // By then no write that has chosen an older version is in flight (rule KEY-3).

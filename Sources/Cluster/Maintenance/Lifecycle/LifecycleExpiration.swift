@@ -342,7 +342,8 @@ extension LifecycleExpiration {
     private func expireOnce(_ target: ObjectLocation, promised: SharedBallot?, from start: UInt64)
         async throws(ClusterError) -> ExpireChange.Outcome
     {
-        let (id, clock) = (self.metadata.newVersion(), await self.lifecycleClock(in: target.bucket))
+        let id = self.metadata.newVersion()
+        let clock = await self.lifecycleClock(in: target.bucket)
         return try await self.manifests.archive.change(target, WriteTerms(promised: promised)) {
             bucket in
             let marker = Version(

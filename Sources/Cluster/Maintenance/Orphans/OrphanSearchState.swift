@@ -24,7 +24,10 @@ final class OrphanSearchState: Sendable {
             return passes
         }
 
-        mutating func finishPass() { (self.previousPass, self.thisPass) = (self.thisPass, [:]) }
+        mutating func finishPass() {
+            self.previousPass = self.thisPass
+            self.thisPass = [:]
+        }
     }
 
     private struct State {

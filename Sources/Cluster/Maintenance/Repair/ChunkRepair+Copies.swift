@@ -52,7 +52,8 @@ extension ChunkRepair {
                 enough: { _ in false }
             )
             for (index, reply) in outcomes {
-                let (entry, outcome) = (batch[index], reply ?? .postponed)
+                let entry = batch[index]
+                let outcome = reply ?? .postponed
                 let isRepaired = outcome.isIntact
                 let hasFailed = !isRepaired && outcome != .notNeeded
                 let isLast = self.queue.finish(entry, isRepaired: isRepaired, retry: hasFailed)

@@ -18,7 +18,8 @@ extension ChunkRepair {
         into summary: inout RepairSummary
     ) async {
         guard let layout = self.metadata.layouts.layout, !layout.isJoint else { return }
-        let (known, full) = (holders, summary.full)
+        let known = holders
+        let full = summary.full
         let wanted = entries.filter { entry in
             entry.primaryReplicas.contains(where: full.contains)
                 && (1..<max(1, entry.primaryReplicas.count(where: up.contains)))
@@ -107,7 +108,8 @@ extension ChunkRepair {
         to candidates: [NodeID],
         by layout: Layout
     ) -> (place: Int, node: NodeID)? {
-        let (copies, parity) = (StripeCopies(holders), sized.stripe.code.parity)
+        let copies = StripeCopies(holders)
+        let parity = sized.stripe.code.parity
         guard let locations = layout.locations(of: sized.stripe) else { return nil }
         if let place = sized.places.first(where: { holders[$0] == nil }) {
             if candidates.contains(locations[place]) { return (place, locations[place]) }

@@ -172,7 +172,8 @@ extension ChunkRepair {
 
     /// Repairs the batch, and adds what stays incomplete to the survey.
     private func finishBatch(of pass: inout Pass) async {
-        let (batch, rows) = (pass.batch, pass.rows)
+        let batch = pass.batch
+        let rows = pass.rows
         pass.batch = RepairBatch(batch.mode)
         pass.rows = [:]
         guard !self.isOver(pass) else { return }
@@ -199,7 +200,8 @@ extension ChunkRepair {
 
     private func recordProgress(upTo key: RegisterKey, _ summary: RepairSummary) {
         self.state.update {
-            ($0.repair.partitions, $0.repair.bytes) = (key.partition.index ?? 0, summary.bytes)
+            $0.repair.partitions = key.partition.index ?? 0
+            $0.repair.bytes = summary.bytes
         }
     }
 }

@@ -76,7 +76,9 @@ package final class ChunkRepair: MaintenancePart {
     /// `redundancy` is the result of a check that has just ended.
     func runRound(after redundancy: Redundancy) async -> RepairSummary {
         self.state.update {
-            ($0.repair.isRunning, $0.repair.partitions, $0.repair.bytes) = (true, 0, 0)
+            $0.repair.isRunning = true
+            $0.repair.partitions = 0
+            $0.repair.bytes = 0
         }
         let epoch = self.manifests.chunks.placementEpoch
         var summary = await self.repairMissing(after: redundancy, under: epoch)
@@ -123,7 +125,10 @@ extension ChunkRepair {
     /// - Returns: false if one is in progress: it starts again.
     package func startScrub() -> Bool {
         self.state.update { state in
-            defer { (state.isScrubRequested, state.scrub.isForced) = (true, true) }
+            defer {
+                state.isScrubRequested = true
+                state.scrub.isForced = true
+            }
             return !state.scrub.isForced
         }
     }

@@ -43,7 +43,10 @@ struct RepairRoundWorker: Worker {
 
     private mutating func probe(wasSuspended: Bool) async {
         let isAwaited = self.repair.state.update { state in
-            defer { (state.isProbeRequested, state.isSurveyAwaited) = (false, false) }
+            defer {
+                state.isProbeRequested = false
+                state.isSurveyAwaited = false
+            }
             return state.isSurveyAwaited
         }
         // A member that has just started reaches not even itself, and tries again at the next step.
@@ -60,7 +63,10 @@ struct RepairRoundWorker: Worker {
             let isNodeBack = !redundancy.up.isSubset(of: state.up)
             // A node that did not respond has missed rows; so has this one if it was suspended.
             if isNodeBack || wasSuspended { state.isAntiEntropyRequested = true }
-            defer { (state.up, state.requestedRound) = (redundancy.up, nil) }
+            defer {
+                state.up = redundancy.up
+                state.requestedRound = nil
+            }
             return RepairSchedule.Probe(
                 epoch: redundancy.layout.epoch,
                 requested: state.requestedRound,

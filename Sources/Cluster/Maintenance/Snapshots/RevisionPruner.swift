@@ -34,7 +34,8 @@ struct RevisionPruner: MaintenancePart, Worker {
 
     /// - Throws: the last error, after all other buckets have had their turn.
     mutating func step() async throws -> NextStep {
-        var (after, seen): ([UInt8]?, Set<BucketID>) = (nil, [])
+        var after: [UInt8]? = nil
+        var seen: Set<BucketID> = []
         var failure: (any Error)?
         while let id = try await self.local.scan(ScanRequest(.revised(nil), after: after, limit: 1))
             .rows.first?.key.bucket, seen.insert(id).inserted
@@ -51,7 +52,8 @@ struct RevisionPruner: MaintenancePart, Worker {
     }
 
     private mutating func visit(_ id: BucketID) async throws {
-        let (bucket, now) = (try await self.metadata.bucket(withID: id), self.environment.time.now)
+        let bucket = try await self.metadata.bucket(withID: id)
+        let now = self.environment.time.now
         let isFirst =
             self.passes[id] == nil || self.passes[id]?.deletions != bucket?.deletedSnapshots
         let clean =
@@ -68,7 +70,8 @@ struct RevisionPruner: MaintenancePart, Worker {
     private func prune(_ id: BucketID, by bucket: BucketRecord?, ownOnly: Bool) async throws -> Int
     {
         let change = self.change(by: bucket)
-        var (after, found): ([UInt8]?, Int) = (nil, 0)
+        var after: [UInt8]? = nil
+        var found: Int = 0
         var failure: WorkFailure?
         repeat {
             try Task.checkCancellation()

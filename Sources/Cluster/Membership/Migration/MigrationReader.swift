@@ -31,7 +31,8 @@ struct MigrationReader {
         self.task = task
         self.migration = migration
         self.floors = floors
-        let (caller, timeout) = (migration.metadata.caller, migration.settings.registerTimeout)
+        let caller = migration.metadata.caller
+        let timeout = migration.settings.registerTimeout
         self.streams = task.sources.map { node in
             BallotStream(
                 task.partition,

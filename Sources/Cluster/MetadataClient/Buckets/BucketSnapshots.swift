@@ -21,7 +21,8 @@ package struct BucketSnapshots: Sendable {
             guard record.state == .paused else { return record }
             #if INJECTED_BUGS
             if self.metadata.settings.injects(.generationUsedWhilePaused) {
-                (record.state, record.generation) = (.active, record.generation + 1)
+                record.state = .active
+                record.generation = record.generation + 1
                 return record
             }
             #endif
@@ -43,7 +44,8 @@ package struct BucketSnapshots: Sendable {
     ///
     /// Errors end the wait; the caller's next read reports them.
     private func waitForEnd(ofPause paused: BucketRecord, _ name: BucketName) async {
-        let (time, began) = (self.metadata.environment.time, self.metadata.environment.time.now)
+        let time = self.metadata.environment.time
+        let began = self.metadata.environment.time.now
         var pause = Duration.milliseconds(1)
         while time.now.elapsed(since: began) < Self.pauseMax {
             await time.sleep(for: pause)

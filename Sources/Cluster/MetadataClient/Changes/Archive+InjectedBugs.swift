@@ -11,7 +11,8 @@ struct BuggyCompaction: RegisterChange {
 
     func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Bool>
     {
-        var (change, old) = (self.base, try ObjectRecord(value))
+        var change = self.base
+        var old = try ObjectRecord(value)
         let moved = change.plan.moved
         if self.bugs.contains(.pagesChangedMeanwhile), let root = old.archive,
             moved.allSatisfy({ $0.sequence <= root.last }),

@@ -110,7 +110,8 @@ package struct ForcedDeletionChange: RegisterChange {
     ) throws(RecordError) -> ChangeDecision<[ManifestID]> {
         guard let body = value?.body else { return .keep([]) }
         var record = try ManifestRecord(decoding: body)
-        (record.state, record.references) = (.deleted, [])
+        record.state = .deleted
+        record.references = []
         return .write(body: record.encoded, hasGarbage: true, record.borrows)
     }
 }
@@ -144,7 +145,8 @@ struct RevivalChange: RegisterChange {
         }
         var record = ManifestRecord.neverCreated
         if let body = value.body { record = try ManifestRecord(decoding: body) }
-        (record.state, record.references) = (.sealed, [self.base.reference])
+        record.state = .sealed
+        record.references = [self.base.reference]
         record.list = SegmentList(self.segments)
         return .write(body: record.encoded, hasGarbage: false, .added)
     }

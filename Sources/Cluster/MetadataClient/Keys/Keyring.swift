@@ -152,7 +152,8 @@ package struct Keyring: Sendable {
 
     /// Why this node must not serve; nil if it has every key that is in use.
     package func problem() async throws(ClusterError) -> String? {
-        let (record, keys) = (try await self.record(), self.keys)
+        let record = try await self.record()
+        let keys = self.keys
         let lacking = record.active.filter { keys.version($0.id) == nil }
         if !lacking.isEmpty {
             return "encryption keys of the cluster are missing or wrong in encryption.key_file: "

@@ -97,7 +97,8 @@ extension Listing {
         behind start: [UInt8],
         deadline: MonotonicInstant
     ) async throws(ClusterError) -> Finding {
-        var (after, rows) = (start, Self.searchRows)
+        var after = start
+        var rows = Self.searchRows
         repeat {
             let scan = ScanRequest(group, after: after, limit: rows)
             let round = try await self.round(scan)
@@ -174,7 +175,8 @@ extension Listing {
 
     /// Undecided keys from this one on, at most ``MetadataSettings/parallelRepairs``.
     private func undecided(from first: Int, of round: ListingRound, ahead: Int) -> [Int] {
-        var (undecided, existing) = ([Int](), 0)
+        var undecided = [Int]()
+        var existing = 0
         for index in first..<round.keys.count {
             let place = self.agreed(index, of: round)
             if place.map({ round.row($0).content == .undecided }) ?? true {

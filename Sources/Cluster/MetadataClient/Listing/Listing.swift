@@ -116,7 +116,8 @@ package struct Listing: Sendable {
     ) async throws(ClusterError) -> (entries: [Entry], next: [UInt8]?) {
         guard limit > 0 else { return ([], nil) }
         var gathered = Gathered(wanted: limit + 1, weigh: self.weigh)
-        var (after, rows) = (start, min(Limit.scanRows, gathered.left + 1))
+        var after = start
+        var rows = min(Limit.scanRows, gathered.left + 1)
         let deadline = self.environment.time.now.advanced(by: self.settings.emptyPageTimeout)
         for number in 1...Self.roundsMax {
             let scan = ScanRequest(subject, after: after, limit: rows)

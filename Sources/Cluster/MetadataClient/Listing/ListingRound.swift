@@ -110,7 +110,8 @@ struct ListingRound {
     private static func merge(_ left: [Place], _ right: [Place], _ answers: [Answer]) -> [Place] {
         var merged: [Place] = []
         merged.reserveCapacity(left.count + right.count)
-        var (first, second) = (0, 0)
+        var first = 0
+        var second = 0
         while first < left.count, second < right.count {
             if Self.precedes(right[second], left[first], answers) {
                 merged.append(right[second])

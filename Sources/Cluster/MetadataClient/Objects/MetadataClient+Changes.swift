@@ -134,7 +134,8 @@ extension MetadataClient {
         as kind: ChangeRequest.Kind,
         retries: ChangeRetries
     ) async throws(RegisterError) -> ObjectMutation<Change>.Outcome? {
-        let (key, now) = (retries.location.key, self.environment.time.now)
+        let key = retries.location.key
+        let now = self.environment.time.now
         let contended = self.writer.contended
         guard
             retries.hasYielded || self.settings.forwardAfter == 0

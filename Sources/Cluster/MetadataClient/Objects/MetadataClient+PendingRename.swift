@@ -75,7 +75,8 @@ extension MetadataClient {
     func resolve(_ record: ObjectRecord, incoming: IncomingVersion, target: ObjectLocation)
         async throws(ClusterError) -> ObjectRecord
     {
-        var (record, incoming) = (record, incoming)
+        var record = record
+        var incoming = incoming
         for _ in 0..<Self.readsMax {
             let name = ObjectName(target.name.bucket, incoming.source)
             let source = ObjectLocation(name: name, bucket: target.bucket)

@@ -19,7 +19,8 @@ extension MetadataClient {
     package func usage(of buckets: [BucketID]) async throws(ClusterError) -> (
         buckets: [Usage], manifests: Usage
     ) {
-        var (sizes, manifests) = ([Usage](), Usage.zero)
+        var sizes = [Usage]()
+        var manifests = Usage.zero
         repeat {
             let page = Array(buckets[sizes.count...].prefix(PeerRequest.usageBucketsMax))
             let epoch = self.layouts.epoch

@@ -52,7 +52,8 @@ package final class QuotaLedger: Sendable {
         /// The write has reserved `held` before, and frees `replaced` when it takes effect. A write
         /// that does not grow the account always fits.
         func limit(exceededBy more: Amount, held: Amount, replaced: Amount) -> String? {
-            var (growth, total) = (more, more)
+            var growth = more
+            var total = more
             growth.add(held)
             for part in [self.measured, self.settling, self.recent, self.inFlight] {
                 total.add(part)
@@ -63,7 +64,8 @@ package final class QuotaLedger: Sendable {
                 more[keyPath: count] > 0 && growth[keyPath: count] > 0
                     && total[keyPath: count] > limit ?? .max
             }
-            let (bytes, objects) = (self.quota.bytes, self.quota.objects)
+            let bytes = self.quota.bytes
+            let objects = self.quota.objects
             if exceeds(\.bytes, limit: bytes) { return "\(bytes ?? 0) bytes" }
             if exceeds(\.objects, limit: objects) { return "\(objects ?? 0) objects" }
             return exceeds(\.uploads, limit: objects) ? "\(objects ?? 0) open uploads" : nil

@@ -43,7 +43,8 @@ extension ClusterReplicas {
         var highest = Ballot.zero
         for (_, reply) in replies {
             guard case .promised(let accepted, _) = reply, accepted >= highest else { continue }
-            (newest, highest) = (reply, accepted)
+            newest = reply
+            highest = accepted
         }
         return replies.map { replica, reply in
             guard case .promised = reply, let newest else { return (replica, reply) }

@@ -52,7 +52,8 @@ final class RoundExchange: Sendable {
         enough: ([(replica: Int, reply: RegisterReply)]) -> Bool
     ) async -> [(replica: Int, reply: RegisterReply)] {
         defer { self.close() }
-        let (time, group) = (self.client.environment.time, self.group)
+        let time = self.client.environment.time
+        let group = self.group
         var round = ReplicaRound(group, stragglerTimeout: options.stragglerTimeout, at: time.now)
         let (order, first) =
             options.quorumFirst

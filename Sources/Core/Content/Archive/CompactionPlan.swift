@@ -111,7 +111,8 @@ package struct CompactionPlan: Sendable {
 
     /// Divides versions into pages.
     private static func pages(of versions: [Version]) -> [PlannedPage] {
-        var (pages, left) = ([PlannedPage](), versions[...])
+        var pages = [PlannedPage]()
+        var left = versions[...]
         while !left.isEmpty {
             var bytes = 0
             let page = left.prefix(Limit.pageEntries).prefix { version in

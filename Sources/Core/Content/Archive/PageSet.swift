@@ -122,7 +122,8 @@ package struct PageSet: Sendable {
         entering enters: (PageReference) -> Bool,
         selecting selects: (Version) -> Bool
     ) -> [Version] {
-        var (found, left) = ([Version](), limit)
+        var found = [Version]()
+        var left = limit
         var stack = order == .newestFirst ? root.pages.reversed() : root.pages
         while left > 0, let page = stack.popLast() {
             guard enters(page), !root.masks.covers(page.sequences) else { continue }

@@ -25,7 +25,10 @@ package struct SnapshotChange: RegisterChange {
     private let bucket: BucketID
     private let step: Step
 
-    package init(_ step: Step, of bucket: BucketID) { (self.step, self.bucket) = (step, bucket) }
+    package init(_ step: Step, of bucket: BucketID) {
+        self.step = step
+        self.bucket = bucket
+    }
 
     /// - Returns: the record after the step; nil if the bucket is not in the state for it.
     package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError)
@@ -42,10 +45,12 @@ package struct SnapshotChange: RegisterChange {
         switch self.step {
         case .pause(let generation):
             guard record.state == .active, record.generation == generation else { return false }
-            (record.state, record.generation) = (.paused, generation + 1)
+            record.state = .paused
+            record.generation = generation + 1
         case .resume(let generation, let snapshot):
             guard record.state == .paused, record.generation == generation else { return false }
-            (record.state, record.generation) = (.active, generation + 1)
+            record.state = .active
+            record.generation = generation + 1
             guard let snapshot else { break }
             assert(
                 snapshot.generation + 1 == generation,
@@ -67,7 +72,8 @@ package struct SnapshotChange: RegisterChange {
             record.deletedSnapshots &+= 1
         case .advance(let state):
             guard record.state == state else { return false }
-            (record.state, record.generation) = (.active, record.generation + 1)
+            record.state = .active
+            record.generation = record.generation + 1
         }
         return true
     }

@@ -68,7 +68,8 @@ extension ByteReader {
             let sequence = try reader.readBounded()
             guard (1..<newer).contains(sequence) else { throw .invalid("order of versions") }
             var version = try Version(from: &reader)
-            (version.sequence, newer) = (sequence, sequence)
+            version.sequence = sequence
+            newer = sequence
             return version
         }
     }

@@ -87,7 +87,8 @@ extension ByteReader {
     }
 
     mutating func readRange() throws(RecordError) -> ClosedRange<UInt64> {
-        let (first, last) = (try self.readBounded(), try self.readBounded())
+        let first = try self.readBounded()
+        let last = try self.readBounded()
         guard first <= last else { throw .invalid("range") }
         return first...last
     }

@@ -116,7 +116,10 @@ package struct AccessKey: Hashable, Sendable, BinaryRecord {
         guard Self.isID(id), secret.isEmpty || Self.isSecret(secret), Self.isLabel(label) else {
             throw .invalid("access key")
         }
-        (self.id, self.secret, self.user, self.label) = (id, SecretText(secret), user, label)
+        self.id = id
+        self.secret = SecretText(secret)
+        self.user = user
+        self.label = label
         self.created = try HybridTime(from: &reader)
         if secret.isEmpty { self.encryptedSecret = try EncryptedSecret(from: &reader) }
     }
@@ -124,7 +127,8 @@ package struct AccessKey: Hashable, Sendable, BinaryRecord {
     /// The key with its secret in encrypted form.
     package func with(_ encrypted: EncryptedSecret) -> AccessKey {
         var key = self
-        (key.secret, key.encryptedSecret) = (SecretText(""), encrypted)
+        key.secret = SecretText("")
+        key.encryptedSecret = encrypted
         return key
     }
 

@@ -27,10 +27,14 @@ package struct Usage: Hashable, Sendable, BinaryRecord, AdditiveArithmetic {
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         func count() throws(RecordError) -> Int64 { Int64(bitPattern: try reader.read()) }
-        (self.objects, self.bytes) = (try count(), try count())
-        (self.oldVersions, self.oldBytes) = (try count(), try count())
-        (self.uploads, self.uploadBytes) = (try count(), try count())
-        (self.ownedBytes, self.markers) = (try count(), try count())
+        self.objects = try count()
+        self.bytes = try count()
+        self.oldVersions = try count()
+        self.oldBytes = try count()
+        self.uploads = try count()
+        self.uploadBytes = try count()
+        self.ownedBytes = try count()
+        self.markers = try count()
     }
 
     package func encode(into writer: inout ByteWriter) {
@@ -54,7 +58,8 @@ package struct Usage: Hashable, Sendable, BinaryRecord, AdditiveArithmetic {
         var sorted = replicas
         for end in sorted.indices.dropFirst().reversed() {
             for index in 0..<end {
-                let (left, right) = (sorted[index], sorted[index + 1])
+                let left = sorted[index]
+                let right = sorted[index + 1]
                 sorted[index] = left.combined(with: right, by: min)
                 sorted[index + 1] = left.combined(with: right, by: max)
             }

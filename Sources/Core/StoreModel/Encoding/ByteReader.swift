@@ -39,7 +39,8 @@ package struct ByteReader: Sendable {
     /// specialised code.
     private mutating func readWord(_ count: Int) throws(RecordError) -> UInt64 {
         precondition(count <= 8, "Integers have at most 64 bits.")
-        let (start, left) = (self.offset, self.left)
+        let start = self.offset
+        let left = self.left
         guard left >= count else { throw .truncated(needed: count, left: left) }
         self.position += count
         return unsafe self.bytes.withUnsafeBytes { bytes in

@@ -58,17 +58,20 @@ package struct Extent: Hashable, Sendable, BinaryRecord {
 extension [Extent] {
     /// Whether they ascend within the segments without overlap, and add up to `size` bytes.
     package func fit(_ segments: [SegmentRun], size: UInt64) -> Bool {
-        var (end, total): (UInt64, UInt64) = (0, 0)
+        var end: UInt64 = 0
+        var total: UInt64 = 0
         for extent in self {
             guard extent.storedOffset >= end else { return false }
-            (end, total) = (extent.stored.upperBound, total + extent.length)
+            end = extent.stored.upperBound
+            total = total + extent.length
         }
         return total == size && end <= segments.bytes ?? 0
     }
 
     /// The extents of a range of the object, cut at its ends.
     package func slice(_ range: Range<UInt64>) -> [Extent] {
-        var (start, found): (UInt64, [Extent]) = (0, [])
+        var start: UInt64 = 0
+        var found: [Extent] = []
         for var extent in self where start < range.upperBound {
             let whole = start..<start + extent.length
             let used = whole.clamped(to: range)

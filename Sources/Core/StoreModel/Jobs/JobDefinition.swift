@@ -135,8 +135,10 @@ package struct JobSnapshot: Hashable, Sendable, BinaryRecord {
     package let isTemporary: Bool
 
     package init(_ snapshot: Snapshot, through: UInt64? = nil, isTemporary: Bool = false) {
-        (self.generation, self.created) = (snapshot.generation, snapshot.created)
-        (self.through, self.isTemporary) = (through ?? snapshot.generation, isTemporary)
+        self.generation = snapshot.generation
+        self.created = snapshot.created
+        self.through = through ?? snapshot.generation
+        self.isTemporary = isTemporary
     }
 
     package init(from reader: inout ByteReader) throws(RecordError) {
@@ -169,7 +171,10 @@ package struct JobSender: Hashable, Sendable, BinaryRecord {
         package let name: String
         package let value: String
 
-        package init(name: String, value: String) { (self.name, self.value) = (name, value) }
+        package init(name: String, value: String) {
+            self.name = name
+            self.value = value
+        }
     }
 
     /// Attributes of one sender.

@@ -5,7 +5,10 @@ package struct KeyCount: Hashable, Sendable, BinaryRecord {
     package var keys: UInt64
     package var bytes: UInt64
 
-    package init(keys: UInt64 = 0, bytes: UInt64 = 0) { (self.keys, self.bytes) = (keys, bytes) }
+    package init(keys: UInt64 = 0, bytes: UInt64 = 0) {
+        self.keys = keys
+        self.bytes = bytes
+    }
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         self.init(keys: try reader.read(), bytes: try reader.read())

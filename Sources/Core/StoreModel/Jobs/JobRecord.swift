@@ -41,7 +41,10 @@ package struct JobRecord: Hashable, Sendable, BinaryRecord {
         package let last: ObjectKey
         package let count: KeyCount
 
-        package init(last: ObjectKey, count: KeyCount) { (self.last, self.count) = (last, count) }
+        package init(last: ObjectKey, count: KeyCount) {
+            self.last = last
+            self.count = count
+        }
     }
 
     package let id: JobID
@@ -88,8 +91,11 @@ package struct JobRecord: Hashable, Sendable, BinaryRecord {
     /// Ends the job, and drops what only a runner needs.
     package mutating func end(as state: State, failure: JobProblem? = nil) {
         assert(!state.isActive && (state == .failed) == (failure != nil), "A failed job says why.")
-        (self.state, self.failure) = (state, failure)
-        (self.position, self.page, self.sender.context) = (nil, nil, [])
+        self.state = state
+        self.failure = failure
+        self.position = nil
+        self.page = nil
+        self.sender.context = []
     }
 
     package init(from reader: inout ByteReader) throws(RecordError) {

@@ -15,7 +15,9 @@ package struct LockConfiguration: Hashable, Sendable, BinaryRecord {
         /// - Returns: nil unless the period is between one day and ``yearsMax``.
         package init?(_ mode: Retention.Mode, count: Int, isInYears: Bool) {
             guard (1...Self.yearsMax * (isInYears ? 1 : 365)).contains(count) else { return nil }
-            (self.mode, self.count, self.isInYears) = (mode, UInt32(count), isInYears)
+            self.mode = mode
+            self.count = UInt32(count)
+            self.isInYears = isInYears
         }
 
         /// The retention of a version that is created before the second `start`, since 1970.
@@ -39,7 +41,8 @@ package struct LockConfiguration: Hashable, Sendable, BinaryRecord {
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         self.defaultRetention = try reader.readOptional { reader throws(RecordError) in
-            let (mode, count) = (try Retention.Mode(from: &reader), try reader.read(UInt32.self))
+            let mode = try Retention.Mode(from: &reader)
+            let count = try reader.read(UInt32.self)
             let isInYears = try reader.readBool()
             guard let rule = DefaultRetention(mode, count: Int(count), isInYears: isInYears) else {
                 throw .invalid("default retention")

@@ -15,7 +15,9 @@ package struct SignOutsRecord: Hashable, Sendable, BinaryRecord {
         package let expiry: UInt64
 
         package init(accessKey: String, session: UInt64, expiry: UInt64) {
-            (self.accessKey, self.session, self.expiry) = (accessKey, session, expiry)
+            self.accessKey = accessKey
+            self.session = session
+            self.expiry = expiry
         }
     }
 

@@ -10,7 +10,8 @@ package struct RecordOutline: Sendable {
     package init(of body: [UInt8]) throws(RecordError) {
         var reader = ByteReader(body)
         let head = try ObjectRecord.Head(from: &reader)
-        (self.archive, self.revisions) = (head.archive, head.revisions)
+        self.archive = head.archive
+        self.revisions = head.revisions
         self.versions = Int(try reader.read(UInt32.self))
         self.reader = reader
     }
@@ -20,7 +21,8 @@ package struct RecordOutline: Sendable {
 
     /// The sizes of the key's versions; for most records it needs no memory.
     func usage() throws(RecordError) -> Usage {
-        var (reader, usage) = (self.reader, Usage())
+        var reader = self.reader
+        var usage = Usage()
         var all: (count: Int64, bytes: Int64) = (0, 0)
         // Versions and delete markers: those in the pages, and those that only the record has.
         var entries = self.archive?.archivedCount ?? 0
@@ -32,14 +34,18 @@ package struct RecordOutline: Sendable {
             let (size, isInline) = try Version.size(at: reader)
             if index + 1 < self.versions { try Version.skip(&reader) }
             guard let size else { continue }
-            if index == 0 { (usage.objects, usage.bytes) = (1, size) }
+            if index == 0 {
+                usage.objects = 1
+                usage.bytes = size
+            }
             if isInline { usage.ownedBytes &+= size }
             all = (all.count + 1, all.bytes &+ size)
         }
         if let totals = self.archive?.totals {
             all = (Int64(bitPattern: totals.count), Int64(bitPattern: totals.bytes))
         }
-        (usage.oldVersions, usage.oldBytes) = (all.count &- usage.objects, all.bytes &- usage.bytes)
+        usage.oldVersions = all.count &- usage.objects
+        usage.oldBytes = all.bytes &- usage.bytes
         usage.markers = entries &- all.count
         guard let revisions = self.revisions else { return usage }
         // Otherwise each snapshot would multiply a quota (rule S9).
@@ -64,7 +70,8 @@ extension Version {
     fileprivate static func size(at start: ByteReader) throws(RecordError) -> (
         bytes: Int64?, isInline: Bool
     ) {
-        var (reader, content) = (start, start)
+        var reader = start
+        var content = start
         guard (try? Self.skipDescription(&content)) == true else {
             let version = try Version(from: &reader)
             let isInline = if case .inline = version.content { true } else { false }

@@ -7,7 +7,10 @@ package struct IdempotencyKey: Hashable, Sendable, BinaryRecord {
     private let high: UInt64
     private let low: UInt64
 
-    package init(high: UInt64, low: UInt64) { (self.high, self.low) = (high, low) }
+    package init(high: UInt64, low: UInt64) {
+        self.high = high
+        self.low = low
+    }
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         self.init(high: try reader.read(), low: try reader.read())

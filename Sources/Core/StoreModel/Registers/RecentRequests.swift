@@ -16,12 +16,14 @@ package struct RecentRequests: Hashable, Sendable, BinaryRecord {
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         self.bytes = try reader.readBytes(limit: Self.bytesMax)
-        var (start, count) = (0, 0)
+        var start = 0
+        var count = 0
         while start < self.bytes.count {
             guard (Self.headBytes..<128).contains(Int(self.bytes[start])) else {
                 throw .invalid("length of a recent request")
             }
-            (start, count) = (self.end(of: start), count + 1)
+            start = self.end(of: start)
+            count = count + 1
         }
         guard start == self.bytes.count else { throw .invalid("length of recent requests") }
         guard count <= Limit.recentRequests else {

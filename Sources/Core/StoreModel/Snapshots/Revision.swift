@@ -78,7 +78,8 @@ extension ObjectRecord {
 extension ByteReader {
     /// Reads a range of generations that is not empty: its first one and its end, `u64` each.
     package mutating func readGenerations() throws(RecordError) -> Range<UInt64> {
-        let (first, end): (UInt64, UInt64) = (try self.read(), try self.read())
+        let first: UInt64 = try self.read()
+        let end: UInt64 = try self.read()
         guard first < end else { throw .invalid("range of generations") }
         return first..<end
     }

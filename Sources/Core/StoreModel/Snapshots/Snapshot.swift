@@ -88,7 +88,8 @@ package struct Snapshot: Hashable, Sendable, BinaryRecord {
         self.created = try HybridTime(from: &reader)
         let flags: UInt8 = try reader.read()
         guard flags < 4 else { throw .unknownTag(flags) }
-        (self.isSealed, self.isProtected) = (flags & 1 != 0, flags & 2 != 0)
+        self.isSealed = flags & 1 != 0
+        self.isProtected = flags & 2 != 0
         self.jobStarts = try reader.read()
         self.name = try reader.readOptional(SnapshotName.init(from:))
         self.request = try reader.readOptional(IdempotencyKey.init(from:))
@@ -123,7 +124,8 @@ package struct ForkOrigin: Hashable, Sendable, BinaryRecord {
     package let created: HybridTime
 
     package init(bucket: BucketName, created: HybridTime) {
-        (self.bucket, self.created) = (bucket, created)
+        self.bucket = bucket
+        self.created = created
     }
 
     package init(from reader: inout ByteReader) throws(RecordError) {
@@ -156,7 +158,8 @@ extension BucketName {
     /// The parts of `BUCKET--LABEL`, the name under which clients read a snapshot as a bucket.
     package var asSnapshot: (bucket: BucketName, label: String)? {
         let bytes = self.text.utf8
-        var (previous, cut): (UInt8, Int?) = (0, nil)
+        var previous: UInt8 = 0
+        var cut: Int? = nil
         for (index, byte) in bytes.enumerated() {
             if byte == 0x2D, previous == 0x2D { cut = index - 1 }
             previous = byte

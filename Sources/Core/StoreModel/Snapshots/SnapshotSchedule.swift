@@ -25,16 +25,17 @@ package struct SnapshotSchedule: Hashable, Sendable, BinaryRecord {
             (1...Self.keptMax).contains(counts.reduce(0, +))
         else { return nil }
         self.seconds = seconds
-        (self.last, self.hourly) = (UInt8(last), UInt8(hourly))
-        (self.daily, self.weekly) = (UInt8(daily), UInt8(weekly))
+        self.last = UInt8(last)
+        self.hourly = UInt8(hourly)
+        self.daily = UInt8(daily)
+        self.weekly = UInt8(weekly)
     }
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         let version: UInt8 = try reader.read()
         guard version == 1 else { throw .unsupportedVersion(version) }
-        let (seconds, kept): (UInt32, [Int]) = (
-            try reader.read(), try reader.readRaw(4).map(Int.init)
-        )
+        let seconds: UInt32 = try reader.read()
+        let kept: [Int] = try reader.readRaw(4).map(Int.init)
         guard
             let schedule = Self(
                 seconds: seconds,
@@ -111,7 +112,8 @@ extension SnapshotName {
         let dayOfYear = dayOfEra - (365 * yearOfEra + yearOfEra / 4 - yearOfEra / 100)
         let fromMarch = (5 * dayOfYear + 2) / 153
         let day = dayOfYear - (153 * fromMarch + 2) / 5 + 1
-        let (year, month) = (era * 400 + yearOfEra + fromMarch / 10, (fromMarch + 2) % 12 + 1)
+        let year = era * 400 + yearOfEra + fromMarch / 10
+        let month = (fromMarch + 2) % 12 + 1
         let second = seconds % 86_400
         let time = 1_000_000 + second / 3_600 * 10_000 + second / 60 % 60 * 100 + second % 60
         let date = year * 10_000 + month * 100 + day

@@ -179,7 +179,8 @@ package struct PartList: Hashable, Sendable, BinaryRecord {
     ///
     /// - Complexity: O(log ``count``).
     package func index(after number: Int) -> Int {
-        var (low, high) = (0, self.count)
+        var low = 0
+        var high = self.count
         while low < high {
             let middle = (low + high) / 2
             if self.number(at: middle) > number { high = middle } else { low = middle + 1 }

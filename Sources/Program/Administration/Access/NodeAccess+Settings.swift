@@ -40,10 +40,8 @@ extension NodeAccess {
     }
 
     private func restore(_ key: AccessKey) async throws {
-        let (outcome, keys) = (
-            try await self.store.change(AccessKeysChange.create(key)),
-            try await self.store.accessKeys()
-        )
+        let outcome = try await self.store.change(AccessKeysChange.create(key))
+        let keys = try await self.store.accessKeys()
         guard
             !keys.contains(where: {
                 $0.id == key.id && $0.secret == key.secret && $0.user == key.user
@@ -67,7 +65,8 @@ extension NodeAccess {
         var settings = settings
         if present.hasObjectLock, !settings.hasObjectLock {
             // A bucket never loses its object lock.
-            (settings.versioning, settings[.objectLock]) = (.enabled, present[.objectLock])
+            settings.versioning = .enabled
+            settings[.objectLock] = present[.objectLock]
         }
         var changes: [BucketSetting] =
             present.access == settings.access ? [] : [.access(settings.access)]

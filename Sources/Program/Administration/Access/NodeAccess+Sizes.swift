@@ -96,9 +96,12 @@ extension NodeAccess {
 extension UsageReport {
     init(_ usage: Usage) {
         self.init()
-        (self.objects, self.bytes) = (usage.objects, usage.bytes)
-        (self.oldVersions, self.oldBytes) = (usage.oldVersions, usage.oldBytes)
-        (self.uploads, self.uploadBytes) = (usage.uploads, usage.uploadBytes)
+        self.objects = usage.objects
+        self.bytes = usage.bytes
+        self.oldVersions = usage.oldVersions
+        self.oldBytes = usage.oldBytes
+        self.uploads = usage.uploads
+        self.uploadBytes = usage.uploadBytes
         self.deleteMarkers = usage.markers
     }
 }

@@ -15,7 +15,8 @@ package struct SnapshotReport: Hashable, Sendable, Codable {
     package var pauseSeconds: Double?
 
     init(_ snapshot: Snapshot) {
-        (self.name, self.version) = (snapshot.name?.text, snapshot.version)
+        self.name = snapshot.name?.text
+        self.version = snapshot.version
         self.created = Double(snapshot.created.microseconds) / 1e6
         self.isProtected = snapshot.isProtected
     }
@@ -47,8 +48,10 @@ package struct ScheduleReport: Hashable, Sendable, Codable {
 
     init(_ schedule: SnapshotSchedule) {
         self.everySeconds = Int(schedule.seconds)
-        (self.keepLast, self.keepHourly) = (Int(schedule.last), Int(schedule.hourly))
-        (self.keepDaily, self.keepWeekly) = (Int(schedule.daily), Int(schedule.weekly))
+        self.keepLast = Int(schedule.last)
+        self.keepHourly = Int(schedule.hourly)
+        self.keepDaily = Int(schedule.daily)
+        self.keepWeekly = Int(schedule.weekly)
     }
 }
 
@@ -72,7 +75,10 @@ package struct ForkRequest: Hashable, Sendable, Codable {
     /// The name or version of a snapshot; by default the present state is forked.
     package var snapshot: String?
 
-    package init(name: String, snapshot: String?) { (self.name, self.snapshot) = (name, snapshot) }
+    package init(name: String, snapshot: String?) {
+        self.name = name
+        self.snapshot = snapshot
+    }
 }
 
 /// A rollback or a fork.
@@ -101,12 +107,14 @@ package struct RestoreReport: Hashable, Sendable, Codable {
     package var undo: String?
 
     init(_ job: JobRecord) {
-        (self.id, self.operation, self.state) = (
-            "\(job.id)", "\(job.definition.operation)", "\(job.state)"
-        )
+        self.id = "\(job.id)"
+        self.operation = "\(job.definition.operation)"
+        self.state = "\(job.state)"
         let progress = job.progress
-        (self.totalKeys, self.doneKeys) = (progress.total.keys, progress.done.keys)
-        (self.skippedKeys, self.failedKeys) = (progress.skipped.keys, progress.failed.keys)
+        self.totalKeys = progress.total.keys
+        self.doneKeys = progress.done.keys
+        self.skippedKeys = progress.skipped.keys
+        self.failedKeys = progress.failed.keys
         self.seconds =
             Double(job.updated.milliseconds - min(job.updated, job.created).milliseconds) / 1e3
         self.failure = job.failure?.text.message

@@ -50,7 +50,8 @@ final class NodeMonitor: Sendable {
             status.reserveBytes = self.configuration.diskReserveBytes
             status.reserveLeftBytes = min(space.freeBytes, self.configuration.diskReserveBytes)
             let free = space.freeBytes - min(space.freeBytes, self.configuration.diskReserveBytes)
-            (status.diskBytes, status.freeBytes) = (space.sizeBytes, free)
+            status.diskBytes = space.sizeBytes
+            status.freeBytes = free
             status.add(self.admin.disks(), reserveBytes: self.configuration.diskReserveBytes)
             status.fullAt = self.trends.withLock { [left = status.freeBytes] in
                 $0.disk.secondsLeft(freeBytes: left, at: now)
@@ -110,7 +111,8 @@ final class NodeMonitor: Sendable {
     private func repair(_ status: RepairStatus) -> TaskReport? {
         guard status.isRunning else { return nil }
         var task = TaskReport(.repair, on: self.name)
-        (task.partitionsDone, task.partitions) = (status.partitions, Limit.partitions)
+        task.partitionsDone = status.partitions
+        task.partitions = Limit.partitions
         task.bytesDone = status.bytes
         // Manifests are spread evenly.
         if status.partitions > 0 {
@@ -124,7 +126,8 @@ final class NodeMonitor: Sendable {
         let status = self.admin.coordinator.maintenance.repair.scrubStatus
         guard status.isForced else { return nil }
         var task = TaskReport(.scrub, on: self.name)
-        (task.bytesDone, task.bytes) = (status.passBytes, status.totalBytes)
+        task.bytesDone = status.passBytes
+        task.bytes = status.totalBytes
         return task
     }
 }

@@ -43,7 +43,8 @@ final class TrafficHistory: Worker {
 
     /// Runs at multiples of the interval, so that the intervals of all nodes coincide.
     func step() -> NextStep {
-        let (now, length) = (Date().timeIntervalSince1970, Double(Self.interval))
+        let now = Date().timeIntervalSince1970
+        let length = Double(Self.interval)
         let total = Counts(
             time: Int((now / length).rounded()) * Self.interval,
             errors: self.registry.total("s3_requests_total", where: ("code", "5")),

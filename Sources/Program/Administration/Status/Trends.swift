@@ -39,7 +39,8 @@ struct ProgressMeter {
         return tasks.map { task in
             let start = self.starts[task.kind] ?? (now, task)
             self.starts[task.kind] = start
-            let (seconds, done) = (now - start.time, task.fraction - start.task.fraction)
+            let seconds = now - start.time
+            let done = task.fraction - start.task.fraction
             guard seconds > 0, done > 0 else { return task }
             var task = task
             task.bytesPerSecond = Double(task.bytesDone - start.task.bytesDone) / seconds

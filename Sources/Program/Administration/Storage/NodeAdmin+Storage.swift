@@ -25,14 +25,20 @@ extension NodeAdmin {
             switch disk.state {
             case .inService: break
             case .draining: report.state = .draining
-            case .outOfService(let reason): (report.state, report.reason) = (.failed, reason)
-            case .unused(let reason): (report.state, report.reason) = (.unused, reason)
+            case .outOfService(let reason):
+                report.state = .failed
+                report.reason = reason
+            case .unused(let reason):
+                report.state = .unused
+                report.reason = reason
             }
-            (report.sizeBytes, report.freeBytes) = (disk.sizeBytes, disk.freeBytes)
+            report.sizeBytes = disk.sizeBytes
+            report.freeBytes = disk.freeBytes
             if disk.number == 0, let space = self.diskSpace() {
                 (report.sizeBytes, report.freeBytes) = space
             }
-            (report.chunks, report.chunkBytes) = (disk.chunks, disk.chunkBytes)
+            report.chunks = disk.chunks
+            report.chunkBytes = disk.chunkBytes
             report.sharesFileSystemWith = disk.sharesFileSystemWith
             return report
         }

@@ -55,7 +55,8 @@ extension NodeConfiguration.Log {
     ///
     /// Lines logged during a request have the field `request_id`, on every node that takes part.
     package func bootstrap(node: String) {
-        let (level, format) = (self.leastLevel, self.lineFormat)
+        let level = self.leastLevel
+        let format = self.lineFormat
         LoggingSystem.bootstrap(
             { label, provider in
                 LineLogHandler(

@@ -74,7 +74,8 @@ struct ClientSettings: Sendable {
 
     /// nil for an unknown client.
     func text(for client: String) -> String? {
-        let (access, secret) = (self.key.accessKey, self.key.secretKey.text)
+        let access = self.key.accessKey
+        let secret = self.key.secretKey.text
         let keys = """
             export AWS_ACCESS_KEY_ID=\(access)
             export AWS_SECRET_ACCESS_KEY=\(secret)

@@ -237,7 +237,8 @@ enum LayoutText {
 
     /// What an operator may not expect of a change.
     static func note(_ plan: PlanReport) -> String? {
-        let (before, after) = (plan.before, plan.after)
+        let before = plan.before
+        let after = plan.after
         if after.nodes < before.nodes
             || after.zones.contains(where: { !$1 && before.zones[$0] == true })
         {

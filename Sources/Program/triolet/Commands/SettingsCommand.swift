@@ -64,7 +64,8 @@ struct SettingsCommand: AsyncParsableCommand {
             var part = document
             part.buckets = []
             try await self.port.send(part, to: Endpoints.importSettings)
-            (part.keys, part.quotas) = ([], [])
+            part.keys = []
+            part.quotas = []
             for start in stride(from: 0, to: document.buckets.count, by: Self.bucketsMax) {
                 progress.show(ProgressLine.bar(Double(start) / Double(document.buckets.count)))
                 part.buckets = Array(document.buckets[start...].prefix(Self.bucketsMax))

@@ -131,8 +131,10 @@ struct SnapshotCommand: AsyncParsableCommand {
                 )
             }
             var schedule = ScheduleReport(everySeconds: Int(interval.components.seconds))
-            (schedule.keepLast, schedule.keepHourly) = (self.keepLast, self.keepHourly)
-            (schedule.keepDaily, schedule.keepWeekly) = (self.keepDaily, self.keepWeekly)
+            schedule.keepLast = self.keepLast
+            schedule.keepHourly = self.keepHourly
+            schedule.keepDaily = self.keepDaily
+            schedule.keepWeekly = self.keepWeekly
             try await self.port.send(schedule, to: Endpoints.setSchedule, of: self.bucket)
             try self.port.print(schedule, [schedule.text])
         }
@@ -166,7 +168,9 @@ struct SnapshotCommand: AsyncParsableCommand {
                 )
             }
             var request = RollbackRequest(snapshot: self.snapshot)
-            (request.prefix, request.key, request.undo) = (self.prefix, self.key, !self.noUndo)
+            request.prefix = self.prefix
+            request.key = self.key
+            request.undo = !self.noUndo
             let job = try await self.port.send(request, to: Endpoints.rollBack, of: self.bucket)
                 .response
             if let undo = job.undo, !self.port.json {
@@ -246,7 +250,9 @@ extension AdminOption {
     fileprivate func watch(_ started: RestoreReport, writingTo bucket: String) async throws {
         let line = ProgressLine()
         defer { line.clear() }
-        var (job, pause, answered) = (started, Duration.milliseconds(10), ContinuousClock.now)
+        var job = started
+        var pause = Duration.milliseconds(10)
+        var answered = ContinuousClock.now
         while job.isActive {
             let processed = job.doneKeys + job.skippedKeys + job.failedKeys
             line.show(
@@ -256,7 +262,8 @@ extension AdminOption {
             try await Task.sleep(for: pause)
             pause = min(pause * 1.5, .milliseconds(250))
             do {
-                (job, answered) = (try await self.call(Endpoints.restoreJob, of: bucket), .now)
+                job = try await self.call(Endpoints.restoreJob, of: bucket)
+                answered = .now
             } catch let failure as Failure where failure.kind == .degraded {
                 guard .now - answered < Self.outageMax else {
                     throw Failure(

@@ -48,7 +48,8 @@ extension AdminOptions {
         atMost limit: Duration,
         until isDone: (StatusReport) async throws -> Bool
     ) async throws -> Bool {
-        let (progress, deadline) = (ProgressLine(), ContinuousClock.now + limit)
+        let progress = ProgressLine()
+        let deadline = ContinuousClock.now + limit
         defer { progress.clear() }
         while true {
             let report = try await self.status()
@@ -159,7 +160,8 @@ enum StatusText {
         let unknown =
             checking.isEmpty
             ? "" : "; zone \(checking.joined(separator: " or ")): unknown, checking"
-        let (tolerated, others) = (names(tolerated: true), names(tolerated: false))
+        let tolerated = names(tolerated: true)
+        let others = names(tolerated: false)
         guard !tolerated.isEmpty else {
             return nodes + (checking.isEmpty ? "; no zone may fail" : unknown)
         }

@@ -24,7 +24,8 @@ struct JobClient: ParsableArguments {
             for element in elements { writer.element(element.name, element.text) }
         }
         var request = S3Request("POST", bucket)
-        (request.body, request.bodyHash) = (ByteBuffer(bytes: body), Digest.sha256(of: body))
+        request.body = ByteBuffer(bytes: body)
+        request.bodyHash = Digest.sha256(of: body)
         return try Self.job(try await self.send(request, job: ""))
     }
 
@@ -56,7 +57,9 @@ struct JobClient: ParsableArguments {
     func watch(_ id: String, asJSON: Bool) async throws -> JobStatus {
         let line = ProgressLine()
         defer { line.clear() }
-        var (pause, answered, hasWarned) = (Duration.milliseconds(20), ContinuousClock.now, false)
+        var pause = Duration.milliseconds(20)
+        var answered = ContinuousClock.now
+        var hasWarned = false
         while true {
             do {
                 let job = try Self.job(try await self.send(S3Request("GET", ""), job: id))

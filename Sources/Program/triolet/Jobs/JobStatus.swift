@@ -16,9 +16,9 @@ struct JobStatus: Encodable {
         let message: String
 
         init(_ node: XMLNode) {
-            (self.key, self.code, self.message) = (
-                node["SourceKey"], node["Code"] ?? "", node["Message"] ?? ""
-            )
+            self.key = node["SourceKey"]
+            self.code = node["Code"] ?? ""
+            self.message = node["Message"] ?? ""
         }
     }
 
@@ -55,12 +55,17 @@ struct JobStatus: Encodable {
         guard let id = node["Id"], let state = node["State"], let operation = node["Operation"],
             let source = address("")
         else { return nil }
-        (self.id, self.state, self.operation) = (id, state.lowercased(), operation.lowercased())
+        self.id = id
+        self.state = state.lowercased()
+        self.operation = operation.lowercased()
         self.user = node.children.first { $0.name == "Owner" }?["DisplayName"] ?? ""
-        (self.source, self.target) = (source, address("Target"))
+        self.source = source
+        self.target = address("Target")
         self.isDryRun = node["DryRun"] == "true"
-        (self.total, self.done) = (count("Total"), count("Done"))
-        (self.skipped, self.failed) = (count("Skipped"), count("Failed"))
+        self.total = count("Total")
+        self.done = count("Done")
+        self.skipped = count("Skipped")
+        self.failed = count("Failed")
         self.elapsedSeconds = Double(number("ElapsedMilliseconds")) / 1_000
         self.keysPerSecond = number("KeysPerSecond")
         self.secondsLeft = node["SecondsLeft"].flatMap { UInt64($0) }
@@ -82,9 +87,8 @@ struct JobStatus: Encodable {
     var progress: String {
         guard self.state != "counting" else { return "counting: \(Self.text(self.total))" }
         let counts = [self.done, self.skipped, self.failed]
-        let (keys, bytes) = (
-            counts.reduce(0) { $0 &+ $1.keys }, counts.reduce(0) { $0 &+ $1.bytes }
-        )
+        let keys = counts.reduce(0) { $0 &+ $1.keys }
+        let bytes = counts.reduce(0) { $0 &+ $1.bytes }
         return ProgressLine.bar(Double(keys) / Double(max(1, self.total.keys)))
             + ", \(keys) of \(self.total.keys) keys, \(ByteSize.text(bytes: bytes))"
             + " of \(ByteSize.text(bytes: self.total.bytes))"

@@ -21,7 +21,8 @@ struct S3Address {
                 .usage
             )
         }
-        (self.bucket, self.key) = (parts[0], parts.count > 1 ? parts[1] : "")
+        self.bucket = parts[0]
+        self.key = parts.count > 1 ? parts[1] : ""
     }
 
     /// Whether the address names a bucket, or ends with a slash.
@@ -109,7 +110,8 @@ struct TransferOptions: ParsableArguments {
     @OptionGroup var job: JobOptions
 
     func run(_ operation: String) async throws {
-        let (source, target) = (try S3Address(self.source), try S3Address(self.target))
+        let source = try S3Address(self.source)
+        let target = try S3Address(self.target)
         let existing =
             switch self.existing {
             case .replace: "Replace"

@@ -62,16 +62,19 @@ struct BucketTarget: SalvageTarget {
             return
         }
         var request = S3Request("POST", self.bucket, name)
-        (request.query, request.headers) = ([("uploads", "")], headers)
+        request.query = [("uploads", "")]
+        request.headers = headers
         let upload = try await self.client.send(request).document()["UploadId"] ?? ""
-        (request.query, request.headers) = ([("uploadId", upload)], [])
+        request.query = [("uploadId", upload)]
+        request.headers = []
         do {
             request.body = ByteBuffer(
                 string: try await self.putParts(of: upload, name, version.size, body)
             )
             _ = try await self.client.send(request)
         } catch {
-            (request.method, request.body) = ("DELETE", nil)
+            request.method = "DELETE"
+            request.body = nil
             _ = try? await self.client.send(request)
             throw error
         }
@@ -82,7 +85,8 @@ struct BucketTarget: SalvageTarget {
         async throws -> String
     {
         let partBytes = max(self.partBytes, (size + UInt64(Limit.parts) - 1) / UInt64(Limit.parts))
-        var (list, rest) = ("", ByteBuffer())
+        var list = ""
+        var rest = ByteBuffer()
         for (index, start) in stride(from: 0, to: size, by: Int(partBytes)).enumerated() {
             var left = min(partBytes, size - start)
             let query = [("partNumber", "\(index + 1)"), ("uploadId", upload)]

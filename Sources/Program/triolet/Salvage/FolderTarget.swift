@@ -51,7 +51,8 @@ final class FolderTarget: SalvageTarget {
     func store(_ key: SalvagedKey, from salvage: Salvage) async throws -> [SalvageLoss] {
         var losses: [SalvageLoss] = []
         for (place, found) in key.versions.enumerated() {
-            let (version, isCurrent) = (found.version, place == key.versions.count - 1)
+            let version = found.version
+            let isCurrent = place == key.versions.count - 1
             do {
                 let file =
                     version.isMarker

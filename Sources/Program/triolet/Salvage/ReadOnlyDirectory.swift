@@ -39,7 +39,8 @@ private struct ReadOnlyFile: DiskFile {
 
     func read(_ count: Int, at offset: UInt64, _: CacheUse) async throws(DiskError) -> ByteBuffer {
         let (bytes, number) = await WorkerThreads.shared.run {
-            var (bytes, number) = (ByteBuffer(), Int32(0))
+            var bytes = ByteBuffer()
+            var number = Int32(0)
             unsafe bytes.writeWithUnsafeMutableBytes(minimumWritableBytes: count) { buffer in
                 let read = unsafe pread(
                     self.file.descriptor,

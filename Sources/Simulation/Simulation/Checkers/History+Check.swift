@@ -7,7 +7,8 @@ extension History {
     package func check(
         pairs partner: (Int) -> Int? = { _ in nil }
     ) -> (checked: Int, gaveUp: Int) {
-        var (checked, gaveUp) = (0, 0)
+        var checked = 0
+        var gaveUp = 0
         let bodies = self.bodies
         for key in self.operations.indices {
             let other = partner(key)

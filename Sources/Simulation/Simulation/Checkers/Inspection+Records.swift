@@ -34,7 +34,8 @@ extension Inspection {
     /// All pages of a key and their live versions; checks that numbers descend across the pages.
     func archive(of record: ObjectRecord) async -> (pages: [PageReference], versions: [Version]) {
         guard let root = record.archive else { return ([], []) }
-        var (pages, versions) = ([PageReference](), [Version]())
+        var pages = [PageReference]()
+        var versions = [Version]()
         var stack = Array(root.pages.reversed())
         while let reference = stack.popLast() {
             pages.append(reference)

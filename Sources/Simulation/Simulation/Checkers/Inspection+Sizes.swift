@@ -19,9 +19,8 @@ extension Inspection {
                 guard case .usage(let sizes)? = await self.request(member, .usage(buckets)),
                     !sizes.isEmpty
                 else { continue }
-                let (kept, truth) = (
-                    sizes.reduce(.zero, +), await self.sizes(of: registers, on: member)
-                )
+                let kept = sizes.reduce(.zero, +)
+                let truth = await self.sizes(of: registers, on: member)
                 problem =
                     kept == truth ? nil : "\(member.name) has counted \(kept), and has \(truth)"
                 if problem == nil { break }
@@ -33,7 +32,8 @@ extension Inspection {
     /// The sizes of a node's rows, from decoded records and archive pages.
     private func sizes(of registers: [RegisterKey], on member: Member) async -> Usage {
         var usage = Usage.zero
-        var (open, parts) = (Set<UploadID>(), [UploadID: Int64]())
+        var open = Set<UploadID>()
+        var parts = [UploadID: Int64]()
         for key in registers {
             guard
                 case .register(.row(_, let value?))? = await self.request(
@@ -72,7 +72,8 @@ extension Inspection {
             if version.isMarker {
                 usage.markers += 1
             } else if version.id == record.current?.id {
-                (usage.objects, usage.bytes) = (1, Int64(version.size))
+                usage.objects = 1
+                usage.bytes = Int64(version.size)
             } else {
                 usage.oldVersions += 1
                 usage.oldBytes += Int64(version.size)

@@ -38,10 +38,10 @@ extension JobClient {
     private func fault(of key: Key, job: JobRecord, source: [Content?], target: [Content?])
         -> String?
     {
-        let (definition, original) = (job.definition, key.originals.last)
-        let (atSource, atTarget) = (
-            source.last ?? nil, definition.target == nil ? nil : target.last ?? nil
-        )
+        let definition = job.definition
+        let original = key.originals.last
+        let atSource = source.last ?? nil
+        let atTarget = definition.target == nil ? nil : target.last ?? nil
         switch key.interference {
         case .overwritesSource, .tagsSource:
             // A deletion knows later writes by their time only.

@@ -83,7 +83,8 @@ extension Client {
         }
         guard var retried = token else { return await self.execute(call, body(nil)) }
         retried.isFirstTry = false
-        let (first, again) = (body(token), body(retried))
+        let first = body(token)
+        let again = body(retried)
         let earlier: [Result<Value, ClusterError>?]
         if token == retried {
             async let second = self.retry(call, again)

@@ -95,7 +95,8 @@ extension Client {
         let number = self.history.begin("\(what) at \(member.name)")
         let call = Call(number, what, member, self.simulator.nanoseconds)
         guard let partNumber = PartNumber(part) else { return }
-        let (history, simulator) = (self.history, self.simulator)
+        let history = self.history
+        let simulator = self.simulator
         let request = CopyPartRequest(
             source: self.cluster.name(source),
             upload: upload.name,

@@ -26,7 +26,8 @@ struct CodeOperator: Sendable {
 
     /// Mixes coded and replicated content in the bucket until `end`, in virtual nanoseconds.
     func run(until end: UInt64) async {
-        let (simulator, bucket) = (self.cluster.simulator, self.cluster.bucket)
+        let simulator = self.cluster.simulator
+        let bucket = self.cluster.bucket
         while simulator.nanoseconds < end {
             await simulator.sleep(
                 nanoseconds: UInt64(simulator.draw { $0.number(in: 200...2_000) }) * 1_000_000

@@ -63,7 +63,8 @@ final class ExpiryClient: Sendable {
         var number = 0
         while self.simulator.nanoseconds < end {
             number += 1
-            let (name, start) = (Self.name("\(writer)-\(number)"), self.simulator.nanoseconds)
+            let name = Self.name("\(writer)-\(number)")
+            let start = self.simulator.nanoseconds
             guard await self.put(name, bytes: Self.longBytes) else {
                 await self.simulator.sleep(nanoseconds: 100_000_000)
                 continue

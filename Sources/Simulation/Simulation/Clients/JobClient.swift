@@ -113,7 +113,8 @@ final class JobClient: Sendable {
         #if INJECTED_BUGS
         if self.scenario.injectedBug == .moveIgnoresSourceChange { operation = .move }
         #endif
-        let (source, target) = (random.pick(Self.buckets), random.pick(Self.buckets))
+        let source = random.pick(Self.buckets)
+        let target = random.pick(Self.buckets)
         guard let from = KeyPrefix("\(number)/source/", in: source) else {
             preconditionFailure("The prefix is short.")
         }

@@ -77,7 +77,8 @@ extension Scenario {
     mutating func exposeEncryptionBug(_ bug: InjectedBug) -> Bool {
         guard bug == .rotationSkipsPages else { return false }
         self.keepVersions()
-        (self.encrypts, self.checksCleanup) = (true, true)
+        self.encrypts = true
+        self.checksCleanup = true
         self.faults.kinds = [.lateness]
         return true
     }

@@ -152,7 +152,9 @@ final class LockClient: Sendable {
         let longer = Retention(version.mode, until: max(version.until, self.second) + 2)
         let edit: VersionEdit
         switch self.simulator.draw({ $0.number(in: 0...3) }) {
-        case 0: (edit, version.isHeld) = (.legalHold(false), false)
+        case 0:
+            edit = .legalHold(false)
+            version.isHeld = false
         case 1: edit = .retention(longer, bypassesGovernance: false)
         default: edit = .retention(nil, bypassesGovernance: self.drawBypass(of: &version))
         }
@@ -246,7 +248,9 @@ extension Scenario {
             .jobBypassesGovernance, .editIgnoresRetention, .lockTrustsOwnClock,
         ]
         guard bugs.contains(bug) else { return false }
-        (self.hasLocks, self.nodes, self.skewsFromStart) = (true, 3, false)
+        self.hasLocks = true
+        self.nodes = 3
+        self.skewsFromStart = false
         self.faults.kinds = [.lateness]
         self.faults.hasFastClock = true
         return true

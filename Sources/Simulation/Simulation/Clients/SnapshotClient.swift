@@ -51,7 +51,9 @@ final class SnapshotClient: Sendable {
     let state = Mutex(State())
 
     init(_ cluster: Cluster, history: History, scenario: Scenario) {
-        (self.cluster, self.history, self.scenario) = (cluster, history, scenario)
+        self.cluster = cluster
+        self.history = history
+        self.scenario = scenario
     }
 
     var simulator: Simulator { self.cluster.simulator }
@@ -161,7 +163,10 @@ final class SnapshotClient: Sendable {
         guard case .success? = result else { return false }
         let now = self.simulator.nanoseconds
         self.state.withLock {
-            $0.writes.update(index, of: key) { ($0.ordered, $0.done) = (now, now) }
+            $0.writes.update(index, of: key) {
+                $0.ordered = now
+                $0.done = now
+            }
         }
         return true
     }
@@ -237,7 +242,8 @@ final class SnapshotClient: Sendable {
     {
         await self.cluster.execute("list \(bucket) at \(snapshot ?? 0)") {
             coordinator throws(ClusterError) in
-            var (request, view) = (ListRequest(bucket: bucket, limit: 5), View())
+            var request = ListRequest(bucket: bucket, limit: 5)
+            var view = View()
             request.snapshot = snapshot
             repeat {
                 let page = try await coordinator.list(request)

@@ -105,7 +105,8 @@ struct VersionClient: Sendable {
 
     private func edit(_ version: VersionModel.Known) async {
         let what = "edit version #\(version.number)"
-        let (number, start) = (self.client.history.begin(what), self.now)
+        let number = self.client.history.begin(what)
+        let start = self.now
         self.model.update(version.number) { $0.edits[number] = .init(begin: start) }
         let result = await self.execute(what, number) { coordinator throws(ClusterError) in
             try await coordinator.edit(

@@ -68,7 +68,8 @@ final class VersionModel: Sendable {
         covering isCovered: (Known) -> Bool
     ) -> [String] {
         let known = self.versions(of: key)
-        var (problems, newer) = ([String](), [Known]())
+        var problems = [String]()
+        var newer = [Known]()
         for each in seen {
             guard let version = known.first(where: { $0.etag == each.etag }) else {
                 return ["version \(each.name) was never written"]
@@ -78,7 +79,8 @@ final class VersionModel: Sendable {
             }
             newer.append(version)
             self.update(version.number) {
-                ($0.name, $0.put.end) = (each.name, min($0.put.end, read.end))
+                $0.name = each.name
+                $0.put.end = min($0.put.end, read.end)
             }
         }
         for version in known where version.mustExist(since: read.begin) && isCovered(version) {

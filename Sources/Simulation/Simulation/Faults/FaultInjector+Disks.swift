@@ -121,7 +121,8 @@ extension FaultInjector {
     func rollBackDisk(until end: UInt64) async {
         guard self.members.count > 2 else { return }
         let victim = self.victim
-        let (rows, files) = (victim.machine.engine.snapshot, victim.machine.disk.snapshot)
+        let rows = victim.machine.engine.snapshot
+        let files = victim.machine.disk.snapshot
         guard victim.node?.isRestartAcknowledged == true else { return }
         let crashCounts = victim.machine.crashes
         await self.sleep(microseconds: self.draw { $0.number(in: 1_000...500_000) })

@@ -16,15 +16,19 @@ extension Scenario {
         self.workload.retryPermille = 0
         self.workload.versions.clients = 0
         self.expiresObjects = false
-        (self.hasJobs, self.hasSnapshots) = (false, false)
-        (self.codesContent, self.workload.hasStripes, self.repairsOften) = (false, false, false)
+        self.hasJobs = false
+        self.hasSnapshots = false
+        self.codesContent = false
+        self.workload.hasStripes = false
+        self.repairsOften = false
         self.furtherDisks = 0
         self.zones = nil
         self.hasLongTransfers = false
         self.drills = []
         self.faults.kinds.removeAll { $0 == .failedDisks || $0 == .corruptReplies }
         self.nodes = min(self.nodes, 5)
-        (self.hasLocks, self.faults.hasFastClock) = (false, false)
+        self.hasLocks = false
+        self.faults.hasFastClock = false
         let isExposed =
             self.exposeRegisterBug(bug) || self.exposeDiskBug(bug) || self.exposeReferenceBug(bug)
             || self.exposeManifestBug(bug) || self.exposeUploadBug(bug)

@@ -19,16 +19,19 @@ extension Scenario {
             .pruneReleasesSharedVersion, .pruneReleasesLiveVersion:
             self.pruneOften()
         case .orphanSearchIgnoresRevisions:
-            (self.orphanSearchPause, self.sparesInFlight) = (.milliseconds(300), true)
+            self.orphanSearchPause = .milliseconds(300)
+            self.sparesInFlight = true
         case .generationUsedWhilePaused: self.delay(at: .snapshot, 500, 1_000...150_000)
         case .snapshotNotSealed, .sealComparesMajority, .sealTrustsLowerBallot, .barrierByMajority:
             self.delay(at: .acceptToOne, 300, 1_000...400_000)
         case .fenceLostByRestart:
             kinds = [.crashes]
-            (self.faults.downMilliseconds, self.slowBodyMicroseconds) = (10...50, 1_500_000)
+            self.faults.downMilliseconds = 10...50
+            self.slowBodyMicroseconds = 1_500_000
         case .joinedWithoutFences:
             self.layoutChanges = LayoutChanges(kinds: [.swap], pauseMicroseconds: 500_000...900_000)
-            (self.slowBodyMicroseconds, self.slowBodyPermille) = (1_000_000, 1_000)
+            self.slowBodyMicroseconds = 1_000_000
+            self.slowBodyPermille = 1_000
             self.delay(at: .migration, 1_000, 900_000...1_500_000)
         case .pruneIgnoresNewerSnapshots:
             self.pruneOften()
@@ -42,12 +45,17 @@ extension Scenario {
             self.delay(at: .job, 300, 1_000...200_000)
         default: return false
         }
-        (self.hasSnapshots, self.nodes, self.faults.kinds) = (true, 3, kinds)
+        self.hasSnapshots = true
+        self.nodes = 3
+        self.faults.kinds = kinds
         self.workload.clients = 1
         return true
     }
     #endif
 
     /// Nodes prune after every fourth collection, which is frequent if tombstones are erased early.
-    private mutating func pruneOften() { (self.erasesEarly, self.collectionPause) = (true, nil) }
+    private mutating func pruneOften() {
+        self.erasesEarly = true
+        self.collectionPause = nil
+    }
 }

@@ -38,13 +38,16 @@ extension Scenario {
             // A full node gets no chunks, while repair rounds run and all machines can be
             // inspected.
             self.writeStripes(under: [.fullDisks])
-            (self.repairsOften, self.phase) = (true, .seconds(5))
-            (self.workload.keys, self.workload.pauseMicroseconds) = (12, 600_000)
+            self.repairsOften = true
+            self.phase = .seconds(5)
+            self.workload.keys = 12
+            self.workload.pauseMicroseconds = 600_000
         case .stripesNotMigrated:
             self.writeStripes(under: [])
             self.layoutChanges = LayoutChanges(kinds: [.swap], pauseMicroseconds: 20_000...100_000)
             self.layoutChanges?.scrapPermille = 1_000
-            (self.checksCleanup, self.workload.keys) = (false, 12)
+            self.checksCleanup = false
+            self.workload.keys = 12
         case .parityNotKept:
             self.writeStripes(under: [])
             self.workload.weights = [(.get, 5), (.upload, 80)]
@@ -52,11 +55,14 @@ extension Scenario {
         case .codedBodyPiggybacked: self.writeStripes(under: [])
         case .parityInUploadMemory:
             self.writeStripes(under: [])
-            (self.uploadBytes, self.workload.bodyPauseMicroseconds) = (1 << 20, 50_000)
+            self.uploadBytes = 1 << 20
+            self.workload.bodyPauseMicroseconds = 50_000
             self.expectEverySuccess()
         case .codedSourcePulled:
             self.writeStripes(under: [.failedDisks])
-            (self.furtherDisks, self.checksCleanup, self.workload.keys) = (2, false, 12)
+            self.furtherDisks = 2
+            self.checksCleanup = false
+            self.workload.keys = 12
             self.workload.reducedPermille = 500
             self.workload.weights = [(.put, 30), (.copy, 70)]
             self.expectEverySuccess()
@@ -68,8 +74,11 @@ extension Scenario {
             self.furtherDisks = 2
         case .redoLogOnDataDisk:
             self.writeStripes(under: [.failedDisks, .crashes])
-            (self.furtherDisks, self.codesContent, self.workload.hasStripes) = (2, false, false)
-            (self.workload.clients, self.faults.downMilliseconds) = (1, 20...60)
+            self.furtherDisks = 2
+            self.codesContent = false
+            self.workload.hasStripes = false
+            self.workload.clients = 1
+            self.faults.downMilliseconds = 20...60
             self.workload.weights = [(.put, 100)]
             self.delay(at: .accept, 800, 100_000...400_000)
         default: return false
@@ -81,17 +90,26 @@ extension Scenario {
     /// Three nodes whose clients write and read coded objects.
     private mutating func writeStripes(under faults: [FaultPlan.Kind]) {
         self.copyChunks(under: faults)
-        (self.nodes, self.codesContent, self.workload.hasStripes) = (3, true, true)
-        (self.searchesOrphans, self.erasesEarly, self.formsUnderFaults) = (false, false, false)
-        (self.skewsFromStart, self.encrypts) = (false, false)
-        (self.workload.clients, self.workload.keys) = (4, 6)
-        (self.workload.pauseMicroseconds, self.workload.reducedPermille) = (200_000, 0)
+        self.nodes = 3
+        self.codesContent = true
+        self.workload.hasStripes = true
+        self.searchesOrphans = false
+        self.erasesEarly = false
+        self.formsUnderFaults = false
+        self.skewsFromStart = false
+        self.encrypts = false
+        self.workload.clients = 4
+        self.workload.keys = 6
+        self.workload.pauseMicroseconds = 200_000
+        self.workload.reducedPermille = 0
         self.workload.weights = [(.put, 40), (.copy, 10), (.get, 50)]
     }
 
     private mutating func expectEverySuccess() {
-        (self.expectsNoFailure, self.workload.copyTimeoutPermille) = (true, 0)
+        self.expectsNoFailure = true
+        self.workload.copyTimeoutPermille = 0
         // Without contention no change has an unknown outcome.
-        (self.workload.affinityPermille, self.workload.keys) = (1_000, 20)
+        self.workload.affinityPermille = 1_000
+        self.workload.keys = 20
     }
 }

@@ -51,7 +51,8 @@ package struct Shrinker {
             self.runs += 1
             let violations = World.run(candidate).violations
             guard let violation = violations.first(where: { $0.kind == kind }) else { continue }
-            (self.scenario, self.firstViolation) = (candidate, violation)
+            self.scenario = candidate
+            self.firstViolation = violation
             return true
         }
         return false

@@ -144,7 +144,10 @@ final class DiskSet: Sendable {
         disk.state.withLock { $0.isDraining = row.state == .draining }
         // A failure takes the disk out of service.
         _ = try? await disk.space()
-        self.state.withLock { ($0.disks[number], $0.unused[row.path]) = (disk, nil) }
+        self.state.withLock {
+            $0.disks[number] = disk
+            $0.unused[row.path] = nil
+        }
     }
 
     /// Writes the row of a disk durably.

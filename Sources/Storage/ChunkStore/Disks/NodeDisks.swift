@@ -73,8 +73,10 @@ package struct NodeDisks: Sendable {
                 status.state = .outOfService(reason: reason)
                 return status
             }
-            (status.sizeBytes, status.freeBytes) = (state.space.sizeBytes, state.space.freeBytes)
-            (status.chunks, status.chunkBytes) = (state.chunks, state.recordBytes)
+            status.sizeBytes = state.space.sizeBytes
+            status.freeBytes = state.space.freeBytes
+            status.chunks = state.chunks
+            status.chunkBytes = state.recordBytes
             status.sharesFileSystemWith = twin?.path
             return status
         }
@@ -257,7 +259,8 @@ package struct NodeDisks: Sendable {
         let position = self.all.state.withLock { state in
             state.roomy.formIntersection(roomy)
             if state.searchPosition == nil, state.roomy != roomy {
-                (state.roomy, state.searchPosition) = (roomy, [])
+                state.roomy = roomy
+                state.searchPosition = []
             }
             return state.searchPosition
         }

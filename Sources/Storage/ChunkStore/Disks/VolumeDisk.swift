@@ -111,7 +111,10 @@ final class VolumeDisk: Sendable {
 
     func fail(_ reason: String) {
         let isFirst = self.state.withLock { state in
-            defer { (state.failure, state.directory) = (state.failure ?? reason, nil) }
+            defer {
+                state.failure = state.failure ?? reason
+                state.directory = nil
+            }
             return state.failure == nil
         }
         guard isFirst else { return }

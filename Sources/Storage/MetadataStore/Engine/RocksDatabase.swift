@@ -124,7 +124,8 @@ import Runtime
         defer { unsafe rocksdb_iter_destroy(iterator) }
         unsafe start.withUnsafeCharacters { unsafe rocksdb_iter_seek(iterator, $0, $1) }
         iterate: while unsafe rocksdb_iter_valid(iterator) != 0 {
-            var (keyBytes, valueBytes) = (0, 0)
+            var keyBytes = 0
+            var valueBytes = 0
             let key = unsafe rocksdb_iter_key(iterator, &keyBytes)
             let value = unsafe rocksdb_iter_value(iterator, &valueBytes)
             // The memory is valid until the iterator moves.

@@ -102,7 +102,8 @@ package final class OfflineRows: Sendable {
     private func bisect(below readable: [UInt8], after start: [UInt8], to end: [UInt8]) async
         -> [UInt8]
     {
-        var (best, damaged) = (readable, readable)
+        var best = readable
+        var damaged = readable
         damaged[damaged.count - 1] -= 1
         while damaged.count < RegisterKey.longestRow {
             var bytes = 0..<256
@@ -110,7 +111,8 @@ package final class OfflineRows: Sendable {
                 let middle = (bytes.lowerBound + bytes.upperBound) / 2
                 let key = damaged + [UInt8(middle)]
                 if start.lexicographicallyPrecedes(key), await self.isReadable(key, to: end) {
-                    (best, bytes) = (key, bytes.lowerBound..<middle)
+                    best = key
+                    bytes = bytes.lowerBound..<middle
                 } else {
                     bytes = middle + 1..<bytes.upperBound
                 }

@@ -76,7 +76,8 @@ package struct RowSizes: Sendable {
         to after: AcceptorRow,
         _ detachedList: [UInt8]?
     ) async throws(MetadataError) -> (before: Usage, after: Usage)? {
-        var (old, new) = (before.value, after.value)
+        var old = before.value
+        var new = after.value
         if old?.detachedList != nil || new?.detachedList != nil {
             // Most changes of a manifest concern its references, and must not read its list.
             if old?.detachedList == new?.detachedList, old?.body?.prefix(2) == new?.body?.prefix(2)

@@ -84,7 +84,8 @@ struct UsageCounter: Sendable {
             self.table = recount.table
             return
         }
-        (recount.counted, recount.ended) = (last, nil)
+        recount.counted = last
+        recount.ended = nil
         self.recount = recount
     }
 }
