@@ -6,7 +6,7 @@ import StoreModel
 import Synchronization
 
 extension MetadataStore {
-    func injects(_ bug: Set<InjectedBug>) -> Bool { self.settings.injectedBugs.contains(bug) }
+    func injects(_ bug: InjectedBug) -> Bool { self.settings.injectedBugs.contains(bug) }
 
     /// Applies a request to a row as a replica with injected bugs does.
     func applyWithBugs(

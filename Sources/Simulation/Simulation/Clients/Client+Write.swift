@@ -6,6 +6,14 @@ import SimulatedRuntime
 import StoreModel
 
 extension Client {
+    /// Whether the client evaluates the condition of a put by a read, which is an injected bug.
+    private var checksConditionsEarly: Bool {
+        #if INJECTED_BUGS
+        if self.cluster.settings.injects(.nonAtomicCondition) { return true }
+        #endif
+        return false
+    }
+
     /// Writes the idle keys until `end`, in virtual nanoseconds.
     func writeIdleKeys(until end: UInt64) async {
         let keys = self.workload.keys..<self.workload.allKeys
@@ -37,10 +45,7 @@ extension Client {
         self.history.setBody(.init(put: number, bytes: size, etag: etag), of: number)
         let hasLength = self.draw { $0.chance(permille: 700) }
         let name = self.cluster.name(key)
-        var isNonAtomic = false
-        #if INJECTED_BUGS
-        isNonAtomic = self.cluster.settings.injects(.nonAtomicCondition)
-        #endif
+        let isNonAtomic = self.checksConditionsEarly
         let writeCondition = self.condition(condition)
         var request = PutRequest(
             name: name,

@@ -25,7 +25,7 @@ import Runtime
 
     /// Opens the database in the directory `path`.
     init(path: String, settings: RocksSettings, access: Access = .write) throws(EngineError) {
-        let cache = unsafe rocksdb_cache_create_lru(settings.blockCacheBytes)
+        let cache: OpaquePointer = unsafe rocksdb_cache_create_lru(settings.blockCacheBytes)
         let options = unsafe RocksOptions(settings, cache: cache)
         defer { options.destroy() }
         if access == .salvage { options.skipDamage() }
