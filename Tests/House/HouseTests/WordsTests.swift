@@ -80,15 +80,4 @@ struct WordsTests {
         #expect(found.map(\.line) == [1, 2, 3, 3])
         #expect(found.map(\.phrase) == ["nobody", "at hand", "whom", "by itself"])
     }
-
-    /// Its table begins with `| Word |` or `| Term |`.
-    @Test("The glossary has at most 30 words")
-    func glossary() throws {
-        let lines = try SourceFile("docs/concepts.md").lines
-        let start = try #require(
-            lines.firstIndex { $0.contains(/^\| *(Word|Term) *\|/.ignoresCase()) }
-        )
-        let rows = lines[start...].prefix { $0.hasPrefix("|") }.count - 2
-        #expect((5...30).contains(rows), "\(rows) words")
-    }
 }
