@@ -30,6 +30,23 @@ struct InjectedBugTests {
         }
     }
 
+    @Test("No line that ships is in the else branch of an injected bug, where no test compiles it")
+    func noElse() throws {
+        for file in try SourceFile.all(in: "Sources") {
+            var open: [Bool] = []
+            for (number, line) in file.code {
+                let text = line.drop { $0 == " " }
+                if text.hasPrefix("#if") { open.append(text.contains(Self.condition)) }
+                if text.hasPrefix("#endif") { open.removeLast() }
+                let isElse = text.hasPrefix("#else") && open.last == true
+                let isNegated = text.hasPrefix("#if !\(Self.condition)")
+                if isElse || isNegated && !Self.simulation.contains(file.target) {
+                    Issue.record("\(file.path):\(number): \(text)")
+                }
+            }
+        }
+    }
+
     @Test("Lines under a compilation condition are recognized")
     func lines() {
         let text = """
