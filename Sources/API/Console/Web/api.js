@@ -46,7 +46,12 @@ function send(method, url, { body, headers = {}, isBinary, onProgress, signal })
         request.onloadend = () => {
             signal?.removeEventListener("abort", abort);
             if (request.status) resolve(request);
-            else reject(new RequestError(0, "The node does not answer. Check that it runs, or open the console of another node."));
+            else {reject(
+                    new RequestError(
+                        0,
+                        "The node does not answer. Check that it runs, or open the console of another node.",
+                    ),
+                );}
         };
         request.send(body);
     });
@@ -77,20 +82,30 @@ export async function call(method, path, body, signal) {
 export async function s3(method, bucket, key, query = {}, options = {}) {
     const parameters = new URLSearchParams(Object.entries(query).filter(([, value]) => value != null));
     if (/^\.*$/.test(bucket) && (bucket || key) || bucket.includes("/")) throw new Error(CURES.InvalidBucketName);
-    const response = await send(method, `/s3/${encodeURIComponent(key ? `${bucket}/${key}` : bucket)}?${parameters}`, options);
+    const response = await send(
+        method,
+        `/s3/${encodeURIComponent(key ? `${bucket}/${key}` : bucket)}?${parameters}`,
+        options,
+    );
     // Chromium logs a violation of the Content Security Policy when it parses anything else as XML.
-    const root = !options.isBinary && response.responseText.startsWith("<") ? response.responseXML?.documentElement : null;
+    const root = !options.isBinary && response.responseText.startsWith("<")
+        ? response.responseXML?.documentElement
+        : null;
     // A copy or a completion may fail after its status 200 has been sent.
     if (root?.localName === "Error") {
         const code = text(root, "Code");
         const message = text(root, "Message") || code;
         // S3 has no code for full disks that clients retry, so the node answers SlowDown.
-        if (message.includes("free disk space")) throw new RequestError(507, "The disks are full. Delete objects, or ask an administrator to add a node.");
+        if (message.includes("free disk space")) {
+            throw new RequestError(507, "The disks are full. Delete objects, or ask an administrator to add a node.");
+        }
         throw new RequestError(response.status, `${sentence(message)} ${CURES[code] ?? ""}`, code);
     }
     if (response.status < 300) return response;
     if (response.status === 403) throw new RequestError(403, `Access denied. ${CURES.AccessDenied}`);
-    if (response.status === 404) throw new RequestError(404, "The object does not exist. It may have been moved or deleted.");
+    if (response.status === 404) {
+        throw new RequestError(404, "The object does not exist. It may have been moved or deleted.");
+    }
     throw refusal(response.status, options.isBinary ? "" : response.responseText);
 }
 
@@ -109,7 +124,9 @@ export function xml(pairs) {
     // deno-lint-ignore no-control-regex
     const escape = (value) => String(value).replace(/[<>&\x00-\x1f]/g, (mark) => `&#${mark.charCodeAt(0)};`);
     return pairs.filter(([, content]) => content != null)
-        .map(([name, content]) => `<${name}>${Array.isArray(content) ? xml(content) : escape(content)}</${name}>`).join("");
+        .map(([name, content]) => `<${name}>${Array.isArray(content) ? xml(content) : escape(content)}</${name}>`).join(
+            "",
+        );
 }
 
 /** The entry of a bucket in the list of the user's buckets; one that is not in it has a name only. */

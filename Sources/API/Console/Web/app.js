@@ -1,6 +1,6 @@
 // Entry point: the session, the header, and the choice of a page by the address.
 
-import { TOKEN, call, session } from "./api.js";
+import { call, session, TOKEN } from "./api.js";
 import { browse } from "./browse.js";
 import { buckets } from "./buckets.js";
 import { button, failure, h, heading, href, name, notice, show, stack } from "./dom.js";
@@ -56,7 +56,10 @@ class Page {
         this.element.prepend(warning);
         const run = async (isFirst) => {
             if (this.signal.aborted) return;
-            const overdue = setTimeout(() => show(warning, notice("bad", "The node is not answering. What this page shows may be outdated.")), POLL_OVERDUE);
+            const overdue = setTimeout(
+                () => show(warning, notice("bad", "The node is not answering. What this page shows may be outdated.")),
+                POLL_OVERDUE,
+            );
             try {
                 if (isFirst || !document.hidden) await step();
                 show(warning);
@@ -78,11 +81,23 @@ function leavePage() {
 
 function showHeader(current) {
     const links = Object.entries(PAGES).filter(([, page]) => !page.within && (session.admin || !page.needsAdmin));
-    show(header,
-        h("span.brand", { title: `Triolet ${session.version}` }, h("img", { src: "/web/icon.svg", alt: "", width: 22, height: 22 }), "Triolet"),
-        h("nav.pages", { "aria-label": "Pages" }, links.map(([key, page]) =>
-            h("a", { href: href(key), "aria-current": key === current && "page" }, page.title))),
-        h("div.row.user", null, h("span.muted", null, name(session.user)), button("Sign out", signOut)));
+    show(
+        header,
+        h(
+            "span.brand",
+            { title: `Triolet ${session.version}` },
+            h("img", { src: "/web/icon.svg", alt: "", width: 22, height: 22 }),
+            "Triolet",
+        ),
+        h(
+            "nav.pages",
+            { "aria-label": "Pages" },
+            links.map(([key, page]) =>
+                h("a", { href: href(key), "aria-current": key === current && "page" }, page.title)
+            ),
+        ),
+        h("div.row.user", null, h("span.muted", null, name(session.user)), button("Sign out", signOut)),
+    );
 }
 
 async function route() {
@@ -97,7 +112,10 @@ async function route() {
     show(main, page.element);
     main.focus({ preventScroll: true });
     if (needsAdmin && !session.admin) {
-        return page.show(heading(title), notice("plain", "This page needs the admin token. Sign out, and enter it with your key."));
+        return page.show(
+            heading(title),
+            notice("plain", "This page needs the admin token. Sign out, and enter it with your key."),
+        );
     }
     try {
         await render(page);
@@ -112,17 +130,23 @@ function showSignIn(message) {
     for (const key of Object.keys(session)) delete session[key];
     document.title = "Sign in · Triolet";
     show(header);
-    show(main, signIn(message, ({ token, ...report }) => {
-        localStorage.setItem(TOKEN, token);
-        Object.assign(session, report);
-        route();
-    }));
+    show(
+        main,
+        signIn(message, ({ token, ...report }) => {
+            localStorage.setItem(TOKEN, token);
+            Object.assign(session, report);
+            route();
+        }),
+    );
     main.querySelector("input").focus();
 }
 
 async function signOut() {
-    const message = await call("DELETE", "/api/session", undefined, AbortSignal.timeout(15000)).catch((error) => error.status ? error.message
-        : "This browser has forgotten the session, but the node did not answer. A copy of the session stays valid until it expires or its key is deleted.");
+    const message = await call("DELETE", "/api/session", undefined, AbortSignal.timeout(15000)).catch((error) =>
+        error.status
+            ? error.message
+            : "This browser has forgotten the session, but the node did not answer. A copy of the session stays valid until it expires or its key is deleted."
+    );
     localStorage.removeItem(TOKEN);
     history.replaceState(null, "", "/");
     showSignIn(message);
@@ -132,7 +156,9 @@ async function start() {
     // Only the link of a local trial cluster has a session. Elsewhere such a link could sign a user in as another one.
     const linked = location.hash.match(/^#session=([0-9a-f.]+)$/);
     if (linked) history.replaceState(null, "", "/");
-    if (linked && ["127.0.0.1", "localhost", "[::1]"].includes(location.hostname)) localStorage.setItem(TOKEN, linked[1]);
+    if (linked && ["127.0.0.1", "localhost", "[::1]"].includes(location.hostname)) {
+        localStorage.setItem(TOKEN, linked[1]);
+    }
     if (!localStorage.getItem(TOKEN)) return showSignIn();
     try {
         Object.assign(session, await call("GET", "/api/session"));

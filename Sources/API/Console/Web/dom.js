@@ -63,7 +63,12 @@ export const progress = (label, value, max) => h("progress", { "aria-label": lab
 /** A section; `title` is its text, or a list of the text and buttons. */
 export function card(title, ...children) {
     const [text, ...actions] = [title].flat();
-    return h("section.card.stack", null, text && h("div.row.spread", null, h("h2", null, text), row(actions)), children);
+    return h(
+        "section.card.stack",
+        null,
+        text && h("div.row.spread", null, h("h2", null, text), row(actions)),
+        children,
+    );
 }
 
 /** A button whose action may be asynchronous; an error of the action is shown in a dialog. */
@@ -87,7 +92,11 @@ export function table(columns, rows) {
     const parts = columns.map((column) => column.split("|"));
     const head = parts.map(([title, style]) => h("th", { class: style }, title || h("span.unseen", null, "Actions")));
     const line = (cells) => h("tr", null, cells.map((cell, index) => h("td", { class: parts[index][1] }, cell)));
-    return h("div.scroll", null, h("table", null, h("thead", null, h("tr", null, head)), h("tbody", null, rows.map(line))));
+    return h(
+        "div.scroll",
+        null,
+        h("table", null, h("thead", null, h("tr", null, head)), h("tbody", null, rows.map(line))),
+    );
 }
 
 /** A list of pairs of term and value; pairs without a value are left out. */
@@ -103,12 +112,23 @@ export function field(label, { hint, options, ...properties }) {
     const id = `field-${++fieldCount}`;
     const common = { id, "aria-describedby": hint && `${id}-hint`, ...properties };
     const control = options
-        ? h("select", common, options.map(([value, text]) => h("option", { value, selected: value === properties.value }, text)))
+        ? h(
+            "select",
+            common,
+            options.map(([value, text]) => h("option", { value, selected: value === properties.value }, text)),
+        )
         : h("input", { autocomplete: "off", autocapitalize: "off", spellcheck: "false", ...common });
-    return h("div.field", null, h("label", { for: id }, label), control, hint && h("small", { id: `${id}-hint` }, hint));
+    return h(
+        "div.field",
+        null,
+        h("label", { for: id }, label),
+        control,
+        hint && h("small", { id: `${id}-hint` }, hint),
+    );
 }
 
-export const checkbox = (label, properties) => h("label.row", null, h("input", { type: "checkbox", ...properties }), label);
+export const checkbox = (label, properties) =>
+    h("label.row", null, h("input", { type: "checkbox", ...properties }), label);
 
 /** A form that passes its values to `submit`, and shows an error of it above `buttons`. */
 export function form(children, buttons, submit) {
@@ -159,10 +179,12 @@ export function dialog(title, children, { action, submit = () => {}, ready, isDa
     }));
     document.body.append(element);
     element.showModal();
-    return new Promise((resolve) => element.addEventListener("close", () => {
-        element.remove();
-        resolve(element.returnValue === "done");
-    }));
+    return new Promise((resolve) =>
+        element.addEventListener("close", () => {
+            element.remove();
+            resolve(element.returnValue === "done");
+        })
+    );
 }
 
 /** Text for the user to copy. Browsers offer the clipboard only with TLS or on localhost. */
@@ -180,10 +202,21 @@ export function copyable(label, text, style = "plain") {
 /** The title of a page within a bucket: links to the folders of `key`, and its last segment. */
 export function path(bucket, key) {
     const segments = key.match(/[^/]*\/|[^/]+$/g) ?? [];
-    const steps = [[bucket, ""], ...segments.map((segment, index) => [
-        segment.replace(/(.)\/$/s, "$1"), segments.slice(0, index + 1).join(""),
-    ])];
-    return h("span.path", null, steps.map(([text, prefix], index) => index === segments.length ? name(text) : [
-        h("a", { href: href("browse", { bucket, prefix }) }, name(text)), h("span", { "aria-hidden": "true" }, "/"),
-    ]));
+    const steps = [
+        [bucket, ""],
+        ...segments.map((segment, index) => [
+            segment.replace(/(.)\/$/s, "$1"),
+            segments.slice(0, index + 1).join(""),
+        ]),
+    ];
+    return h(
+        "span.path",
+        null,
+        steps.map(([text, prefix], index) =>
+            index === segments.length ? name(text) : [
+                h("a", { href: href("browse", { bucket, prefix }) }, name(text)),
+                h("span", { "aria-hidden": "true" }, "/"),
+            ]
+        ),
+    );
 }

@@ -2,7 +2,23 @@
 
 import { call, session } from "./api.js";
 import { clientSettings } from "./buckets.js";
-import { badge, button, card, copyable, dialog, field, h, heading, muted, name, notice, row, show, stack, table } from "./dom.js";
+import {
+    badge,
+    button,
+    card,
+    copyable,
+    dialog,
+    field,
+    h,
+    heading,
+    muted,
+    name,
+    notice,
+    row,
+    show,
+    stack,
+    table,
+} from "./dom.js";
 import { time } from "./format.js";
 
 const PERMISSIONS = ["read", "write", "owner"];
@@ -11,23 +27,39 @@ const address = (key) => `/v1/keys/${encodeURIComponent(key.id)}`;
 async function create(page) {
     let created;
     const fields = [
-        field("User", { name: "user", required: true, hint: "A new name creates a user. All keys of one user have the same rights." }),
+        field("User", {
+            name: "user",
+            required: true,
+            hint: "A new name creates a user. All keys of one user have the same rights.",
+        }),
         field("Label", { name: "name", hint: "Optional: what the key is for." }),
     ];
-    const submit = async ({ user, name }) => created = await call("POST", "/v1/keys", { user, name: name || undefined });
+    const submit = async ({ user, name }) =>
+        created = await call("POST", "/v1/keys", { user, name: name || undefined });
     if (!await dialog("Create a key", fields, { action: "Create", submit })) return;
     await dialog("The new key", [
         notice("warn", "Store the secret key now. It is not shown again."),
-        copyable("Access key", created.key.id), copyable("Secret key", created.secret_key),
-        h("details", null, h("summary", null, "Client settings"), stack(clientSettings(created.key.id, created.secret_key))),
+        copyable("Access key", created.key.id),
+        copyable("Secret key", created.secret_key),
+        h(
+            "details",
+            null,
+            h("summary", null, "Client settings"),
+            stack(clientSettings(created.key.id, created.secret_key)),
+        ),
     ]);
     page.reload();
 }
 
 async function remove(page, key) {
     const loss = [
-        h("p", null, "Within five seconds its clients are refused, and its sessions, jobs and share links end. The buckets and objects of ",
-            name(key.user.name), " stay."),
+        h(
+            "p",
+            null,
+            "Within five seconds its clients are refused, and its sessions, jobs and share links end. The buckets and objects of ",
+            name(key.user.name),
+            " stay.",
+        ),
         key.id === session.access_key && notice("warn", "You are signed in with this key."),
     ];
     const submit = () => call("DELETE", address(key));
@@ -43,7 +75,9 @@ async function grants(key) {
             const path = `${address(key)}/grants/${bucket}`;
             const isGrant = target.checked;
             try {
-                await (isGrant ? call("PUT", path, { [permission]: true }) : call("DELETE", `${path}?permissions=${permission}`));
+                await (isGrant
+                    ? call("PUT", path, { [permission]: true })
+                    : call("DELETE", `${path}?permissions=${permission}`));
                 show(outcome, notice("good", `${isGrant ? "Granted" : "Revoked"} ${permission} on ${bucket}.`));
             } catch (error) {
                 target.checked = !isGrant;
@@ -54,11 +88,16 @@ async function grants(key) {
         return h("input", { type: "checkbox", checked, "aria-label": `${permission} ${bucket}`, onchange });
     }
     const line = (bucket) => [
-        [bucket.name, " ", bucket.owner.id === key.user.id && badge("owns it")], ...PERMISSIONS.map((permission) => box(bucket.name, permission)),
+        [bucket.name, " ", bucket.owner.id === key.user.id && badge("owns it")],
+        ...PERMISSIONS.map((permission) => box(bucket.name, permission)),
     ];
     await dialog(["Grants of ", name(key.user.name)], [
-        muted("Read lists and downloads; write uploads and deletes; owner includes both, whatever their boxes say, and also changes the settings. A change applies at once."),
-        buckets.length ? table(["Bucket|name", "Read|fit", "Write|fit", "Owner|fit"], buckets.map(line)) : muted("There is no bucket yet."),
+        muted(
+            "Read lists and downloads; write uploads and deletes; owner includes both, whatever their boxes say, and also changes the settings. A change applies at once.",
+        ),
+        buckets.length
+            ? table(["Bucket|name", "Read|fit", "Write|fit", "Owner|fit"], buckets.map(line))
+            : muted("There is no bucket yet."),
         outcome,
     ]);
 }
@@ -67,13 +106,27 @@ export async function keys(page) {
     const title = heading("Keys", button("Create key", () => create(page), { style: "primary" }));
     page.show(title);
     const line = (key) => [
-        [name(key.user.name), " ", key.source !== "cluster" && badge(key.source === "root" ? "all rights" : "users file")],
-        h("code", null, key.id), name(key.name), key.created && time(key.created),
-        row(key.source !== "root" && button("Grants", () => grants(key), { label: `Grants of ${key.user.name}` }),
-            key.source === "cluster" && button("Delete", () => remove(page, key), { style: "danger", label: `Delete key ${key.id}` })),
+        [
+            name(key.user.name),
+            " ",
+            key.source !== "cluster" && badge(key.source === "root" ? "all rights" : "users file"),
+        ],
+        h("code", null, key.id),
+        name(key.name),
+        key.created && time(key.created),
+        row(
+            key.source !== "root" && button("Grants", () => grants(key), { label: `Grants of ${key.user.name}` }),
+            key.source === "cluster" &&
+                button("Delete", () => remove(page, key), { style: "danger", label: `Delete key ${key.id}` }),
+        ),
     ];
     const { keys } = await call("GET", "/v1/keys");
-    page.show(title, card(null,
-        table(["User|name", "Access key|name", "Label|name wide", "Created|fit wide", "|fit"], keys.map(line)),
-        keys.length === 1 && muted("Give each program a key of its own, with grants for its buckets only.")));
+    page.show(
+        title,
+        card(
+            null,
+            table(["User|name", "Access key|name", "Label|name wide", "Created|fit wide", "|fit"], keys.map(line)),
+            keys.length === 1 && muted("Give each program a key of its own, with grants for its buckets only."),
+        ),
+    );
 }

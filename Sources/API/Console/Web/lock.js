@@ -4,8 +4,12 @@ import { call, s3, s3Document, session, xml } from "./api.js";
 import { button, card, dialog, facts, field, h, muted, notice } from "./dom.js";
 import { bytes, count, time } from "./format.js";
 
-const MODES = [["GOVERNANCE", "GOVERNANCE: privileged keys may bypass it"], ["COMPLIANCE", "COMPLIANCE: no key may shorten it"]];
-const FINAL = "A version under COMPLIANCE takes its space until its retention ends. No key and no administrator can delete it earlier.";
+const MODES = [["GOVERNANCE", "GOVERNANCE: privileged keys may bypass it"], [
+    "COMPLIANCE",
+    "COMPLIANCE: no key may shorten it",
+]];
+const FINAL =
+    "A version under COMPLIANCE takes its space until its retention ends. No key and no administrator can delete it earlier.";
 
 /** The bucket's lock configuration; null if it has none. */
 async function configuration(bucket) {
@@ -33,32 +37,61 @@ export async function bucketLock(page, bucket) {
     async function edit() {
         const fields = [
             !lock && h("p", null, "Object lock needs versioning. Afterwards neither can be switched off."),
-            field("Default retention of new versions", { name: "mode", value: lock?.mode ?? "", options: [["", "None"], ...MODES] }),
-            field("Days", { name: "days", type: "number", min: 1, max: 36500, value: lock?.days || 30, required: true }),
+            field("Default retention of new versions", {
+                name: "mode",
+                value: lock?.mode ?? "",
+                options: [["", "None"], ...MODES],
+            }),
+            field("Days", {
+                name: "days",
+                type: "number",
+                min: 1,
+                max: 36500,
+                value: lock?.days || 30,
+                required: true,
+            }),
             notice("warn", FINAL),
         ];
         if (await dialog("Object lock", fields, { action: "Save", submit, isDangerous: true })) page.reload();
     }
-    const title = ["Object lock", button(lock ? "Edit" : "Set up", edit, { label: lock ? "Edit object lock" : "Set up object lock" })];
+    const title = [
+        "Object lock",
+        button(lock ? "Edit" : "Set up", edit, { label: lock ? "Edit object lock" : "Set up object lock" }),
+    ];
     if (!lock) return card(title, muted("Off: a key that may delete versions can delete all of them."));
     // Counting lists the bucket, so the page does not wait for it.
     const size = session.admin && h("span", null, "counting…");
     if (size) lockedSize(bucket).catch((error) => error.message).then((text) => size.textContent = text);
-    return card(title, facts([["Default retention", lock.mode ? `${lock.mode} for ${count(lock.days, "day")}` : "none"], ["Locked", size]]));
+    return card(
+        title,
+        facts([["Default retention", lock.mode ? `${lock.mode} for ${count(lock.days, "day")}` : "none"], [
+            "Locked",
+            size,
+        ]]),
+    );
 }
 
 /** The card of a version that has a lock; the response `head` shows what the key may see of it. */
 export function versionLock(page, { bucket, key }, head) {
-    const [mode, until, hold] = ["mode", "retain-until-date", "legal-hold"].map((name) => head.getResponseHeader(`x-amz-object-lock-${name}`));
+    const [mode, until, hold] = ["mode", "retain-until-date", "legal-hold"].map((name) =>
+        head.getResponseHeader(`x-amz-object-lock-${name}`)
+    );
     if (!mode && !hold) return null;
     const isHeld = hold === "ON";
     async function toggle() {
         const body = xml([["LegalHold", [["Status", isHeld ? "OFF" : "ON"]]]]);
-        const submit = () => s3("PUT", bucket, key, { "legal-hold": "", versionId: head.getResponseHeader("x-amz-version-id") }, { body });
-        const effect = isHeld ? "The version can be deleted again, unless a retention protects it." : "The version cannot be deleted until the hold is lifted.";
+        const submit = () =>
+            s3("PUT", bucket, key, { "legal-hold": "", versionId: head.getResponseHeader("x-amz-version-id") }, {
+                body,
+            });
+        const effect = isHeld
+            ? "The version can be deleted again, unless a retention protects it."
+            : "The version cannot be deleted until the hold is lifted.";
         const action = isHeld ? "Lift" : "Hold";
         if (await dialog("Legal hold", h("p", null, effect), { action, submit, isDangerous: isHeld })) page.reload();
     }
-    return card(["Lock", button(isHeld ? "Lift legal hold" : "Place legal hold", toggle)],
-        facts([["Retention", mode && [`${mode} until `, time(until)]], ["Legal hold", isHeld ? "on" : "off"]]));
+    return card(
+        ["Lock", button(isHeld ? "Lift legal hold" : "Place legal hold", toggle)],
+        facts([["Retention", mode && [`${mode} until `, time(until)]], ["Legal hold", isHeld ? "on" : "off"]]),
+    );
 }

@@ -17,17 +17,29 @@ export function plot(title, samples, series, format) {
     const line = ([key, , style]) => {
         const known = samples.filter((sample) => sample[key] != null);
         const steps = known.map((sample, index) => {
-            const at = `${(100 - (end - sample.time) / span * 100).toFixed(2)},${(100 - sample[key] / (top || 1) * 100).toFixed(1)}`;
+            const at = `${(100 - (end - sample.time) / span * 100).toFixed(2)},${
+                (100 - sample[key] / (top || 1) * 100).toFixed(1)
+            }`;
             return sample.time - known[index - 1]?.time === INTERVAL ? `L${at}` : `M${at}h0`;
         });
         return svg("path", { d: steps.join(""), class: style });
     };
     const latest = (key) => samples.at(-1)?.[key] == null ? "–" : format(samples.at(-1)[key]);
-    return card(title,
-        h("div", null,
+    return card(
+        title,
+        h(
+            "div",
+            null,
             h("small", null, top ? format(top) : "nothing in this time"),
-            svg("svg", { class: "plot", viewBox: "0 0 100 100", preserveAspectRatio: "none", role: "img", "aria-label": `${title}: at most ${format(top)}` },
-                series.toReversed().map(line)),
-            h("div.row.spread", null, h("small", null, `${span / 60} min ago`), h("small", null, "now"))),
-        h("div.legend", null, series.map(([key, name, style]) => h(`span.${style}`, null, `${name} ${latest(key)}`))));
+            svg("svg", {
+                class: "plot",
+                viewBox: "0 0 100 100",
+                preserveAspectRatio: "none",
+                role: "img",
+                "aria-label": `${title}: at most ${format(top)}`,
+            }, series.toReversed().map(line)),
+            h("div.row.spread", null, h("small", null, `${span / 60} min ago`), h("small", null, "now")),
+        ),
+        h("div.legend", null, series.map(([key, name, style]) => h(`span.${style}`, null, `${name} ${latest(key)}`))),
+    );
 }

@@ -10,7 +10,9 @@ const STATES = { complete: "all replicas up", moving: "migrating", reduced: "a r
 
 /** The point at a radius and a share of a full turn, clockwise from the top. */
 function point(radius, turn) {
-    return [Math.sin(turn * 2 * Math.PI) * radius, -Math.cos(turn * 2 * Math.PI) * radius].map((value) => +value.toFixed(2));
+    return [Math.sin(turn * 2 * Math.PI) * radius, -Math.cos(turn * 2 * Math.PI) * radius].map((value) =>
+        +value.toFixed(2)
+    );
 }
 
 /** An arc in two halves, since one arc of SVG cannot be a full circle. */
@@ -50,10 +52,19 @@ function label(node) {
     const short = (text) => text.length > 13 ? `${text.slice(0, 5)}…${text.slice(-7)}` : text;
     const anchor = Math.abs(x) < 40 ? "middle" : x > 0 ? "start" : "end";
     const state = node.state === "member" ? !node.up && "down" : node.state;
-    const lines = [`${short(node.name)}`, [percent(node.share), state].filter(Boolean).join(", "), `zone ${short(node.zone)}`];
-    return lines.map((line, index) => svg("text", {
-        x, y: y * 1.1 + (index - 1) * 17, "text-anchor": anchor, class: index > 0 && "minor",
-    }, line));
+    const lines = [
+        `${short(node.name)}`,
+        [percent(node.share), state].filter(Boolean).join(", "),
+        `zone ${short(node.zone)}`,
+    ];
+    return lines.map((line, index) =>
+        svg("text", {
+            x,
+            y: y * 1.1 + (index - 1) * 17,
+            "text-anchor": anchor,
+            class: index > 0 && "minor",
+        }, line)
+    );
 }
 
 /** One curve for each pair of nodes between which partitions move; the more of them, the wider. */
@@ -70,7 +81,9 @@ function flows(layout, members) {
     return [...moved].map(([pair, partitions]) => {
         const [source, target] = pair.split(" ").map((index) => members.find((node) => node.index === +index));
         return svg("path", {
-            d: `M${point(84, source.middle)}Q0,0 ${point(84, target.middle)}`, class: "flow moving", "stroke-width": 2 + partitions / 14,
+            d: `M${point(84, source.middle)}Q0,0 ${point(84, target.middle)}`,
+            class: "flow moving",
+            "stroke-width": 2 + partitions / 14,
         }, svg("title", null, `${count(partitions, "partition")} from ${source.name} to ${target.name}`));
     });
 }
@@ -85,16 +98,24 @@ export function ring(layout) {
         const nodes = members.filter((node) => node.zone === zone);
         return arc(134, 2, nodes[0].from + gap, nodes.at(-1).to - gap, "zone", `zone ${zone}`);
     });
-    const summary = members.map((node) => `${node.name} in zone ${node.zone}: ${percent(node.share)}, ${node.up ? "up" : "down"}`);
-    const picture = svg("svg", { class: "ring", viewBox: "-245 -195 490 390", role: "img", "aria-label": `The ring. ${summary.join("; ")}` },
+    const summary = members.map((node) =>
+        `${node.name} in zone ${node.zone}: ${percent(node.share)}, ${node.up ? "up" : "down"}`
+    );
+    const picture = svg(
+        "svg",
+        { class: "ring", viewBox: "-245 -195 490 390", role: "img", "aria-label": `The ring. ${summary.join("; ")}` },
         zones,
-        members.map((node, order) => arc(116, 24, node.from + gap, node.to - gap, node.up ? `c${order % 8}` : "down", summary[order])),
+        members.map((node, order) =>
+            arc(116, 24, node.from + gap, node.to - gap, node.up ? `c${order % 8}` : "down", summary[order])
+        ),
         states.map((state, index) => arc(93, 10, index / states.length, (index + 0.6) / states.length, state)),
         flows(layout, members),
         members.length <= LABELS_MAX && members.map(label),
         svg("text", { class: "major", y: -8, "text-anchor": "middle" }, `${up} of ${members.length}`),
-        svg("text", { class: "minor", y: 20, "text-anchor": "middle" }, "nodes up"));
+        svg("text", { class: "minor", y: 20, "text-anchor": "middle" }, "nodes up"),
+    );
     const legend = Object.entries(STATES).filter(([state]) => states.includes(state)).map(([state, text]) =>
-        h(`span.${state}`, null, `${count(states.filter((other) => other === state).length, "partition")}: ${text}`));
+        h(`span.${state}`, null, `${count(states.filter((other) => other === state).length, "partition")}: ${text}`)
+    );
     return h("figure", null, picture, h("figcaption.legend", null, legend));
 }

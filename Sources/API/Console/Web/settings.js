@@ -3,7 +3,24 @@
 import { call, children, findBucket, s3, s3Document, session, text, xml } from "./api.js";
 import { setVersioning, usedBytes } from "./buckets.js";
 import {
-    badge, button, card, checkbox, dialog, facts, failure, field, form, h, heading, href, muted, name, notice, path, show, table,
+    badge,
+    button,
+    card,
+    checkbox,
+    dialog,
+    facts,
+    failure,
+    field,
+    form,
+    h,
+    heading,
+    href,
+    muted,
+    name,
+    notice,
+    path,
+    show,
+    table,
 } from "./dom.js";
 import { bytes, count, parseBytes, time } from "./format.js";
 import { bucketLock } from "./lock.js";
@@ -24,7 +41,9 @@ async function read(bucket, kind) {
 async function write(bucket, kind, shown, body) {
     const present = await read(await findBucket(bucket.name), kind);
     if (present?.responseText !== shown?.responseText) {
-        throw new Error("This setting was changed elsewhere since the page was loaded. Reload the page, and repeat your change.");
+        throw new Error(
+            "This setting was changed elsewhere since the page was loaded. Reload the page, and repeat your change.",
+        );
     }
     await s3(body ? "PUT" : "DELETE", bucket.name, "", { [kind]: "" }, { body });
 }
@@ -38,54 +57,106 @@ async function versioning(page, bucket) {
             : "Replaced and deleted objects are kept as old versions, and take space. Versioning can be suspended later, but not removed.";
         const action = isOn ? "Suspend" : "Enable";
         const submit = () => setVersioning(bucket.name, isOn ? "Suspended" : "Enabled");
-        if (await dialog(`${action} versioning`, h("p", null, effect), { action, submit, isDangerous: isOn })) page.reload();
+        if (await dialog(`${action} versioning`, h("p", null, effect), { action, submit, isDangerous: isOn })) {
+            page.reload();
+        }
     }
-    return card(["Versioning", !bucket.documents?.includes("objectLock") && button(isOn ? "Suspend" : "Enable", toggle)],
-        h("p", null, isOn ? "Enabled: replaced and deleted objects can be restored."
-            : `${status ? "Suspended" : "Off"}: a replaced or deleted object is gone.`));
+    return card(
+        ["Versioning", !bucket.documents?.includes("objectLock") && button(isOn ? "Suspend" : "Enable", toggle)],
+        h(
+            "p",
+            null,
+            isOn
+                ? "Enabled: replaced and deleted objects can be restored."
+                : `${status ? "Suspended" : "Off"}: a replaced or deleted object is gone.`,
+        ),
+    );
 }
 
 async function encryption(page, bucket) {
-    const root = bucket.documents?.includes("encryption") !== false && await s3Document("GET", bucket.name, "", { encryption: "" }).catch((error) => {
-        if (error.code !== "ServerSideEncryptionConfigurationNotFoundError") throw error;
-    });
+    const root = bucket.documents?.includes("encryption") !== false &&
+        await s3Document("GET", bucket.name, "", { encryption: "" }).catch((error) => {
+            if (error.code !== "ServerSideEncryptionConfigurationNotFoundError") throw error;
+        });
     async function toggle() {
         const rule = [["ApplyServerSideEncryptionByDefault", [["SSEAlgorithm", "AES256"]]]];
         const body = root ? undefined : xml([["ServerSideEncryptionConfiguration", [["Rule", rule]]]]);
         const submit = () => s3(root ? "DELETE" : "PUT", bucket.name, "", { encryption: "" }, { body });
-        const effect = root ? "Objects that are encrypted stay so." : "Objects that exist stay plain. Without the cluster's key file encrypted objects are lost.";
-        if (await dialog("Encryption", h("p", null, effect), { action: root ? "Turn off" : "Turn on", submit, isDangerous: !!root })) page.reload();
+        const effect = root
+            ? "Objects that are encrypted stay so."
+            : "Objects that exist stay plain. Without the cluster's key file encrypted objects are lost.";
+        if (
+            await dialog("Encryption", h("p", null, effect), {
+                action: root ? "Turn off" : "Turn on",
+                submit,
+                isDangerous: !!root,
+            })
+        ) page.reload();
     }
     const key = root && (root.querySelector("KMSMasterKeyID")?.textContent ?? "default");
-    return card(["Encryption", button(root ? "Turn off" : "Turn on", toggle)],
-        h("p", null, root ? `New objects are encrypted with the key ${key}.` : "Off: new objects are plain, unless a client or the setting encryption.all asks for encryption."));
+    return card(
+        ["Encryption", button(root ? "Turn off" : "Turn on", toggle)],
+        h(
+            "p",
+            null,
+            root
+                ? `New objects are encrypted with the key ${key}.`
+                : "Off: new objects are plain, unless a client or the setting encryption.all asks for encryption.",
+        ),
+    );
 }
 
 function size(page, { name, usage, quota }) {
     async function edit() {
         const fields = [
             field("Size", { name: "bytes", value: quota?.bytes, hint: "For example 500 GiB. Empty for no limit." }),
-            field("Objects", { name: "objects", type: "number", min: 0, value: quota?.objects, hint: "Empty for no limit." }),
+            field("Objects", {
+                name: "objects",
+                type: "number",
+                min: 0,
+                value: quota?.objects,
+                hint: "Empty for no limit.",
+            }),
         ];
-        const submit = (values) => call("PUT", "/v1/quotas", {
-            bucket: name, bytes: parseBytes(values.bytes), objects: values.objects ? Number(values.objects) : undefined,
-        });
+        const submit = (values) =>
+            call("PUT", "/v1/quotas", {
+                bucket: name,
+                bytes: parseBytes(values.bytes),
+                objects: values.objects ? Number(values.objects) : undefined,
+            });
         if (await dialog("Set the quota", fields, { action: "Save", submit })) page.reload();
     }
-    const limits = [quota?.bytes != null && bytes(quota.bytes), quota?.objects != null && count(quota.objects, "object")].filter(Boolean);
-    return card(["Size", session.admin && usage && button("Set quota", edit)], usage ? facts([
-        ["Current", `${bytes(usage.bytes)} in ${count(usage.objects, "object")}`],
-        ["Old versions", usage.old_versions > 0 && `${bytes(usage.old_bytes)} in ${count(usage.old_versions, "version")}`],
-        ["Open uploads", usage.uploads > 0 && `${bytes(usage.upload_bytes)} in ${count(usage.uploads, "upload")}`],
-        ["Quota", limits.length ? `${limits.join(" and ")}; ${bytes(usedBytes(usage))} used` : "none"],
-    ]) : muted("The size is shown to the bucket’s owner, once the nodes have counted it."));
+    const limits = [
+        quota?.bytes != null && bytes(quota.bytes),
+        quota?.objects != null && count(quota.objects, "object"),
+    ].filter(Boolean);
+    return card(
+        ["Size", session.admin && usage && button("Set quota", edit)],
+        usage
+            ? facts([
+                ["Current", `${bytes(usage.bytes)} in ${count(usage.objects, "object")}`],
+                [
+                    "Old versions",
+                    usage.old_versions > 0 && `${bytes(usage.old_bytes)} in ${count(usage.old_versions, "version")}`,
+                ],
+                [
+                    "Open uploads",
+                    usage.uploads > 0 && `${bytes(usage.upload_bytes)} in ${count(usage.uploads, "upload")}`,
+                ],
+                ["Quota", limits.length ? `${limits.join(" and ")}; ${bytes(usedBytes(usage))} used` : "none"],
+            ])
+            : muted("The size is shown to the bucket’s owner, once the nodes have counted it."),
+    );
 }
 
 const all = (rule, tag) => [...rule.getElementsByTagName(tag)].map((element) => element.textContent);
 const days = (label, key, hint) => field(label, { name: key, type: "number", min: 1, hint });
 
 const LIFECYCLE = {
-    kind: "lifecycle", title: "Lifecycle", root: "LifecycleConfiguration", element: "Rule",
+    kind: "lifecycle",
+    title: "Lifecycle",
+    root: "LifecycleConfiguration",
+    element: "Rule",
     none: "No rules: objects stay until they are deleted.",
     columns: ["Applies to|name", "Deletes|name"],
     cells(rule) {
@@ -104,16 +175,25 @@ const LIFECYCLE = {
             ...each("DaysAfterInitiation", (value) => `open uploads after ${count(value, "day")}`),
             ...all(rule, "ExpiredObjectDeleteMarker").includes("true") ? ["delete markers without versions"] : [],
         ];
-        return [[name(filters.join(", ") || "all objects"), " ", text(rule, "Status") === "Disabled" && badge("disabled")], actions.join(", ")];
+        return [[
+            name(filters.join(", ") || "all objects"),
+            " ",
+            text(rule, "Status") === "Disabled" && badge("disabled"),
+        ], actions.join(", ")];
     },
     fields: () => [
         field("Prefix", { name: "prefix", hint: "For example logs/. Empty for the whole bucket." }),
-        days("Delete objects after days", "current"), days("Delete old versions after days", "old"),
+        days("Delete objects after days", "current"),
+        days("Delete old versions after days", "old"),
         days("Abort open uploads after days", "uploads"),
-        notice("warn", "The rule also applies to what the bucket has now. Objects and versions that are old enough are deleted soon."),
+        notice(
+            "warn",
+            "The rule also applies to what the bucket has now. Objects and versions that are old enough are deleted soon.",
+        ),
     ],
     rule: ({ prefix, current, old, uploads }) => [
-        ["Filter", [["Prefix", prefix]]], ["Status", "Enabled"],
+        ["Filter", [["Prefix", prefix]]],
+        ["Status", "Enabled"],
         ["Expiration", current ? [["Days", current]] : null],
         ["NoncurrentVersionExpiration", old ? [["NoncurrentDays", old]] : null],
         ["AbortIncompleteMultipartUpload", uploads ? [["DaysAfterInitiation", uploads]] : null],
@@ -123,7 +203,10 @@ const LIFECYCLE = {
 const METHODS = ["GET", "HEAD", "PUT", "POST", "DELETE"];
 
 const CORS = {
-    kind: "cors", title: "CORS", root: "CORSConfiguration", element: "CORSRule",
+    kind: "cors",
+    title: "CORS",
+    root: "CORSConfiguration",
+    element: "CORSRule",
     none: "No rules. A rule lets the scripts of a web site send requests to this bucket.",
     columns: ["Origins|name", "Methods|name", "Headers|name wide"],
     cells: (rule) => ["AllowedOrigin", "AllowedMethod", "AllowedHeader"].map((tag) => name(all(rule, tag).join(", "))),
@@ -132,8 +215,10 @@ const CORS = {
         h("div.row", null, METHODS.map((method) => checkbox(method, { name: method, checked: method === "GET" }))),
     ],
     rule: (values) => [
-        ["AllowedOrigin", values.origin], ...METHODS.filter((method) => values[method]).map((method) => ["AllowedMethod", method]),
-        ["AllowedHeader", "*"], ["ExposeHeader", "ETag"],
+        ["AllowedOrigin", values.origin],
+        ...METHODS.filter((method) => values[method]).map((method) => ["AllowedMethod", method]),
+        ["AllowedHeader", "*"],
+        ["ExposeHeader", "ETag"],
     ],
 };
 
@@ -142,7 +227,8 @@ async function rules(page, bucket, type) {
     const shown = await read(bucket, type.kind);
     const elements = shown ? children(shown.responseXML.documentElement, type.element) : [];
     const sources = elements.map((element) => new XMLSerializer().serializeToString(element));
-    const save = (list) => write(bucket, type.kind, shown, list.length ? `<${type.root}>${list.join("")}</${type.root}>` : null);
+    const save = (list) =>
+        write(bucket, type.kind, shown, list.length ? `<${type.root}>${list.join("")}</${type.root}>` : null);
     async function add() {
         const submit = (values) => save([...sources, xml([[type.element, type.rule(values)]])]);
         if (await dialog(`${type.title}: add a rule`, type.fields(), { action: "Add", submit })) page.reload();
@@ -153,28 +239,41 @@ async function rules(page, bucket, type) {
         if (await dialog("Remove this rule?", rule, { action: "Remove", submit, isDangerous: true })) page.reload();
     }
     const lines = elements.map((element, index) => [
-        ...type.cells(element), button("Remove", () => remove(index), { label: `Remove ${type.title} rule ${index + 1}` }),
+        ...type.cells(element),
+        button("Remove", () => remove(index), { label: `Remove ${type.title} rule ${index + 1}` }),
     ]);
-    return card([type.title, button("Add rule", add, { label: `Add ${type.title} rule` })],
-        lines.length ? table([...type.columns, "|fit"], lines) : muted(type.none));
+    return card(
+        [type.title, button("Add rule", add, { label: `Add ${type.title} rule` })],
+        lines.length ? table([...type.columns, "|fit"], lines) : muted(type.none),
+    );
 }
 
 function parsePolicy(source) {
     try {
         return JSON.parse(source);
     } catch (error) {
-        throw new Error(`The policy is not JSON: ${error.message}. Look for a missing or surplus comma, quote or bracket there.`);
+        throw new Error(
+            `The policy is not JSON: ${error.message}. Look for a missing or surplus comma, quote or bracket there.`,
+        );
     }
 }
 
 async function policy(page, bucket) {
     const shown = await read(bucket, "policy");
     const indented = (value) => JSON.stringify(value, null, 2);
-    const editor = h("textarea", { name: "policy", rows: shown ? 16 : 6, spellcheck: "false", "aria-label": "Policy" },
-        shown && indented(JSON.parse(shown.responseText)));
+    const editor = h(
+        "textarea",
+        { name: "policy", rows: shown ? 16 : 6, spellcheck: "false", "aria-label": "Policy" },
+        shown && indented(JSON.parse(shown.responseText)),
+    );
     function addPublicRead() {
         const present = editor.value.trim() ? parsePolicy(editor.value) : { Version: "2012-10-17" };
-        const statement = { Effect: "Allow", Principal: "*", Action: "s3:GetObject", Resource: `arn:aws:s3:::${bucket.name}/*` };
+        const statement = {
+            Effect: "Allow",
+            Principal: "*",
+            Action: "s3:GetObject",
+            Resource: `arn:aws:s3:::${bucket.name}/*`,
+        };
         editor.value = indented({ ...present, Statement: [present.Statement ?? [], statement].flat() });
         editor.rows = 16;
     }
@@ -186,19 +285,33 @@ async function policy(page, bucket) {
         await write(bucket, "policy", shown, body);
         page.reload();
     }
-    return card("Policy",
+    return card(
+        "Policy",
         muted("The policy says who else may use the bucket. The grants of administrators are statements in it."),
-        form(editor, [h("button.primary", null, "Save policy"), button("Add public read", addPublicRead)], save));
+        form(editor, [h("button.primary", null, "Save policy"), button("Add public read", addPublicRead)], save),
+    );
 }
 
 function deletion(bucket) {
-    const loss = h("p", null, "Its policy, grants and rules are lost, and any user can take its name. Only an empty bucket can be deleted.");
+    const loss = h(
+        "p",
+        null,
+        "Its policy, grants and rules are lost, and any user can take its name. Only an empty bucket can be deleted.",
+    );
     async function submit() {
         await s3("DELETE", bucket.name, "");
         location.hash = href("buckets");
     }
-    return button("Delete bucket", () => dialog(`Delete the bucket ${bucket.name}?`, loss.cloneNode(true), { action: "Delete", submit, isDangerous: true }),
-        { style: "danger" });
+    return button(
+        "Delete bucket",
+        () =>
+            dialog(`Delete the bucket ${bucket.name}?`, loss.cloneNode(true), {
+                action: "Delete",
+                submit,
+                isDangerous: true,
+            }),
+        { style: "danger" },
+    );
 }
 
 export async function settings(page) {
@@ -206,13 +319,19 @@ export async function settings(page) {
     // A key may have the right to read some of the settings only.
     const section = (title, content) => content.catch((error) => card(title, failure(error)));
     const [versions, ...documents] = await Promise.all([
-        section("Versioning", versioning(page, bucket)), section("Snapshots", bucketSnapshots(page, bucket)),
+        section("Versioning", versioning(page, bucket)),
+        section("Snapshots", bucketSnapshots(page, bucket)),
         section("Object lock", bucketLock(page, bucket)),
-        section("Encryption", encryption(page, bucket)), section("Lifecycle", rules(page, bucket, LIFECYCLE)),
-        section("CORS", rules(page, bucket, CORS)), section("Policy", policy(page, bucket)),
+        section("Encryption", encryption(page, bucket)),
+        section("Lifecycle", rules(page, bucket, LIFECYCLE)),
+        section("CORS", rules(page, bucket, CORS)),
+        section("Policy", policy(page, bucket)),
     ]);
-    show(page.element,
+    show(
+        page.element,
         heading(path(bucket.name, "Settings"), deletion(bucket)),
         bucket.public && notice("warn", "This bucket is public: its policy or its ACL allows requests of all people."),
-        h("div.columns", null, size(page, bucket), versions), documents);
+        h("div.columns", null, size(page, bucket), versions),
+        documents,
+    );
 }

@@ -1,7 +1,23 @@
 // Snapshots of a bucket: their list among its settings, and a page that browses one. All but browsing needs the admin token.
 
 import { call, children, s3Document, session, text } from "./api.js";
-import { badge, button, card, checkbox, dialog, field, h, heading, href, muted, name, row, show, stack, table } from "./dom.js";
+import {
+    badge,
+    button,
+    card,
+    checkbox,
+    dialog,
+    field,
+    h,
+    heading,
+    href,
+    muted,
+    name,
+    row,
+    show,
+    stack,
+    table,
+} from "./dom.js";
 import { bytes, count, duration, time } from "./format.js";
 import { download } from "./object.js";
 
@@ -14,7 +30,9 @@ async function finished(bucket, job) {
         await new Promise((resolve) => setTimeout(resolve, pause));
         job = await call("GET", at(bucket, "job"));
     }
-    if (job.state !== "done" || job.failed_keys > 0) throw new Error(job.failure ?? "Not all objects were copied. The page Jobs has the details.");
+    if (job.state !== "done" || job.failed_keys > 0) {
+        throw new Error(job.failure ?? "Not all objects were copied. The page Jobs has the details.");
+    }
     return job;
 }
 
@@ -22,24 +40,43 @@ async function finished(bucket, job) {
 async function restore(page, bucket, snapshot, scope) {
     const what = scope.key ?? (scope.prefix ? `the folder ${scope.prefix}` : `all of ${bucket}`);
     const fields = [
-        h("p", null, "Objects get the state of the snapshot, and those that it lacks are deleted. Writes from now on stay."),
+        h(
+            "p",
+            null,
+            "Objects get the state of the snapshot, and those that it lacks are deleted. Writes from now on stay.",
+        ),
         checkbox("Keep the present state as a snapshot (needs all nodes)", { name: "undo", checked: true }),
     ];
     let job;
-    const submit = async ({ undo }) => job = await finished(bucket, await call("POST", at(bucket, "rollback"), { snapshot, ...scope, undo: Boolean(undo) }));
+    const submit = async ({ undo }) =>
+        job = await finished(
+            bucket,
+            await call("POST", at(bucket, "rollback"), { snapshot, ...scope, undo: Boolean(undo) }),
+        );
     if (!await dialog(`Restore ${what}?`, fields, { action: "Restore", submit, isDangerous: true })) return;
-    await dialog("Restored", h("p", null, `Restored: ${count(job.done_keys, "object")}. Written meanwhile, and kept: ${job.skipped_keys}.`));
+    await dialog(
+        "Restored",
+        h("p", null, `Restored: ${count(job.done_keys, "object")}. Written meanwhile, and kept: ${job.skipped_keys}.`),
+    );
     page.reload();
 }
 
 function fork(bucket, snapshot) {
-    return dialog("Fork", field("New bucket", { name: "name", required: true, hint: "It shares the content, and is independent afterwards." }), {
-        action: "Fork",
-        async submit(values) {
-            await finished(values.name, await call("POST", at(bucket, "forks"), { name: values.name, snapshot }));
-            location.hash = href("browse", { bucket: values.name });
+    return dialog(
+        "Fork",
+        field("New bucket", {
+            name: "name",
+            required: true,
+            hint: "It shares the content, and is independent afterwards.",
+        }),
+        {
+            action: "Fork",
+            async submit(values) {
+                await finished(values.name, await call("POST", at(bucket, "forks"), { name: values.name, snapshot }));
+                location.hash = href("browse", { bucket: values.name });
+            },
         },
-    });
+    );
 }
 
 /** The snapshots of a bucket, newest first; without the admin token as its owner sees them over S3. */
@@ -63,52 +100,99 @@ export async function bucketSnapshots(page, { name: bucket, documents }) {
     async function change(title, content, options) {
         if (await dialog(title, content, options)) page.reload();
     }
-    const create = () => change("Create a snapshot", field("Name", { name: "name", hint: "Lowercase letters, digits and hyphens; optional." }), {
-        action: "Create", submit: (values) => call("POST", at(bucket, "snapshots"), { name: values.name || undefined }),
-    });
+    const create = () =>
+        change(
+            "Create a snapshot",
+            field("Name", { name: "name", hint: "Lowercase letters, digits and hyphens; optional." }),
+            {
+                action: "Create",
+                submit: (values) => call("POST", at(bucket, "snapshots"), { name: values.name || undefined }),
+            },
+        );
     function line(snapshot) {
         const label = snapshot.name ?? snapshot.version;
-        const remove = () => change(`Delete the snapshot ${label}?`, h("p", null, "Objects that only this snapshot has are lost."), {
-            action: "Delete", isDangerous: true, submit: () => call("DELETE", at(bucket, `snapshots/${snapshot.version}`)),
-        });
+        const remove = () =>
+            change(`Delete the snapshot ${label}?`, h("p", null, "Objects that only this snapshot has are lost."), {
+                action: "Delete",
+                isDangerous: true,
+                submit: () => call("DELETE", at(bucket, `snapshots/${snapshot.version}`)),
+            });
         return [
-            [h("a", { href: href("snapshot", { bucket, snapshot: label }) }, name(label)), " ", snapshot.is_protected && badge("protected")],
+            [
+                h("a", { href: href("snapshot", { bucket, snapshot: label }) }, name(label)),
+                " ",
+                snapshot.is_protected && badge("protected"),
+            ],
             time(snapshot.created),
             session.admin && row(
                 button("Restore", () => restore(page, bucket, snapshot.version, {}), { label: `Restore ${label}` }),
                 button("Fork", () => fork(bucket, snapshot.version), { label: `Fork ${label}` }),
-                button("Delete", remove, { label: `Delete ${label}`, style: "danger" })),
+                button("Delete", remove, { label: `Delete ${label}`, style: "danger" }),
+            ),
         ];
     }
-    return card(["Snapshots", session.admin && button("Create snapshot", create)],
+    return card(
+        ["Snapshots", session.admin && button("Create snapshot", create)],
         schedule && muted(`A schedule creates one every ${duration(schedule.every_seconds)}.`),
-        snapshots.length ? table(["Name|name", "Created|wide", "|fit"], snapshots.map(line)) : muted("None. A snapshot keeps all objects as they are at one instant."));
+        snapshots.length
+            ? table(["Name|name", "Created|wide", "|fit"], snapshots.map(line))
+            : muted("None. A snapshot keeps all objects as they are at one instant."),
+    );
 }
 
 /** A folder of a snapshot. */
 export async function snapshot(page) {
     const { bucket = "", snapshot = "", prefix = "" } = page.parameters;
     const folder = (prefix) => href("snapshot", { bucket, snapshot, prefix });
-    const restoring = (title, scope) => session.admin && button("Restore", () => restore(page, bucket, snapshot, scope), { label: `Restore ${title}` });
+    const restoring = (title, scope) =>
+        session.admin && button("Restore", () => restore(page, bucket, snapshot, scope), { label: `Restore ${title}` });
     const [listing, lines] = [stack(), []];
     async function load(token) {
         const root = await s3Document("GET", bucket, "", {
-            "x-tigris-snapshot-version": snapshot, "list-type": 2, prefix, delimiter: "/", "max-keys": PAGE_KEYS, "encoding-type": "url", "continuation-token": token,
+            "x-tigris-snapshot-version": snapshot,
+            "list-type": 2,
+            prefix,
+            delimiter: "/",
+            "max-keys": PAGE_KEYS,
+            "encoding-type": "url",
+            "continuation-token": token,
         });
         for (const element of children(root, "CommonPrefixes")) {
             const below = decodeURIComponent(text(element, "Prefix"));
-            lines.push([h("a.folder", { href: folder(below) }, name(below.slice(prefix.length))), "", "", restoring(below, { prefix: below })]);
+            lines.push([
+                h("a.folder", { href: folder(below) }, name(below.slice(prefix.length))),
+                "",
+                "",
+                restoring(below, { prefix: below }),
+            ]);
         }
         for (const element of children(root, "Contents")) {
             const key = decodeURIComponent(text(element, "Key"));
-            lines.push([name(key.slice(prefix.length) || "/"), bytes(Number(text(element, "Size"))), time(text(element, "LastModified")),
-                row(button("Download", () => download(`${bucket}--${snapshot}`, key), { label: `Download ${key}` }), restoring(key, { key }))]);
+            lines.push([
+                name(key.slice(prefix.length) || "/"),
+                bytes(Number(text(element, "Size"))),
+                time(text(element, "LastModified")),
+                row(
+                    button("Download", () => download(`${bucket}--${snapshot}`, key), { label: `Download ${key}` }),
+                    restoring(key, { key }),
+                ),
+            ]);
         }
         const next = text(root, "NextContinuationToken");
-        show(listing, table(["Name|name", "Size|number fit", "Modified|fit wide", "|fit"], lines), next && row(button("Show more", () => load(next))));
+        show(
+            listing,
+            table(["Name|name", "Size|number fit", "Modified|fit wide", "|fit"], lines),
+            next && row(button("Show more", () => load(next))),
+        );
     }
     await load();
     page.show(
-        heading([h("a", { href: href("settings", { bucket }) }, name(bucket)), " at ", h("a", { href: folder("") }, name(snapshot)), prefix && [": ", name(prefix)]]),
-        card(null, listing));
+        heading([
+            h("a", { href: href("settings", { bucket }) }, name(bucket)),
+            " at ",
+            h("a", { href: folder("") }, name(snapshot)),
+            prefix && [": ", name(prefix)],
+        ]),
+        card(null, listing),
+    );
 }

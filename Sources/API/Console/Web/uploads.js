@@ -28,10 +28,17 @@ export function cancelUploads() {
 /** The files of a drop, with those in its folders; each has a `file` and its `path` within the drop. */
 export async function droppedFiles(transfer) {
     // The items are valid only until the first pause.
-    const items = [...transfer.items].filter((item) => item.kind === "file").map((item) => [item.webkitGetAsEntry(), item.getAsFile()]);
+    const items = [...transfer.items].filter((item) => item.kind === "file").map((
+        item,
+    ) => [item.webkitGetAsEntry(), item.getAsFile()]);
     const files = [];
     async function add(entry) {
-        if (entry.isFile) return files.push({ file: await new Promise((...ends) => entry.file(...ends)), path: entry.fullPath.slice(1) });
+        if (entry.isFile) {
+            return files.push({
+                file: await new Promise((...ends) => entry.file(...ends)),
+                path: entry.fullPath.slice(1),
+            });
+        }
         // A reader returns the entries of a folder in batches.
         const reader = entry.createReader();
         for (let batch; (batch = await new Promise((...ends) => reader.readEntries(...ends))).length;) {
@@ -47,14 +54,16 @@ async function inParallel(items, work) {
     let next = 0;
     const errors = [];
     await Promise.all(Array.from({ length: PARALLEL }, async () => {
-        while (next < items.length && !errors.length) await work(items[next], next++).catch((error) => errors.push(error));
+        while (next < items.length && !errors.length) {
+            await work(items[next], next++).catch((error) => errors.push(error));
+        }
     }));
     if (errors.length) throw errors[0];
 }
 
 /** Repeats a request after a lost connection or an overload, with growing pauses. */
 async function retrying(signal, request) {
-    for (let attempt = 1; ; attempt++) {
+    for (let attempt = 1;; attempt++) {
         try {
             return await request();
         } catch (error) {
@@ -78,11 +87,17 @@ async function store(bucket, key, file, signal, onSent) {
     if (file.size <= PART_BYTES) return put(file, {}, headers);
 
     const partBytes = Math.max(PART_BYTES, Math.ceil(file.size / PARTS_MAX));
-    const uploadId = text(await retrying(signal, () => s3Document("POST", bucket, key, { uploads: "" }, { headers })), "UploadId");
+    const uploadId = text(
+        await retrying(signal, () => s3Document("POST", bucket, key, { uploads: "" }, { headers })),
+        "UploadId",
+    );
     try {
         const parts = Array.from({ length: Math.ceil(file.size / partBytes) });
         await inParallel(parts, async (_, index) => {
-            const response = await put(file.slice(index * partBytes, (index + 1) * partBytes), { uploadId, partNumber: index + 1 });
+            const response = await put(file.slice(index * partBytes, (index + 1) * partBytes), {
+                uploadId,
+                partNumber: index + 1,
+            });
             parts[index] = ["Part", [["PartNumber", index + 1], ["ETag", response.getResponseHeader("etag")]]];
         });
         const body = xml([["CompleteMultipartUpload", parts]]);
@@ -100,15 +115,34 @@ async function mayReplace({ bucket, prefix }, files) {
     const existing = [];
     let isKnown = names.length <= CHECKS_MAX;
     await inParallel(isKnown ? names : [], async (top) => {
-        const root = await s3Document("GET", bucket, "", { "list-type": 2, prefix: prefix + top, "max-keys": 1, "encoding-type": "url" });
+        const root = await s3Document("GET", bucket, "", {
+            "list-type": 2,
+            prefix: prefix + top,
+            "max-keys": 1,
+            "encoding-type": "url",
+        });
         const found = root.querySelector("Contents > Key")?.textContent;
         if (found && (top.endsWith("/") || decodeURIComponent(found) === prefix + top)) existing.push(top);
     }).catch(() => isKnown = false);
     if (isKnown && !existing.length) return true;
     return dialog("Replace existing objects?", [
-        h("p", null, isKnown ? ["This folder already has ", name(existing.slice(0, 5).join(", ")), existing.length > 5 && " and more", "."]
-            : "It was not checked whether this folder has these names already."),
-        h("p", null, "A file replaces the object of its name. Unless the bucket keeps old versions, that object is lost."),
+        h(
+            "p",
+            null,
+            isKnown
+                ? [
+                    "This folder already has ",
+                    name(existing.slice(0, 5).join(", ")),
+                    existing.length > 5 && " and more",
+                    ".",
+                ]
+                : "It was not checked whether this folder has these names already.",
+        ),
+        h(
+            "p",
+            null,
+            "A file replaces the object of its name. Unless the bucket keeps old versions, that object is lost.",
+        ),
     ], { action: "Upload and replace", isDangerous: true });
 }
 
@@ -121,9 +155,14 @@ export async function upload(place, files) {
     let [sent, stored] = [0, 0];
 
     const [status, bar] = [h("p"), progress("Upload", 0, total)];
-    const view = stack(h("div", null, status, bar), h("div.row", null, button("Cancel upload", () => controller.abort())));
+    const view = stack(
+        h("div", null, status, bar),
+        h("div.row", null, button("Cancel upload", () => controller.abort())),
+    );
     function report() {
-        status.textContent = `Uploading: ${number(stored)} of ${count(files.length, "file")}, ${bytes(sent)} of ${bytes(total)}`;
+        status.textContent = `Uploading: ${number(stored)} of ${count(files.length, "file")}, ${bytes(sent)} of ${
+            bytes(total)
+        }`;
         bar.value = sent;
     }
     report();
@@ -153,11 +192,16 @@ export async function upload(place, files) {
         close();
         return upload(place, failures);
     }
-    show(view,
-        failures.length ? notice("bad", `${number(failures.length)} of ${count(files.length, "file")} not uploaded.`)
+    show(
+        view,
+        failures.length
+            ? notice("bad", `${number(failures.length)} of ${count(files.length, "file")} not uploaded.`)
             : notice("good", `Uploaded ${count(stored, "file")}, ${bytes(total)}.`),
-        failures.slice(0, FAILURES_SHOWN).map(({ path, reason }) => h("div", null, h("p", null, name(path)), muted(reason))),
-        failures.length > 0 && h("div.row", null, button("Try these again", retry), button("Dismiss", close)));
+        failures.slice(0, FAILURES_SHOWN).map(({ path, reason }) =>
+            h("div", null, h("p", null, name(path)), muted(reason))
+        ),
+        failures.length > 0 && h("div.row", null, button("Try these again", retry), button("Dismiss", close)),
+    );
     if (!failures.length) setTimeout(close, 5000);
     return true;
 }
