@@ -197,7 +197,7 @@ DESCRIBE, WRITE_CHUNK = 9, 4
 
 
 def test_s16_announced_lengths_take_no_memory(fresh_cluster, checks_limits, time_limit):
-    """Row S16: announced bodies of the maximum length that never arrive"""
+    """Row SEC-16: announced bodies of the maximum length that never arrive"""
     cluster = fresh_cluster
     before = cluster.memory(1, "VmRSS")
     insiders = [Insider(cluster, 1) for _ in range(4)]
@@ -222,7 +222,7 @@ def test_s16_announced_lengths_take_no_memory(fresh_cluster, checks_limits, time
 
 
 def test_s17_replayed_handshakes_are_refused(fresh_cluster, time_limit):
-    """Row S17: a recorded handshake is refused, by the same process and after a restart"""
+    """Row SEC-17: a recorded handshake is refused, by the same process and after a restart"""
     cluster = fresh_cluster
     insider = Insider(cluster, 2)
     describe = request(DESCRIBE, 1)

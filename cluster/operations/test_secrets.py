@@ -1,4 +1,4 @@
-"""Threat S18: no secret appears in responses, logs, files or crash reports of a node."""
+"""Threat SEC-18: no secret appears in responses, logs, files or crash reports of a node."""
 
 import base64
 import http.client
