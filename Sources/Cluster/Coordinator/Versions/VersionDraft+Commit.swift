@@ -68,6 +68,8 @@ extension VersionDraft {
         switch outcome {
         case .stored(let stored): return CommittedVersion(version: stored, firstTry: nil)
         case .repeated(let first):
+            // This node may not have counted the first try, whose outcome was unknown.
+            self.room.reservation?.markStored()
             let answered = Version(answering: first, like: version)
             return CommittedVersion(version: answered, firstTry: first)
         case .refused(let refusal): throw ClusterError(refusal)
