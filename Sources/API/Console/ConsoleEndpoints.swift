@@ -153,7 +153,7 @@ struct ConsoleEndpoints: Sendable {
                     owned: summary.isOwned(by: user)
                 )
                 guard bucket.owned else { return bucket }
-                bucket.public = summary.isPublic
+                bucket.`public` = summary.isPublic
                 bucket.versioning = "\(summary.settings.versioning)"
                 bucket.documents = BucketDocument.Kind.allCases.filter {
                     summary.settings[$0] != nil

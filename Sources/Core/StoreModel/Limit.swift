@@ -131,8 +131,8 @@ package enum Limit {
     package static let versionedInlineBytes = 2 << 10
     /// Lifecycle rules of one bucket.
     ///
-    /// Source: S3, PutBucketLifecycleConfiguration. This many fit into a bucket document only if they
-    /// are short.
+    /// Source: S3, PutBucketLifecycleConfiguration. This many fit into a bucket document only if
+    /// they are short.
     package static let lifecycleRules = 1_000
     /// Dropped entries of one key whose references are not released yet.
     ///

@@ -52,7 +52,7 @@ enum Authorizer {
         "s3:ListBucket": "s3:ListBucketVersions",
     ]
 
-    /// Whether all decisions for an identity are known in advance, so that no bucket has to be read.
+    /// Whether an identity may do everything, so that no bucket has to be read for it.
     static func isUnrestricted(_ identity: S3User?) -> Bool { identity?.isRoot == true }
 
     /// Authorizes an action, except for what depends on an object that has not been read yet.
