@@ -43,8 +43,10 @@ package struct AddressRange: Hashable, Sendable {
     }
 
     private static func withoutLeadingZeros(_ part: Substring) -> String {
-        guard let number = UInt8(digits: part) else { return String(part) }
-        return String(number)
+        // The first part of `::ffff:010.0.0.1` has a number only behind its last colon.
+        let start = part.lastIndex(of: ":").map(part.index(after:)) ?? part.startIndex
+        guard let number = UInt8(digits: part[start...]) else { return String(part) }
+        return String(part[..<start]) + String(number)
     }
 
     /// Whether the bits behind the prefix are 0: true for `10.0.0.0/8`, false for `10.0.0.9/8`.

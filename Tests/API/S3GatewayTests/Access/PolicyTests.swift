@@ -26,7 +26,7 @@ struct PolicyTests {
             ("::1", "0:0:0:0:0:0:0:1", true), ("10.0.0.0/8", "::1", false),
             ("192.0.2.0/24", "::ffff:192.0.2.7", true), ("::ffff:0:0/96", "192.0.2.7", true),
             ("::/0", "192.0.2.7", false),
-            ("010.0.0.0/8", "10.1.2.3", true),
+            ("010.0.0.0/8", "10.1.2.3", true), ("::ffff:010.0.0.1", "10.0.0.1", true),
         ]
     )
     func addresses(range: String, address: String, isIn: Bool) throws {
