@@ -22,11 +22,11 @@ package struct WriteContext: Hashable, Sendable {
 ///
 /// Problem: renames and snapshots concern every put, copy, edit and deletion, and a change that
 /// forgets one of them loses a version. Idea: a change knows only its own rule, and ``apply`` lists
-/// what happens before and after it, in the same proposal. Invariant: no change takes effect while
-/// a rename is pending at its key, and none drops a version that a snapshot shows.
+/// what happens before and after it, in the same proposal. Invariant: a wrapped change never takes
+/// effect while a rename is pending at its key, and never drops a version that a snapshot shows.
 ///
-/// The steps of renames and of garbage collection are not wrapped, since they run during a rename.
-/// Source: docs/protocol/renaming.md and snapshots.md.
+/// Garbage collection and the steps that finish a rename are not wrapped, since they must run while
+/// it is pending. Source: docs/protocol/renaming.md and snapshots.md.
 package struct ObjectMutation<Base: RegisterChange>: RegisterChange {
     package enum Outcome: Sendable {
         case executed(Base.Outcome)

@@ -9,12 +9,13 @@ import StoreModel
 /// ``authorize(_:_:on:context:)`` applies the rules in this order:
 ///
 ///     1. the root user may do everything
-///     2. a Deny of the bucket's policy refuses
+///     2. a Deny of the bucket's policy refuses, except the owner's changes of that policy
 ///     3. an Allow of that policy permits, within the bucket's public access block
 ///     4. otherwise the access list of the bucket or the object decides, or ownership
 ///
-/// Invariant: no other type asks whether a user is root, and any other identity is refused unless
-/// a rule allows the action. Source: docs/reference/s3.md, "Authorization".
+/// Invariant: any identity other than root is refused unless a rule allows the action. Only this
+/// type knows who is exempt; callers ask ``isUnrestricted(_:)`` to skip reads that no decision
+/// needs. Source: docs/reference/s3.md, "Authorization".
 enum Authorizer {
     /// What an identity wants to do.
     struct Action: Sendable {

@@ -11,7 +11,7 @@ extension ObjectCopier {
     ///
     /// - Returns: nil if the source's content is gone.
     /// - Throws: `wrongCustomerKey`, and as ``Keyring/wrapper(for:)``.
-    func contentOfTarget(_ plan: Plan, encryption: EncryptionRequest?) async throws(ClusterError)
+    func describeCopy(_ plan: Plan, encryption: EncryptionRequest?) async throws(ClusterError)
         -> DraftContent?
     {
         guard let checksums = try await self.checksums(plan) else { return nil }

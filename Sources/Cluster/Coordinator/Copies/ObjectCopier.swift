@@ -22,14 +22,17 @@ import StoreModel
 ///     pullChunks  otherwise                                     the chunks as they are stored,
 ///                                                               from node to node
 ///
-/// A change from one key to another moves nothing: only the content key is wrapped again.
+/// Content that is encrypted as a whole changes its key without moving: only its content key is
+/// wrapped again. With any method this node reads the source once if the request requires a
+/// checksum that is not stored.
 ///
-/// Invariant: the target becomes visible by one change of its register, and only after a reference
-/// of its own keeps all its content on a quorum. That is why a crash is safe. Before that change
-/// the key has its old version, and the orphan search removes the references and chunks that no
-/// version names. After it the copy is complete, whatever happens to the source. A client that
-/// repeats the request gets the answer of its first try, because the same change records that.
+/// Invariant: the target becomes visible by one atomic change of its key's register, and only after
+/// a reference of its own keeps all its chunks on a quorum. That is why a crash is safe. Before
+/// that change the key has its old version, and a background job, the orphan search, removes the
+/// references and chunks that no version names. After it the copy is complete, whatever happens to
+/// the source. The same change records the request's token, so that a retry gets the first answer.
 ///
+/// Clients enter through ObjectCopier+Requests.swift, and jobs through ObjectCopier+Jobs.swift.
 /// Source: docs/protocol/content.md.
 final class ObjectCopier: Sendable {
     /// Maximum lookups of the source; a copy retries if the content is deleted concurrently.
@@ -106,6 +109,9 @@ final class ObjectCopier: Sendable {
     }
 
     /// Gives a draft the source's content by the method that applies, and commits it.
+    ///
+    /// The ``VersionDraft`` is the target's new version. Unless that is committed, it releases all
+    /// that was referenced or stored for it.
     func execute(_ plan: Plan, as id: VersionID) async throws(ClusterError) -> CopyOutcome<
         CopyResult
     > {
@@ -115,16 +121,16 @@ final class ObjectCopier: Sendable {
                 plan.request.encryption,
                 in: plan.target.bucket
             )
-            guard let content = try await self.contentOfTarget(plan, encryption: wanted) else {
+            guard let content = try await self.describeCopy(plan, encryption: wanted) else {
                 return .sourceGone
             }
             let method = CopyMethod(source: plan.version, request: plan.request, encryption: wanted)
             let outcome =
                 switch method {
+                case .rewrite: try await self.rewrite(content, plan: plan, into: draft)
                 case .inline: try await self.copyInline(content, plan: plan, into: draft)
                 case .reference: try await self.copyByReference(content, plan: plan, into: draft)
                 case .pullChunks: try await self.pullChunks(content, plan: plan, into: draft)
-                case .rewrite: try await self.rewrite(content, plan: plan, into: draft)
                 }
             guard case .copied(let copied) = outcome else { return .sourceGone }
             assert(copied.content.size == plan.version.size, "A copy has the size of its source.")
@@ -139,6 +145,49 @@ final class ObjectCopier: Sendable {
     }
 
     // MARK: - The four methods
+
+    // A method that stores chunks first revalidates a cached bucket, since it would move them in
+    // vain if the bucket is gone. For the others the commit finds that out.
+
+    /// Reads the source through this node, and stores it again: under a new key, or plain.
+    private func rewrite(_ content: DraftContent, plan: Plan, into draft: VersionDraft)
+        async throws(ClusterError) -> CopyOutcome<CopiedContent>
+    {
+        let keyring = self.metadata.keyring
+        if let source = plan.version.encryption, !source.isPartial {
+            // A wrong customer's key is refused before anything is written.
+            _ = try keyring.unwrap(source.key, with: plan.request.sourceKey)
+        }
+        let key = try await keyring.newKey(plan.request.encryption, in: plan.target.bucket)
+        try await self.revalidateBucket(plan)
+        try plan.progress.check()
+        if case .manifest = plan.version.content {
+            guard let source = try await self.manifests.content(of: plan.version),
+                try await draft.protect(source)
+            else { return .sourceGone }
+        }
+        var parts = try await self.manifests.parts(of: plan.version)
+        // The target keeps the source's parts, but the extents describe the old stored bytes.
+        parts?.extents = []
+
+        let size = content.size
+        let chunks = Int((size + UInt64(Limit.chunkBytes) - 1) / UInt64(Limit.chunkBytes))
+        plan.progress.plan(.independent, chunks: chunks, bytes: size)
+        var stored = try await draft.store(
+            self.body(of: plan),
+            announced: size,
+            as: plan.request.storageClass,
+            bytesMax: size,
+            key: key,
+            parts: parts
+        )
+        plan.progress.completed(chunks: chunks, bytes: size)
+        stored.checksums = content.checksums
+        stored.parts = content.parts
+        // The ETag of an object with parts is not the MD5 that was just computed.
+        if plan.version.isMultipart { stored.etag = content.etag }
+        return .copied(CopiedContent(content: stored, bytesMoved: size))
+    }
 
     /// Takes the bytes from the source's version.
     ///
@@ -190,44 +239,6 @@ final class ObjectCopier: Sendable {
             progress: plan.progress
         )
         return .copied(copied)
-    }
-
-    /// Reads the source through this node, and stores it again: under a new key, or plain.
-    private func rewrite(_ content: DraftContent, plan: Plan, into draft: VersionDraft)
-        async throws(ClusterError) -> CopyOutcome<CopiedContent>
-    {
-        let keyring = self.metadata.keyring
-        if let source = plan.version.encryption, !source.isPartial {
-            // A wrong customer's key is refused before anything is written.
-            _ = try keyring.unwrap(source.key, with: plan.request.sourceKey)
-        }
-        let key = try await keyring.newKey(plan.request.encryption, in: plan.target.bucket)
-        try await self.revalidateBucket(plan)
-        try plan.progress.check()
-        if case .manifest = plan.version.content {
-            guard let source = try await self.manifests.content(of: plan.version),
-                try await draft.protect(source)
-            else { return .sourceGone }
-        }
-        var parts = try await self.manifests.parts(of: plan.version)
-        parts?.extents = []
-
-        let size = content.size
-        let chunks = Int((size + UInt64(Limit.chunkBytes) - 1) / UInt64(Limit.chunkBytes))
-        plan.progress.plan(.independent, chunks: chunks, bytes: size)
-        var stored = try await draft.store(
-            self.body(of: plan),
-            announced: size,
-            as: plan.request.storageClass,
-            bytesMax: size,
-            key: key,
-            parts: parts
-        )
-        plan.progress.completed(chunks: chunks, bytes: size)
-        stored.checksums = content.checksums
-        stored.parts = content.parts
-        if plan.version.isMultipart { stored.etag = content.etag }
-        return .copied(CopiedContent(content: stored, bytesMoved: size))
     }
 
     // MARK: - The commit

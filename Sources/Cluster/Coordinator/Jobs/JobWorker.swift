@@ -12,7 +12,8 @@ import StoreModel
 /// over when the record stands still. The work on each key (``JobKind``) consists of conditional
 /// writes that can be repeated, so safety never depends on there being one runner.
 ///
-/// Invariant: the position only moves forward, and only behind keys that have had their turn.
+/// Invariant: once a job has counted its keys and runs, its position only moves forward, and only
+/// behind keys that have had their turn.
 ///
 /// Source: docs/protocol/jobs.md.
 struct JobWorker: Worker {

@@ -4,12 +4,13 @@ import ObjectStore
 import PeerProtocol
 import StoreModel
 
-/// A version that is being written: the only way to add one to a key.
+/// A version that is being written: the only way to give a key a new object.
 ///
-/// Problem: puts, copies, completions, renames, jobs and recoveries all add versions. Each needs
-/// room on the disks and in the quotas, must keep the orphan search away from its content, must
-/// follow the bucket's settings, and must clean up after an error. Idea: a writer says only where
-/// the content comes from and what the version looks like, and the draft does all the rest.
+/// Problem: puts, copies, completions, renames, jobs and recoveries all add versions. Each must be
+/// admitted, must keep the orphan search away from its content, must be committed under the
+/// bucket's present settings, and must clean up after an error. Idea: a writer says only where the
+/// content comes from and what the version looks like, and the draft does all the rest. Only the
+/// delete markers of deletions and of lifecycle rules need no draft, since they have no content.
 ///
 ///     withDraft ─► store, share or pull the content ─► commit ─► close
 ///     admits        the key's ballot is prepared meanwhile        releases what was not committed

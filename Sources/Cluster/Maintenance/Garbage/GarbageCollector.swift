@@ -19,7 +19,8 @@ import Synchronization
 ///                                                                            │
 ///                                                 row erased ◄─ tombstone ◄──┘
 ///
-/// Invariant: a reference is released only if a chosen record lists it as garbage (rule R4).
+/// Invariant: the collector releases a reference only if a chosen record lists it as garbage (rule
+/// R4).
 ///
 /// Source: docs/protocol/content.md, "Garbage collection".
 package final class GarbageCollector: MaintenancePart {

@@ -8,7 +8,7 @@ import Synchronization
 /// measures the sizes once a second, and adds its own writes since then in memory. So a write costs
 /// no message, and the writes of other nodes count from the next measurement on.
 ///
-/// Invariant: an admitted write counts from its admission until a measurement includes it, so
+/// Invariant: a successful write counts from its admission until a measurement includes it, so such
 /// writes through one node cannot exceed a quota.
 ///
 /// Source: docs/operate/quotas.md, "How far a quota can be exceeded".
