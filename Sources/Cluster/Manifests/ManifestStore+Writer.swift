@@ -20,8 +20,7 @@ extension ManifestStore {
             manifest: self.metadata.ballots.manifest(in: target.key.partition),
             storageClass: storageClass,
             reference: Reference(owner: .version(target.key, versionID), ceiling: ceiling),
-            target: target,
-            versionID: versionID
+            target: target
         )
     }
 

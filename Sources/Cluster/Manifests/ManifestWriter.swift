@@ -8,6 +8,4 @@ package struct ManifestWriter: Sendable {
     /// The reference of the new version.
     let reference: Reference
     package let target: ObjectLocation
-    /// The new version.
-    package let versionID: VersionID
 }

@@ -166,7 +166,7 @@ final class MultipartUploads: Sendable {
         -> UploadRegisterChange.Outcome
     {
         let place = target.upload(upload.id)
-        async let promise = self.metadata.promise(place.key, unless: nil)
+        async let promise = self.metadata.promise(place.key)
         let reference = ManifestReference(upload, of: target)
         self.manifests.begin([.manifest(upload.manifest)])
         defer { self.manifests.end([.manifest(upload.manifest)]) }

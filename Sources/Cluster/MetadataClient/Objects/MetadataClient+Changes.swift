@@ -23,12 +23,8 @@ package import StoreModel
 ///     PeerCaller.send              one message to each remote replica
 extension MetadataClient {
     /// Prepares a ballot on a key ahead of the change; nil if that fails.
-    package func promise(
-        _ key: RegisterKey,
-        unless promised: SharedBallot? = nil
-    ) async -> SharedBallot? {
-        if let promised { return promised }
-        return await self.writer.prepare(key)
+    package func promise(_ key: RegisterKey) async -> SharedBallot? {
+        await self.writer.prepare(key)
     }
 
     /// Reads the bucket that an operation writes to, and prepares a ballot at the same time.
