@@ -13,7 +13,7 @@ extension BucketSummary {
     }
 
     /// Whether the user is root or the bucket's owner.
-    package func isOwned(by user: S3User) -> Bool {
+    package func isOwned(by user: S3User?) -> Bool {
         Authorizer.allows(user, .listBuckets, onPropertyOf: self.settings.access.owner)
     }
 

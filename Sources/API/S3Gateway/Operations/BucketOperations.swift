@@ -31,13 +31,7 @@ final class BucketOperations: StoreClient {
             try await self.store.buckets()
         }
         // Only the root user sees the buckets of other users.
-        .filter {
-            Authorizer.allows(
-                request.sender.user,
-                .listBuckets,
-                onPropertyOf: $0.settings.access.owner
-            )
-        }
+        .filter { $0.isOwned(by: request.sender.user) }
         let (shown, next) = page.select(from: buckets)
         let document = XMLWriter.document("ListAllMyBucketsResult") { writer in
             writer.owner(request.sender.user ?? self.credentials.root)
