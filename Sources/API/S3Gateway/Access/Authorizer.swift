@@ -46,6 +46,11 @@ enum Authorizer {
         "s3:GetBucketPolicy", "s3:PutBucketPolicy", "s3:DeleteBucketPolicy",
     ]
 
+    /// The action that an access list gives only to the bucket's owner, since nothing undoes it.
+    ///
+    /// Source: S3 User Guide, "Mapping of ACL permissions and access policy permissions".
+    private static let destruction = "s3:DeleteObjectVersion"
+
     /// A snapshot has old versions, so reading it needs the actions for those.
     private static let ofSnapshots = [
         "s3:GetObject": "s3:GetObjectVersion", "s3:GetObjectTagging": "s3:GetObjectVersionTagging",
@@ -143,7 +148,9 @@ enum Authorizer {
         switch action.authority {
         case .object: return authorization
         case .bucket(let permission):
-            isGranted = authorization.isGranted(permission, by: access.bucket.settings.access)
+            isGranted =
+                authorization.isGranted(permission, by: access.bucket.settings.access)
+                && (isOwner || action.name != Self.destruction)
         case .bucketOwner: isGranted = isOwner
         case .authenticatedUsers, .allUsers: isGranted = true
         }
