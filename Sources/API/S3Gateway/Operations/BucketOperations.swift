@@ -57,9 +57,9 @@ final class BucketOperations: StoreClient {
     /// Creating one's own bucket again succeeds, as in us-east-1 of S3: clients do so before
     /// uploads.
     ///
-    /// With tags it fails, since the bucket may have others; so it does with object lock unless the
-    /// bucket has that. Settings and tags are in the bucket's first record, so that it is never
-    /// visible without them.
+    /// A repetition changes nothing. So it fails if it has tags, or if it states an access list, an
+    /// ownership or object lock that the bucket does not have. Settings and tags are in the
+    /// bucket's first record, so that it is never visible without them.
     func createBucket(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
         let document = try NewBucketDocument(
             parsing: try await request.wholeBody(bytesMax: Limit.bucketDocumentBytes)
@@ -76,7 +76,7 @@ final class BucketOperations: StoreClient {
             guard existing.access.owner == request.sender.recordID else {
                 throw S3Error(.bucketAlreadyExists, nil, error.elements)
             }
-            guard document.tags.isEmpty, existing.hasObjectLock || !settings.hasObjectLock else {
+            guard document.tags.isEmpty, try existing.has(settings, statedBy: request) else {
                 throw error
             }
         }
@@ -206,6 +206,23 @@ final class BucketOperations: StoreClient {
         var writer = XMLWriter()
         writer.element("LocationConstraint", attributes: [("xmlns", XMLWriter.namespace)], region)
         return .xml(writer.bytes)
+    }
+}
+
+extension BucketSettings {
+    /// Whether a bucket with these settings has all that the headers of a CreateBucket ask for.
+    fileprivate func has(_ wanted: BucketSettings, statedBy request: GatewayRequest)
+        throws(S3Error) -> Bool
+    {
+        if try AccessHeaders.read(request.headers) != nil {
+            guard Set(self.access.grants) == Set(wanted.access.grants),
+                self.access.isOwnerLimited == wanted.access.isOwnerLimited
+            else { return false }
+        }
+        if wanted[.ownershipControls] != nil {
+            guard ObjectOwnership(of: self) == ObjectOwnership(of: wanted) else { return false }
+        }
+        return self.hasObjectLock || !wanted.hasObjectLock
     }
 }
 

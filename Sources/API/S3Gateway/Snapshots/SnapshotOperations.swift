@@ -124,8 +124,7 @@ final class SnapshotOperations: StoreClient {
         guard case .user(let verified, let user) = request.sender,
             let sender = JobSender(accessKey: verified.accessKey, user: user.recordID)
         else { throw S3Error(.accessDenied) }
-        guard request.headers.first("x-amz-bucket-object-lock-enabled")?.lowercased() != "true"
-        else { throw .notImplemented("A fork with object lock") }
+        try Self.checkSettings(ofFork: request, source: source)
         let label = request.snapshotParameter(SnapshotHeaders.forkVersion)
         let job = try await self.withS3Errors(request.subject) { () throws(ClusterError) in
             try await self.waitForEnd(
@@ -148,6 +147,21 @@ final class SnapshotOperations: StoreClient {
             )
         }
         return .empty(.ok, headers: ["Location": "/\(request.bucket)"])
+    }
+
+    /// Throws `NotImplemented` if the headers state a setting that the fork would not get.
+    private static func checkSettings(ofFork request: GatewayRequest, source: BucketSummary)
+        throws(S3Error)
+    {
+        guard request.headers.first("x-amz-bucket-object-lock-enabled")?.lowercased() != "true"
+        else { throw .notImplemented("A fork with object lock") }
+        guard [nil, .canned("private")].contains(try AccessHeaders.read(request.headers)) else {
+            throw .notImplemented("A fork with an access list")
+        }
+        let ownership = request.headers.first("x-amz-object-ownership")
+        guard ownership == nil || ownership == ObjectOwnership(of: source.settings).rawValue else {
+            throw .notImplemented("A fork with another object ownership than its source")
+        }
     }
 
     /// - Throws: `forkInProgress` unless the job ends in time, and its bucket opens.
