@@ -49,4 +49,12 @@ package enum EncryptionRequest: Hashable, Sendable {
 
     /// What the default of a bucket asks for.
     package init(_ setting: BucketEncryption) { self = setting.keyName.map(Self.named) ?? .managed }
+
+    /// The default of a bucket, else that of a cluster that `encryptsAll`; nil if there is none.
+    package init?(defaultOf bucket: BucketSettings, encryptsAll: Bool) {
+        guard let setting = bucket.encryption ?? (encryptsAll ? BucketEncryption() : nil) else {
+            return nil
+        }
+        self.init(setting)
+    }
 }

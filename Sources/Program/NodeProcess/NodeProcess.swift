@@ -168,9 +168,7 @@ package enum NodeProcess {
                 address: configuration.admin.listen
             ),
             WorkService {
-                await startup.run(
-                    jobRights: JobAccessControl(credentials: keys, time: environment.time)
-                )
+                await startup.run(jobRights: JobAccessControl(of: gateway.service))
             },
             WorkService {
                 await clusterNode.runner.run(workers.compactMap(\.self) + administrator.workers)

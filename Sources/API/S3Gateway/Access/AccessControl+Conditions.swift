@@ -51,17 +51,24 @@ extension AccessControl {
             context: context.with("s3:VersionId", version?.description)
         )
         guard authorization.verdict == .open else { return }
-        let object: any ObjectHandle
+        if let object = try await self.existingObject(name, version: version) {
+            try authorization.check(.read, on: object)
+        } else if !authorization.mayList {
+            throw S3Error(.accessDenied)
+        }
+    }
+
+    /// Reads a version for a decision; nil if there is none, or a delete marker.
+    func existingObject(_ name: ObjectName, version: VersionName?) async throws(S3Error)
+        -> ObjectSummary?
+    {
         do throws(ClusterError) {
-            object = try await self.store.open(name, version: version)
+            return try await self.store.open(name, version: version).summary
         } catch {
             switch error.code {
-            case .objectNotFound, .versionNotFound, .versionIsMarker:
-                guard authorization.mayList else { throw S3Error(.accessDenied) }
-                return
-            default: throw S3Error(error, about: request.subject)
+            case .objectNotFound, .versionNotFound, .versionIsMarker: return nil
+            default: throw S3Error(error, about: ErrorSubject(bucket: name.bucket.text))
             }
         }
-        try authorization.check(.read, on: object.summary)
     }
 }

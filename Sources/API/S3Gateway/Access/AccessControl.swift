@@ -9,8 +9,16 @@ final class AccessControl: StoreClient {
     let store: any ObjectStore
     let credentials: any Credentials
     let snapshots: SnapshotOperations
+    /// See ``S3Settings/encryptsAll``.
+    let encryptsAll: Bool
 
-    init(store: any ObjectStore, snapshots: SnapshotOperations, credentials: any Credentials) {
+    init(
+        store: any ObjectStore,
+        snapshots: SnapshotOperations,
+        credentials: any Credentials,
+        encryptsAll: Bool
+    ) {
+        self.encryptsAll = encryptsAll
         self.snapshots = snapshots
         self.store = store
         self.credentials = credentials
@@ -37,11 +45,14 @@ final class AccessControl: StoreClient {
         }
         try await self.checkExpectedOwner(request)
         if Authorizer.isUnrestricted(user) { return request }
-        let access = await BucketAccess(
+        var access = await BucketAccess(
             try await self.bucket(request),
             credentials: self.credentials
         )
-        .reading(isSnapshot: request.snapshot != nil)
+        if request.snapshot != nil {
+            let object = request.resource.key == nil ? nil : request.object
+            access = try await self.access(toSnapshotOf: access, reading: object)
+        }
         // The keys of a DeleteObjects are authorized one by one, a part together with its upload.
         guard !operation.traits.contains(.authorizedByHandler) else {
             let isAnonymousDeletion = operation == .deleteObjects && user == nil
@@ -52,9 +63,9 @@ final class AccessControl: StoreClient {
             return request.with(.none, access: access)
         }
         var context = try request.policyContext(version: version, of: operation)
-        if operation.effect != .none, request.target["uploadId"] != nil, access.dependsOnEncryption
-        {
-            try await self.setEncryptionOfUpload(in: &context, request)
+        if operation.writesObject, access.hasCondition(on: \.isOfEncryption) {
+            let known = try await self.encryption(writtenBy: operation, request, in: access.bucket)
+            if let known { context.set(known) } else { context.pending.insert(.encryption) }
         }
         action.further = operation.furtherActions(request, hasVersion: version != nil)
         let authorization = try Authorizer.authorize(
@@ -68,57 +79,32 @@ final class AccessControl: StoreClient {
         return authorized
     }
 
-    /// Authorizes reading the source of a part copy, by the same rules as GetObject.
-    func authorizeSource(
-        _ source: CopySource,
-        as name: ObjectName,
-        request: GatewayRequest
-    ) async throws(S3Error) -> Authorization {
-        try Self.authorization(
-            toRead: source,
-            access: try await self.access(to: source, as: name, request),
-            request: request
-        )
-    }
-
-    /// `access` is that of the source's bucket, or nil for the root user.
-    static func authorization(
-        toRead source: CopySource,
-        access: BucketAccess?,
-        request: GatewayRequest,
-        as operation: S3Operation = .getObject,
-        also further: [String] = []
-    ) throws(S3Error) -> Authorization {
-        try Authorizer.authorize(
-            request.sender.user,
-            .init(operation, hasVersion: source.version != nil, also: further),
-            on: .bucket(access, key: source.key),
-            context: try request.policyContext(version: source.version)
-        )
-    }
-
     /// The access control of the source's bucket, or of its snapshot; nil for the root user.
     func access(to source: CopySource, as name: ObjectName, _ request: GatewayRequest)
         async throws(S3Error)
         -> BucketAccess?
     {
         if Authorizer.isUnrestricted(request.sender.user) { return nil }
-        if let own = request.access, own.bucket.name == name.bucket {
-            return own.reading(isSnapshot: name.snapshot != nil)
-        }
+        let access = try await self.access(toBucket: name.bucket, of: source, request)
+        guard name.snapshot != nil else { return access }
+        return try await self.access(toSnapshotOf: access, reading: name)
+    }
+
+    private func access(toBucket name: BucketName, of source: CopySource, _ request: GatewayRequest)
+        async throws(S3Error) -> BucketAccess
+    {
+        if let own = request.access, own.bucket.name == name { return own }
         var subject = request.subject
         subject.source = source
         let bucket = try await self.withS3Errors(subject) { () throws(ClusterError) in
             do throws(ClusterError) {
-                return try await self.store.bucket(name.bucket)
+                return try await self.store.bucket(name)
             } catch {
                 guard error.code == .bucketNotFound else { throw error }
                 throw ClusterError(.sourceBucketNotFound)
             }
         }
-        return await BucketAccess(bucket, credentials: self.credentials).reading(
-            isSnapshot: name.snapshot != nil
-        )
+        return await BucketAccess(bucket, credentials: self.credentials)
     }
 
     /// Authorizes the deletion of one key: in a DeleteObjects, or as the source of a rename.

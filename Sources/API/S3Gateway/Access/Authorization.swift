@@ -52,6 +52,8 @@ struct Authorization: Sendable {
     /// Whether only the owner in an object's ACL counts: a snapshot must not keep it public.
     var ignoresGrants = false
     var deferred: DeferredDecision?
+    /// The values of condition keys under which the action was authorized.
+    var context = PolicyContext()
 
     /// Sets the tags that the body of the request gives the object, for the policy.
     mutating func set(requestTags tags: [Tag]) {
@@ -62,12 +64,22 @@ struct Authorization: Sendable {
     func check(_ permission: Permission, on object: @autoclosure () -> ObjectSummary)
         throws(S3Error)
     {
-        var verdict = self.verdict
-        if verdict == .allowed, self.deferred == nil { return }
+        if self.verdict == .allowed, self.deferred == nil { return }
         let object = object()
+        try self.check(permission, on: object, tags: object.tags)
+        // A snapshot must not keep a right that a change of tags has ended in the bucket.
+        if let tags = self.deferred?.access.snapshot?.presentTags, tags != object.tags {
+            try self.check(permission, on: object, tags: tags)
+        }
+    }
+
+    private func check(_ permission: Permission, on object: ObjectSummary, tags: [Tag])
+        throws(S3Error)
+    {
+        var verdict = self.verdict
         if let deferred = self.deferred {
             var request = deferred.request
-            request.context.add(existingTags: object.tags)
+            request.context.add(existingTags: tags)
             switch deferred.access.decision(on: request, of: deferred.identity) {
             case .allowed: verdict = .allowed
             case .denied: throw deferred.access.denial

@@ -51,13 +51,6 @@ enum Authorizer {
     /// Source: S3 User Guide, "Mapping of ACL permissions and access policy permissions".
     private static let destruction = "s3:DeleteObjectVersion"
 
-    /// A snapshot has old versions, so reading it needs the actions for those.
-    private static let ofSnapshots = [
-        "s3:GetObject": "s3:GetObjectVersion", "s3:GetObjectTagging": "s3:GetObjectVersionTagging",
-        "s3:GetObjectAttributes": "s3:GetObjectVersionAttributes",
-        "s3:ListBucket": "s3:ListBucketVersions",
-    ]
-
     /// Whether an identity may do everything, so that no bucket has to be read for it.
     static func isUnrestricted(_ identity: S3User?) -> Bool { identity?.isRoot == true }
 
@@ -106,15 +99,7 @@ enum Authorizer {
         key: ObjectKey?,
         context: PolicyContext
     ) throws(S3Error) -> Authorization {
-        let ofSnapshot = access.isSnapshot ? Self.ofSnapshots[action.name] : nil
-        var request = access.request(
-            ofSnapshot ?? action.name,
-            of: identity,
-            key: key,
-            context: context
-        )
-        // What a policy denies of the bucket, it denies of its snapshots, too.
-        request.furtherActions = action.further + (ofSnapshot == nil ? [] : [action.name])
+        let request = access.request(action, of: identity, key: key, context: context)
         var authorization = Authorization(
             sender: identity?.recordID ?? Principal.anonymousID,
             hasSignature: identity != nil,
@@ -123,7 +108,8 @@ enum Authorizer {
             ignoresPublicGrants: access.block.ignoresPublicAcls,
             enforcedOwner: access.ownership == .enforced ? access.owner : nil
         )
-        authorization.ignoresGrants = access.isSnapshot
+        authorization.ignoresGrants = access.snapshot != nil
+        authorization.context = context
         let decision = access.decision(on: request, of: identity)
         if case .object = action.authority {
             authorization.mayList = Self.mayList(key, as: identity, in: access, context: context)
@@ -169,7 +155,12 @@ enum Authorizer {
     ) -> Bool {
         var context = context
         if access.hasPolicy { context["s3:prefix"] = key.map { [$0.description] } }
-        let request = access.request("s3:ListBucket", of: identity, key: nil, context: context)
+        let request = access.request(
+            Action(.listObjectsV2),
+            of: identity,
+            key: nil,
+            context: context
+        )
         return switch access.decision(on: request, of: identity) {
         case .allowed: true
         case .denied: false
@@ -192,6 +183,25 @@ extension Authorizer.Action {
             authority: operation.authority,
             further: further
         )
+    }
+
+    /// The actions that read current objects, each with the one that reads old versions.
+    private static let reads = [
+        (current: "s3:GetObject", old: "s3:GetObjectVersion"),
+        (current: "s3:GetObjectTagging", old: "s3:GetObjectVersionTagging"),
+        (current: "s3:GetObjectAttributes", old: "s3:GetObjectVersionAttributes"),
+        (current: "s3:ListBucket", old: "s3:ListBucketVersions"),
+    ]
+
+    /// The same action on a snapshot, which has both current objects and old versions.
+    ///
+    /// So it has to be allowed for old versions, and a Deny for either refuses it.
+    var onSnapshot: Self {
+        let names = ([self.name] + self.further).flatMap { name in
+            let pair = Self.reads.first { $0.current == name || $0.old == name }
+            return pair.map { [$0.old, $0.current] } ?? [name]
+        }
+        return Self(name: names[0], authority: self.authority, further: Array(names.dropFirst()))
     }
 }
 

@@ -11,8 +11,8 @@ final class BucketAccess: Sendable {
     let block: PublicAccessBlock
     /// Whether a decision of the policy may depend on the tags of an object.
     let dependsOnTags: Bool
-    /// Whether a snapshot of the bucket is read, and not the bucket itself.
-    let isSnapshot: Bool
+    /// Set if a snapshot of the bucket is read, and not the bucket itself.
+    let snapshot: SnapshotFacts?
     private let policy: BucketPolicy?
     /// The account of the bucket's owner; nil without a policy.
     private let account: String?
@@ -23,7 +23,7 @@ final class BucketAccess: Sendable {
     /// The users of `credentials` are read only if the bucket has a policy.
     init(_ bucket: BucketSummary, credentials: any Credentials) async {
         self.bucket = bucket
-        self.isSnapshot = false
+        self.snapshot = nil
         self.block = PublicAccessBlock(of: bucket.settings)
         self.policy = bucket.settings[.policy].map {
             BucketPolicy(stored: $0, bucket: bucket.name.text)
@@ -35,8 +35,8 @@ final class BucketAccess: Sendable {
             ? nil : await credentials.users().account(of: bucket.settings.access.owner)
     }
 
-    private init(_ other: BucketAccess, isSnapshot: Bool) {
-        self.isSnapshot = isSnapshot
+    private init(_ other: BucketAccess, snapshot: SnapshotFacts?) {
+        self.snapshot = snapshot
         self.bucket = other.bucket
         self.policy = other.policy
         self.block = other.block
@@ -47,19 +47,22 @@ final class BucketAccess: Sendable {
 
     /// The same access control, for another request: no step of the policy's budget is spent.
     var withNewBudget: BucketAccess {
-        self.hasPolicy ? BucketAccess(self, isSnapshot: self.isSnapshot) : self
+        self.hasPolicy ? BucketAccess(self, snapshot: self.snapshot) : self
     }
 
-    /// This access control for the bucket itself, or for its snapshots.
+    /// This access control for a snapshot of the bucket.
     ///
     /// A snapshot needs the rights for old versions, and grants of its objects do not count.
-    func reading(isSnapshot: Bool) -> BucketAccess {
-        isSnapshot == self.isSnapshot ? self : BucketAccess(self, isSnapshot: isSnapshot)
+    func readingSnapshot(_ facts: SnapshotFacts) -> BucketAccess {
+        BucketAccess(self, snapshot: facts)
     }
 
     var hasPolicy: Bool { self.policy != nil }
 
-    var dependsOnEncryption: Bool { self.policy?.dependsOnEncryption ?? false }
+    /// Whether the policy has a condition on such a key.
+    func hasCondition(on matches: (PolicyConditionKey) -> Bool) -> Bool {
+        self.policy?.hasCondition(on: matches) ?? false
+    }
 
     /// The steps of ``PolicyBudget`` that the decisions have taken so far.
     var stepsSpent: Int { PolicyBudget.requestSteps - self.stepsLeft.load(ordering: .relaxed) }
@@ -114,7 +117,7 @@ final class BucketAccess: Sendable {
 
     /// What the policy is asked for an action on the bucket, or on a key in it.
     func request(
-        _ action: String,
+        _ action: Authorizer.Action,
         of user: S3User?,
         key: ObjectKey?,
         context: PolicyContext
@@ -124,9 +127,14 @@ final class BucketAccess: Sendable {
         if let account = self.account {
             for name in ["aws:ResourceAccount", "s3:ResourceAccount"] { context[name] = [account] }
         }
+        if let version = self.snapshot?.version {
+            context[PolicyConditionKey.versionID] = [version.description]
+        }
+        let action = self.snapshot == nil ? action : action.onSnapshot
         return BucketPolicy.DecisionRequest(
             principal: user?.principal,
-            action: action,
+            action: action.name,
+            furtherActions: action.further,
             resource: key.map { "\(resource)/\($0)" } ?? resource,
             context: context
         )

@@ -84,7 +84,13 @@ extension GatewayRequest {
     }
 
     /// What the object that the operation creates takes from its source, whatever the headers say.
+    ///
+    /// The policy has judged these properties of an upload at its creation, and no later request
+    /// changes them.
     func inheritance(of operation: S3Operation) -> Set<PolicyContext.Inheritance> {
+        if operation.continuesUpload {
+            return [.tags, .accessList, .storageClass, .websiteRedirect, .lock]
+        }
         if operation == .renameObject {
             return [.tags, .accessList, .storageClass, .websiteRedirect]
         }

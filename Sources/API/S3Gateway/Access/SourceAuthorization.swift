@@ -2,7 +2,7 @@ import ObjectStore
 import S3Protocol
 import StoreModel
 
-/// Authorizes a copy or a rename once its source has been read.
+/// Authorizes a copy, a part copy or a rename once its source has been read.
 ///
 /// The target inherits properties that no header names. So the target's policy judges the request
 /// as the PutObject that would create the same object. Before the source was read, the request has
@@ -18,6 +18,7 @@ struct SourceAuthorization: Sendable {
     private let access: BucketAccess?
     private let request: GatewayRequest
     private let operation: S3Operation
+    private let store: any ObjectStore
 
     /// - Throws: `AccessDenied` if the sender may read the source in no case.
     init(
@@ -29,57 +30,84 @@ struct SourceAuthorization: Sendable {
         self.source = source
         self.request = request
         self.operation = operation
+        self.store = control.store
         self.name =
-            operation == .copyObject
-            ? try await control.snapshots.name(of: source) : ObjectName(source.bucket, source.key)
-        self.access = try await control.access(to: source, as: self.name, request)
-        self.reading = try AccessControl.authorization(
-            toRead: source,
-            access: self.access,
-            request: request
+            operation == .renameObject
+            ? ObjectName(source.bucket, source.key) : try await control.snapshots.name(of: source)
+        let access = try await control.access(to: source, as: self.name, request)
+        self.access = access
+        self.reading = try Authorizer.authorize(
+            request.sender.user,
+            .init(.getObject, hasVersion: source.version != nil),
+            on: .bucket(access, key: source.key),
+            context: try request.policyContext(version: source.version)
         )
     }
 
     /// Throws `AccessDenied` unless the sender may read the object and create its like.
     func check(_ object: ObjectSummary) throws(S3Error) {
         try self.reading.check(.read, on: object)
-        let inherited = self.request.inheritance(of: self.operation)
-        guard let target = self.request.access, !inherited.isEmpty else { return }
-        if !object.tags.isEmpty { try self.checkReadingTags(of: object) }
+        guard let target = self.request.access else { return }
+        var context = self.request.authorization.context
+        // A part takes nothing but bytes from its source.
+        let inherited = self.operation.continuesUpload ? [] : context.pending
+        let takesTags = inherited.contains(.tags) && !object.tags.isEmpty
+        if takesTags { try self.checkReadingTags(of: object) }
         guard target.hasPolicy else { return }
 
-        var context = try self.request.policyContext(version: nil, of: self.operation)
-        context.pending = []
-        context.set(requestTags: object.tags)
-        var further = self.operation.furtherActions(self.request, hasVersion: false)
-        if !object.tags.isEmpty { further.append("s3:PutObjectTagging") }
-        if self.operation == .renameObject {
-            let list = self.reading.list(of: object)
-            context.set(list, bucketOwner: target.bucket.settings.access.owner)
-            if !list.grants.isEmpty { further.append("s3:PutObjectAcl") }
-            let classKey = "s3:x-amz-storage-class"
-            if object.storageClass != .standard || context[classKey] != nil {
-                context[classKey] = [object.storageClass.rawValue]
-            }
-            context["s3:x-amz-website-redirect-location"] = object.metadata.websiteRedirect.map {
-                [$0]
-            }
+        var action = Authorizer.Action(self.operation)
+        action.further = self.operation.furtherActions(self.request, hasVersion: false)
+        if takesTags { action.further.append("s3:PutObjectTagging") }
+        if inherited.contains(.accessList), !self.reading.list(of: object).grants.isEmpty {
+            action.further.append("s3:PutObjectAcl")
         }
-        try self.request.authorize(
-            .init(self.operation, also: further),
-            key: self.request.resource.key,
-            context: context
-        )
+        for property in inherited {
+            self.set(property, of: object, in: &context, bucketOwner: target.owner)
+        }
+        let key = self.request.resource.key
+        if !inherited.isEmpty { try self.request.authorize(action, key: key, context: context) }
+        guard self.name.snapshot != nil else { return }
+        // A policy that refuses copies from a bucket also refuses those from its snapshots.
+        context[PolicyConditionKey.copySource] = [self.name.description]
+        try self.request.authorize(action, key: key, context: context)
+    }
+
+    /// Gives the condition keys of a property the values that the target inherits.
+    private func set(
+        _ property: PolicyContext.Inheritance,
+        of object: ObjectSummary,
+        in context: inout PolicyContext,
+        bucketOwner: String
+    ) {
+        context.pending.remove(property)
+        switch property {
+        case .tags: context.set(requestTags: object.tags)
+        case .accessList: context.set(self.reading.list(of: object), bucketOwner: bucketOwner)
+        case .storageClass:
+            let key = "s3:x-amz-storage-class"
+            if object.storageClass != .standard || context[key] != nil {
+                context[key] = [object.storageClass.rawValue]
+            }
+        case .websiteRedirect:
+            let location = object.metadata.websiteRedirect
+            context["s3:x-amz-website-redirect-location"] = location.map { [$0] }
+        case .encryption:
+            // A copy decrypts content under a customer's key, and a rename carries it as it is.
+            let source = PolicyEncryption(of: object.encryption, in: self.store)
+            context.set(source == .customer && self.operation == .copyObject ? .plain : source)
+        case .lock: assertionFailure("No object inherits the lock of its source.")
+        }
     }
 
     /// A copy needs the permission to read the tags, as in S3; a rename only must not be denied it.
     private func checkReadingTags(of object: ObjectSummary) throws(S3Error) {
-        try AccessControl.authorization(
-            toRead: self.source,
-            access: self.access,
-            request: self.request,
-            as: self.operation == .copyObject ? .getObjectTagging : .getObject,
-            also: self.operation == .copyObject ? [] : ["s3:GetObjectTagging"]
+        try Authorizer.authorize(
+            self.request.sender.user,
+            self.operation == .copyObject
+                ? .init(.getObjectTagging, hasVersion: self.source.version != nil)
+                : .init(.getObject, also: ["s3:GetObjectTagging"]),
+            on: .bucket(self.access, key: self.source.key),
+            context: self.reading.context
         ).check(.read, on: object)
     }
 }

@@ -3,27 +3,38 @@ import S3Protocol
 import StoreModel
 
 extension AccessControl {
-    /// Lets policies judge a part or a completion by the encryption of its upload.
-    ///
-    /// These requests do not repeat the headers of CreateMultipartUpload, and what they send
-    /// encrypts nothing. A repeated completion is judged by the object that it has created.
-    func setEncryptionOfUpload(in context: inout PolicyContext, _ request: GatewayRequest)
-        async throws(S3Error)
-    {
-        var key: WrappedKey?
-        if let name = try? request.upload() {
-            do throws(ClusterError) { key = try await self.store.upload(name).encryption } catch {
-                guard error.code == .uploadNotFound else {
-                    throw S3Error(error, about: request.subject)
-                }
-                key = try? await self.store.open(request.object).summary.encryption
-            }
+    /// The encryption of the object that a write creates; nil if its source decides that.
+    func encryption(
+        writtenBy operation: S3Operation,
+        _ request: GatewayRequest,
+        in bucket: BucketSummary
+    ) async throws(S3Error) -> PolicyEncryption? {
+        if operation.continuesUpload {
+            return PolicyEncryption(of: try await self.keyOfUpload(request), in: self.store)
         }
-        let algorithms: [WrappedKey.Kind?: [String]] = [.managed: ["AES256"], .named: ["aws:kms"]]
-        let name = key.flatMap { $0.kind == .named ? self.store.keyName(of: $0) : nil }
-        context["s3:" + EncryptionHeaders.algorithm] = algorithms[key?.kind]
-        context["s3:" + EncryptionHeaders.keyID] = name.map { [$0] }
-        context["s3:" + EncryptionHeaders.customer + "algorithm"] =
-            key?.kind == .customer ? ["AES256"] : nil
+        if operation == .renameObject { return nil }
+        return Self.encryption(askedBy: request.headers)
+            ?? PolicyEncryption(defaultOf: bucket, encryptsAll: self.encryptsAll)
+            ?? (operation == .copyObject ? nil : .plain)
+    }
+
+    /// What the headers ask for; invalid ones fail the operation after its authorization.
+    private static func encryption(askedBy headers: [HeaderField]) -> PolicyEncryption? {
+        if headers.first(EncryptionHeaders.customer + "algorithm") != nil { return .customer }
+        guard let algorithm = headers.first(EncryptionHeaders.algorithm) else { return nil }
+        let keyID = headers.first(EncryptionHeaders.keyID)
+        let request = try? EncryptionHeaders.request(algorithm: algorithm, keyID: keyID)
+        return request.map(PolicyEncryption.init) ?? .plain
+    }
+
+    /// The key of the request's upload; for a repeated completion, that of the object.
+    private func keyOfUpload(_ request: GatewayRequest) async throws(S3Error) -> WrappedKey? {
+        guard let name = try? request.upload() else { return nil }
+        do throws(ClusterError) { return try await self.store.upload(name).encryption } catch {
+            guard error.code == .uploadNotFound else {
+                throw S3Error(error, about: request.subject)
+            }
+            return try? await self.store.open(request.object).summary.encryption
+        }
     }
 }

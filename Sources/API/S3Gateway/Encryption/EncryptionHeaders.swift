@@ -30,17 +30,31 @@ enum EncryptionHeaders {
     ///
     /// - Returns: nil for an algorithm that S3 does not have.
     static func request(algorithm: String, keyID: String?) throws(S3Error) -> EncryptionRequest? {
+        let keyID = keyID?.isEmpty == true ? nil : keyID
         switch algorithm {
         case "AES256":
             guard keyID == nil else { throw Self.needsKMS }
             return .managed
-        case "aws:kms":
-            // An ARN and an alias end with the name.
-            let name = keyID?.split(separator: "/").last.map(String.init)
-            return .named(name ?? KeyVersion.defaultName)
+        case "aws:kms": return .named(keyID.map(Self.keyName) ?? KeyVersion.defaultName)
         case "aws:kms:dsse": throw .notImplemented("Dual-layer encryption (aws:kms:dsse)")
         default: return nil
         }
+    }
+
+    /// The name of the cluster key in a key id, or the pattern of names in a policy's pattern.
+    ///
+    /// An alias and an ARN end with the name. Their region and account mean nothing here.
+    static func keyName(in keyID: String) -> String {
+        var name: [UInt8] = []
+        var isInVariable = false
+        for byte in keyID.utf8 {
+            if byte == UInt8(ascii: "{") { isInVariable = true }
+            if byte == UInt8(ascii: "}") { isInVariable = false }
+            if !isInVariable, "/:".utf8.contains(byte) { name = [] } else { name.append(byte) }
+        }
+        // A wildcard that ends an ARN before its slash stands for every name.
+        let isCutShort = keyID.hasPrefix("arn:") && keyID.hasSuffix("*") && !keyID.contains("/")
+        return isCutShort ? "*" : String(decoding: name, as: UTF8.self)
     }
 
     fileprivate static let needsKMS = S3Error.invalidArgument(

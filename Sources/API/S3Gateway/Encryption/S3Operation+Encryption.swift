@@ -55,7 +55,7 @@ extension BucketEncryption {
             standard.hasDistinctChildren, let algorithm = standard["SSEAlgorithm"],
             let request = try EncryptionHeaders.request(
                 algorithm: algorithm,
-                keyID: standard["KMSMasterKeyID"].flatMap { $0.isEmpty ? nil : $0 }
+                keyID: standard["KMSMasterKeyID"]
             )
         else { throw S3Error(.malformedXML) }
         for node in rule.children

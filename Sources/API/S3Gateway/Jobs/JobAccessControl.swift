@@ -1,5 +1,5 @@
 package import ObjectStore
-package import Runtime
+import Runtime
 import S3Protocol
 package import StoreModel
 
@@ -8,11 +8,16 @@ package import StoreModel
 /// Source: docs/reference/jobs.md, "Rights".
 package struct JobAccessControl: JobAuthority {
     private let credentials: any Credentials
+    private let store: any ObjectStore
+    private let encryptsAll: Bool
     private let time: any TimeSource
 
-    package init(credentials: any Credentials, time: any TimeSource) {
-        self.credentials = credentials
-        self.time = time
+    /// Jobs get the users and the settings of this gateway.
+    package init(of gateway: S3Service) {
+        self.credentials = gateway.accessControl.credentials
+        self.store = gateway.accessControl.store
+        self.encryptsAll = gateway.settings.encryptsAll
+        self.time = gateway.environment.time
     }
 
     package func rights(of job: JobRecord, source: BucketSummary, target: BucketSummary)
@@ -31,7 +36,9 @@ package struct JobAccessControl: JobAuthority {
             context: PolicyContext(of: job.sender, at: self.time.calendarTime),
             source: await BucketAccess(source, credentials: self.credentials),
             target: await BucketAccess(target, credentials: self.credentials),
-            access: AccessList(owner: isEnforced ? target.settings.access.owner : user.recordID)
+            access: AccessList(owner: isEnforced ? target.settings.access.owner : user.recordID),
+            defaultEncryption: PolicyEncryption(defaultOf: target, encryptsAll: self.encryptsAll),
+            store: self.store
         )
         do throws(S3Error) {
             try job.definition.authorizeListing(
@@ -52,6 +59,9 @@ private struct UserRights: JobRights {
     let source: BucketAccess
     let target: BucketAccess
     let access: AccessList
+    /// That of the target's bucket.
+    let defaultEncryption: PolicyEncryption?
+    let store: any ObjectStore
 
     func mayCopy(_ version: ObjectSummary?, of key: ObjectKey, to target: ObjectKey) -> Bool {
         guard let version else {
@@ -78,6 +88,9 @@ private struct UserRights: JobRights {
             ?? (version.storageClass == .standard ? nil : version.storageClass)
         context["s3:x-amz-storage-class"] = storageClass.map { [$0.rawValue] }
         context.set(requestTags: version.tags)
+        // A job has no customer's key, so it carries such content as it is.
+        let encryption = PolicyEncryption(of: version.encryption, in: self.store)
+        context.set(encryption == .customer ? .customer : self.defaultEncryption ?? encryption)
         let writing = try? Authorizer.authorize(
             self.user,
             .init(.copyObject, also: version.tags.isEmpty ? [] : ["s3:PutObjectTagging"]),

@@ -18,15 +18,14 @@ extension MultipartOperations {
         let upload = try await self.upload(name, request)
         var subject = request.uploadSubject
         subject.source = directives.source
-        let source = try await self.accessControl.snapshots.name(of: directives.source)
-        let authorization = try await self.accessControl.authorizeSource(
-            directives.source,
-            as: source,
-            request: request
+        let authorization = try await SourceAuthorization(
+            of: .uploadPartCopy,
+            from: directives.source,
+            request,
+            self.accessControl
         )
         let copy = try self.partCopy(
             directives,
-            from: source,
             request: request,
             number: number,
             upload: upload,
@@ -35,7 +34,7 @@ extension MultipartOperations {
         let keepAlive = KeepAliveResponse(self.store, self.settings, request, identity)
         return try await keepAlive.respond(root: "CopyPartResult", stopping: .withClient) {
             [subject] () async throws(S3Error) in
-            let copied = try await self.withS3Errors(subject, redactedFor: authorization) {
+            let copied = try await self.withS3Errors(subject, redactedFor: authorization.reading) {
                 () throws(ClusterError) in
                 try await request.record.recordingCancellation { () throws(ClusterError) in
                     try await self.store.copyPart(copy)
@@ -53,11 +52,10 @@ extension MultipartOperations {
 
     private func partCopy(
         _ directives: PartCopyDirectives,
-        from source: ObjectName,
         request: GatewayRequest,
         number: PartNumber,
         upload: UploadSummary,
-        authorization: Authorization
+        authorization: SourceAuthorization
     ) throws(S3Error) -> CopyPartRequest {
         let sourceKey = try request.customerKey(
             self.settings,
@@ -66,14 +64,14 @@ extension MultipartOperations {
 
         let now = request.now
         var copy = CopyPartRequest(
-            source: source,
+            source: authorization.name,
             upload: UploadName(request.object, upload.id),
             number: number,
             range: directives.range?.bytes,
             mode: directives.mode,
             sourceCheck: { summary throws(ClusterError) in
                 do throws(S3Error) {
-                    try authorization.check(.read, on: summary)
+                    try authorization.check(summary)
                     try sourceKey.check(opens: summary.encryption)
                     try directives.check(summary, now: now)
                 } catch {

@@ -139,13 +139,9 @@ struct BucketPolicy: Hashable, Sendable {
     /// Whether a decision may depend on tags that the object has or that the request gives it.
     var dependsOnTags: Bool { self.statements.contains(where: \.dependsOnTags) }
 
-    /// Whether a condition is on the encryption of a new object.
-    var dependsOnEncryption: Bool {
-        self.statements.contains { statement in
-            statement.conditions.contains {
-                $0.key.name.hasPrefix("s3:" + EncryptionHeaders.algorithm)
-            }
-        }
+    /// Whether a statement has a condition on such a key.
+    func hasCondition(on matches: (PolicyConditionKey) -> Bool) -> Bool {
+        self.statements.contains { $0.conditions.contains { matches($0.key) } }
     }
 
     /// Whether the request is denied regardless of tags.

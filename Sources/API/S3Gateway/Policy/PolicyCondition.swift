@@ -122,12 +122,12 @@ struct PolicyCondition: Hashable, Sendable {
     /// Keys that identify the sender or its network: a fixed value for one of them makes a
     /// statement not public.
     ///
-    /// `aws:username` is not among them: other accounts may have a user of that name. Source: S3
-    /// User Guide, "The meaning of public".
+    /// `aws:username` is not among them: other accounts may have a user of that name. Neither is
+    /// the id of an encryption key, since every client can name every key here.
+    /// Source: S3 User Guide, "The meaning of public".
     private static let narrowKeys: Set<String> = [
         "aws:principalaccount", "aws:principalarn", "aws:principalorgid", "aws:sourceaccount",
         "aws:sourcearn", "aws:sourceip", "aws:sourcevpc", "aws:sourcevpce", "aws:userid",
-        "s3:x-amz-server-side-encryption-aws-kms-key-id",
     ]
 
     /// Whether the condition keeps a statement for all principals from being public.
@@ -169,10 +169,9 @@ extension PolicyCondition {
         self.key = known
         var parsed: [Value] = []
         for value in values {
-            // Compared without the leading slash, which clients may omit.
-            let isSource = known.name == PolicyConditionKey.copySource && value.hasPrefix("/")
-            let text = isSource ? String(value.dropFirst()) : value
-            parsed.append(try Value(text, for: comparison.kind, name, hasVariables: hasVariables))
+            parsed.append(
+                try Value(value, of: known, for: comparison.kind, name, hasVariables: hasVariables)
+            )
         }
         self.values = parsed
     }
@@ -194,6 +193,7 @@ extension PolicyCondition {
 extension PolicyCondition.Value {
     fileprivate init(
         _ text: String,
+        of key: PolicyConditionKey,
         for kind: PolicyOperator.Kind,
         _ name: String,
         hasVariables: Bool
@@ -206,7 +206,7 @@ extension PolicyCondition.Value {
             let parts = text.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false)
             let isRight = kind != .arn || parts.count == 6 && parts[0] == "arn"
             let pattern = try PolicyPattern(
-                text,
+                key.normalized(text),
                 hasWildcards: kind == .stringLike || kind == .arn,
                 hasVariables: hasVariables
             )

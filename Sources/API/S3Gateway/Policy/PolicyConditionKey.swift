@@ -12,6 +12,10 @@ struct PolicyConditionKey: Hashable, Sendable {
     /// The only key that may have several values in one request.
     static let requestTagKeys = "s3:requestobjecttagkeys"
     static let copySource = "s3:x-amz-copy-source"
+    static let versionID = "s3:versionid"
+    /// The algorithm of a new object, and the prefix of all other keys on its encryption.
+    static let encryption = "s3:" + EncryptionHeaders.algorithm
+    static let keyID = "s3:" + EncryptionHeaders.keyID
 
     /// In lower case.
     let name: String
@@ -39,10 +43,22 @@ struct PolicyConditionKey: Hashable, Sendable {
         self.actions.isEmpty || self.actions.contains(action)
     }
 
+    /// A value of a policy, in the one spelling that the context has for this key.
+    func normalized(_ value: String) -> String {
+        switch self.name {
+        case Self.copySource: value.hasPrefix("/") ? String(value.dropFirst()) : value
+        case Self.keyID: EncryptionHeaders.keyName(in: value)
+        default: value
+        }
+    }
+
     /// Whether the key describes the access control list of a new object.
     var isOfAccessList: Bool {
         self.name == "s3:x-amz-acl" || self.name.hasPrefix("s3:x-amz-grant-")
     }
+
+    /// Whether the key describes the encryption of a new object.
+    var isOfEncryption: Bool { self.name.hasPrefix(Self.encryption) }
 
     /// Names of all keys of the same service as `name`, for errors.
     static func valid(like name: String) -> String {

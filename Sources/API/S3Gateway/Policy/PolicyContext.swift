@@ -5,12 +5,12 @@ struct PolicyContext: Hashable, Sendable {
     /// By names in lower case: condition keys are not case-sensitive.
     private var values: [ExactText: [String]] = [:]
 
-    /// What the new object inherits from a source that has not been read yet.
+    /// What the new object inherits from a source that has not been read yet, or from its upload.
     var pending: Set<Inheritance> = []
 
-    /// A property that a copy or a rename takes from its source.
+    /// A property that a copy or a rename takes from its source, or a part from its upload.
     enum Inheritance: Hashable, Sendable {
-        case tags, accessList, storageClass, websiteRedirect
+        case tags, accessList, storageClass, websiteRedirect, encryption, lock
     }
 
     init() {}
@@ -23,6 +23,8 @@ struct PolicyContext: Hashable, Sendable {
             case .accessList: key.isOfAccessList
             case .storageClass: key.name == "s3:x-amz-storage-class"
             case .websiteRedirect: key.name == "s3:x-amz-website-redirect-location"
+            case .encryption: key.isOfEncryption
+            case .lock: key.name.hasPrefix("s3:object-lock-")
             }
         }
     }

@@ -61,7 +61,8 @@ package final class S3Service: HTTPResponder {
         let accessControl = AccessControl(
             store: store,
             snapshots: self.snapshots,
-            credentials: credentials
+            credentials: credentials,
+            encryptsAll: settings.encryptsAll
         )
         self.accessControl = accessControl
         self.objects = ObjectOperations(

@@ -129,6 +129,12 @@ final class S3Operation: Hashable, Sendable {
         self.handler = handler
     }
 
+    /// Whether the operation creates an object, or prepares one.
+    var writesObject: Bool { self.effect != .none && self.effect != .deletesObject }
+
+    /// Whether the operation adds a part to an upload, or completes one.
+    var continuesUpload: Bool { self.writesObject && self.route.subresource == "uploadId" }
+
     /// The operation's action in policies.
     func action(hasVersion: Bool) -> String {
         hasVersion ? self.versionAction ?? self.action : self.action

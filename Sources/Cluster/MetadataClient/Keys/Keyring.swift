@@ -59,8 +59,8 @@ package struct Keyring: Sendable {
     package func encryption(_ requested: EncryptionRequest?, in bucket: BucketRecord)
         -> EncryptionRequest?
     {
-        requested ?? bucket.settings.encryption.map(EncryptionRequest.init)
-            ?? (self.metadata.settings.encryptsAll ? .managed : nil)
+        let encryptsAll = self.metadata.settings.encryptsAll
+        return requested ?? EncryptionRequest(defaultOf: bucket.settings, encryptsAll: encryptsAll)
     }
 
     /// The key that wraps content keys for a request now.

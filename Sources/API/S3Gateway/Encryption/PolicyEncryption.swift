@@ -1,0 +1,61 @@
+import Encryption
+import ObjectStore
+import StoreModel
+
+/// The encryption that a new object really gets, by which a policy judges its write.
+///
+/// Headers do not say that: a default applies without any, a copy may keep the encryption of its
+/// source, and a part has that of its upload. Source: docs/operate/encryption.md, "Policies".
+enum PolicyEncryption: Hashable, Sendable {
+    case plain
+    /// SSE-S3.
+    case managed
+    /// SSE-KMS, with the plain name of the key; nil if this node lacks the key.
+    case named(String?)
+    /// SSE-C.
+    case customer
+
+    init(_ request: EncryptionRequest) {
+        switch request {
+        case .managed: self = .managed
+        case .named(let name): self = .named(name)
+        case .customer: self = .customer
+        }
+    }
+
+    /// The encryption of an existing object or upload.
+    init(of key: WrappedKey?, in store: any ObjectStore) {
+        switch key?.kind {
+        case nil: self = .plain
+        case .managed?: self = .managed
+        case .named?: self = .named(key.flatMap(store.keyName))
+        case .customer?: self = .customer
+        }
+    }
+
+    /// The default of a bucket, else that of the cluster; nil if there is none.
+    init?(defaultOf bucket: BucketSummary, encryptsAll: Bool) {
+        guard let request = EncryptionRequest(defaultOf: bucket.settings, encryptsAll: encryptsAll)
+        else { return nil }
+        self.init(request)
+    }
+}
+
+extension PolicyContext {
+    /// Sets the condition keys as the headers of a PutObject with this encryption would.
+    mutating func set(_ encryption: PolicyEncryption) {
+        var algorithm: String?
+        var keyName: String?
+        switch encryption {
+        case .plain, .customer: break
+        case .managed: algorithm = "AES256"
+        case .named(let name):
+            algorithm = "aws:kms"
+            keyName = name
+        }
+        self[PolicyConditionKey.encryption] = algorithm.map { [$0] }
+        self[PolicyConditionKey.keyID] = keyName.map { [$0] }
+        self["s3:\(EncryptionHeaders.customer)algorithm"] =
+            encryption == .customer ? ["AES256"] : nil
+    }
+}
