@@ -21,6 +21,7 @@ package struct CompleteUploadRequest: Sendable {
     package let parts: [PartClaim]
     package var condition: WriteCondition
     package var token: ClientToken?
+    package var accessCheck: AccessCheck = { _, _ in }
     /// The size that the object must have, in bytes; nil if the client did not send one.
     package var size: UInt64?
     /// Computes the object's checksums from the listed parts, in order; its errors fail the

@@ -46,6 +46,9 @@ package protocol JobAuthority: Sendable {
     /// - Throws: if the access keys cannot be read.
     func rights(of job: JobRecord, source: BucketSummary, target: BucketSummary)
         async throws(ClusterError) -> Result<any JobRights, JobProblem>
+
+    /// The access list that a rollback gives an object which had `list` in the snapshot.
+    func restored(_ list: AccessList, under settings: BucketSettings) -> AccessList
 }
 
 /// The rights of the single requests that a job replaces.
@@ -74,6 +77,8 @@ package struct AllRights: JobRights, JobAuthority {
     package func rights(of job: JobRecord, source: BucketSummary, target: BucketSummary) -> Result<
         any JobRights, JobProblem
     > { .success(self) }
+
+    package func restored(_ list: AccessList, under settings: BucketSettings) -> AccessList { list }
 
     package func mayCopy(_ version: ObjectSummary?, of key: ObjectKey, to target: ObjectKey) -> Bool
     { true }

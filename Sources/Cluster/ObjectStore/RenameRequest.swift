@@ -6,6 +6,7 @@ package struct RenameRequest: Sendable {
     package let source: ObjectKey
     package let target: ObjectKey
     package var token: ClientToken?
+    package var accessCheck: AccessCheck = { _, _ in }
     /// Checks the source before anything is written; its errors fail the rename.
     package var sourceCheck: @Sendable (ObjectSummary) throws(ClusterError) -> Void
     /// Returns why the target may not be replaced, or nil if it may.

@@ -196,7 +196,7 @@ final class AccessControl: StoreClient {
             owner: list.owner,
             bucketOwner: settings.access.owner
         )
-        try Self.check(list, PublicAccessBlock(of: settings))
+        guard !list.isBlocked(by: settings) else { throw S3Error(.accessDenied) }
         return list
     }
 
@@ -299,8 +299,12 @@ final class AccessControl: StoreClient {
         }
     }
 
-    static func check(_ list: AccessList, _ block: PublicAccessBlock) throws(S3Error) {
-        guard block.blocksPublicAcls, list.isPublic else { return }
-        throw S3Error(.accessDenied)
+    /// Refuses a rename or a completion whose ACL is older than the bucket's public access block.
+    static let checkInherited: AccessCheck = { list, settings throws(ClusterError) in
+        guard list.isBlocked(by: settings), ObjectOwnership(of: settings) != .enforced else {
+            return
+        }
+        let message = "The object would have a public access list, and the bucket blocks those."
+        throw ClusterError(.preconditionFailed, cause: S3Error(.accessDenied, message))
     }
 }

@@ -147,7 +147,14 @@ extension AccessList {
     }
 
     /// Whether the ACL has a grant to all users, or to all authenticated users.
-    var isPublic: Bool {
-        self.grants.contains { $0.grantee == .allUsers || $0.grantee == .authenticated }
+    var isPublic: Bool { self.grants.contains(where: \.isPublic) }
+
+    /// Whether a bucket's public access block refuses every write of this ACL, also by root.
+    func isBlocked(by settings: BucketSettings) -> Bool {
+        self.isPublic && PublicAccessBlock(of: settings).blocksPublicAcls
     }
+}
+
+extension Grant {
+    var isPublic: Bool { self.grantee == .allUsers || self.grantee == .authenticated }
 }

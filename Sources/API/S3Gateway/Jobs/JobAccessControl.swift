@@ -49,6 +49,17 @@ package struct JobAccessControl: JobAuthority {
         } catch { return .failure(.accessDenied) }
         return .success(rights)
     }
+
+    /// A rollback must not fail at an object, so it drops the grants that a write could not have.
+    package func restored(_ list: AccessList, under settings: BucketSettings) -> AccessList {
+        guard ObjectOwnership(of: settings) != .enforced else {
+            return AccessList(owner: settings.access.owner)
+        }
+        guard list.isBlocked(by: settings) else { return list }
+        var list = list
+        list.grants.removeAll(where: \.isPublic)
+        return list
+    }
 }
 
 /// The rights of a user other than root; each question has the policy budget of one request.

@@ -20,6 +20,7 @@ extension MultipartOperations {
             expected: expected
         )
         complete.token = request.invocationID
+        complete.accessCheck = AccessControl.checkInherited
         var subject = request.uploadSubject
         subject.condition = condition.header
         let keepAlive = KeepAliveResponse(self.store, self.settings, request, identity)

@@ -48,7 +48,7 @@ extension AccessControl {
         } else {
             list = try await self.list(parsing: body, owner: owner)
         }
-        try Self.check(list, PublicAccessBlock(of: settings))
+        guard !list.isBlocked(by: settings) else { throw S3Error(.accessDenied) }
         let version = try request.version()
         try await self.withS3Errors(request.subject) { [opened] () throws(ClusterError) in
             guard request.resource.key == nil else {

@@ -33,6 +33,7 @@ extension CopyOperations {
         subject.source = source
         var rename = Self.renameRequest(key, request: request, authorization: authorization)
         rename.token = request.renameToken
+        rename.accessCheck = AccessControl.checkInherited
         subject.condition = RenameConditions.first(of: request.headers)
         _ = try await self.withS3Errors(subject, redactedFor: authorization.reading) {
             () throws(ClusterError) in

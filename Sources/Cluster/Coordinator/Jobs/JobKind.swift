@@ -58,6 +58,7 @@ struct JobContext: Sendable {
     let job: JobRecord
     let buckets: (source: BucketRecord, target: BucketRecord)
     let control: JobControl
+    let authority: any JobAuthority
     let operations: ClientOperations
 
     var metadata: MetadataClient { self.operations.versions.metadata }

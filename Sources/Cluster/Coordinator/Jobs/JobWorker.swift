@@ -98,6 +98,7 @@ struct JobWorker: Worker {
                     job: job,
                     buckets: basis.buckets,
                     control: control,
+                    authority: self.authority,
                     operations: self.registry.operations
                 )
                 let kind = job.definition.operation.kind.init(context)

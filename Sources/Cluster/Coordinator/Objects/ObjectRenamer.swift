@@ -89,13 +89,14 @@ final class ObjectRenamer: Sendable {
 
     private func execute(_ request: RenameRequest) async throws(ClusterError) -> ObjectSummary {
         for attempt in 1...Self.attemptsMax {
-            let plan = try await self.plan(request)
+            let (plan, bucket) = try await self.plan(request)
             let summary = plan.version.summary(asCurrentOf: plan.source, self.lifecycleDay)
             try request.sourceCheck(summary)
             if request.source == request.target {
                 if let refusal = request.targetCheck(summary) { throw ClusterError(refusal) }
                 return summary
             }
+            try request.accessCheck(plan.version.access, bucket.settings)
             let renamed = try await self.versions.withDraft(
                 at: plan.target,
                 admission: .diskOnly,
@@ -111,7 +112,9 @@ final class ObjectRenamer: Sendable {
 
     /// Reads the source while a ballot is promised at the target: in one round trip if the bucket
     /// is cached.
-    private func plan(_ request: RenameRequest) async throws(ClusterError) -> Plan {
+    ///
+    /// - Returns: also the bucket as it is now, since the plan may have a cached record.
+    private func plan(_ request: RenameRequest) async throws(ClusterError) -> (Plan, BucketRecord) {
         let found = try await self.metadata.withCachedBucket(
             in: request.bucket,
             revalidate: self.metadata.writableBucket
@@ -121,8 +124,8 @@ final class ObjectRenamer: Sendable {
         guard found.bucket.settings.versioning == .never else {
             throw ClusterError(.bucketKeepsVersions)
         }
-        if let result = found.result { return try result.get() }
-        return try await self.plan(request, in: found.bucket)
+        if let result = found.result { return (try result.get(), found.bucket) }
+        return (try await self.plan(request, in: found.bucket), found.bucket)
     }
 
     private func plan(

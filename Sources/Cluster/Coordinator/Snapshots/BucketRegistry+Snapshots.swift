@@ -96,7 +96,7 @@ extension BucketRegistry {
         guard let fork = job.definition.target?.bucket else { return .success((source, source)) }
         if job.state == .counting {
             var settings = BucketSettings(access: AccessList(owner: source.settings.access.owner))
-            for kind in [BucketDocument.Kind.encryption, .ownershipControls] {
+            for kind in [BucketDocument.Kind.encryption, .ownershipControls, .publicAccessBlock] {
                 settings[kind] = source.settings[kind]
             }
             var record = BucketRecord(

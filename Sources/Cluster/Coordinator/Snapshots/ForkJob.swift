@@ -33,15 +33,16 @@ struct ForkJob: SnapshotJob {
         let source = self.context.source(key)
         let record = try await self.context.metadata.record(source)
         await self.context.metadata.environment.failpoint(.job)
-        guard var version = record.version(at: self.snapshot.generation) else {
+        guard let version = record.version(at: self.snapshot.generation) else {
             throw JobProblem.noSuchSnapshot
         }
-        version.access = AccessList(owner: version.access.owner)
         let target = ObjectLocation(
             name: ObjectName(fork, key),
             bucket: self.context.buckets.target
         )
         var copy = self.copy(of: version, at: source, to: target, if: .absent)
+        // The fork lacks the policy that may have held back the former owner of an object.
+        copy.request.access = AccessList(owner: target.bucket.settings.access.owner)
         copy.request.keepsTime = true
         do throws(ClusterError) {
             try await self.context.operations.copier.copy(copy, under: self.context.control)

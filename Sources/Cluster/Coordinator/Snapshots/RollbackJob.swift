@@ -50,7 +50,9 @@ struct RollbackJob: SnapshotJob {
         }
 
         if let version {
-            let copy = self.copy(of: version, at: target, to: target, if: .changed(in: undone))
+            var copy = self.copy(of: version, at: target, to: target, if: .changed(in: undone))
+            let settings = target.bucket.settings
+            copy.request.access = self.context.authority.restored(version.access, under: settings)
             try await self.context.operations.copier.copy(copy, under: self.context.control)
             return
         }

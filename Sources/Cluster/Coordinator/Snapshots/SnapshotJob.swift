@@ -14,7 +14,7 @@ extension SnapshotJob {
     static func basis(of job: JobRecord, operations: ClientOperations, authority: any JobAuthority)
         async throws(ClusterError) -> Result<JobBasis, JobProblem>
     {
-        // Rollbacks and forks keep the owners of objects, so they need no rights.
+        // Rollbacks and forks are authorized once, when they start.
         try await operations.buckets.buckets(of: job, job.restoredSnapshot).map {
             JobBasis(buckets: $0, rights: AllRights())
         }
@@ -32,7 +32,6 @@ extension SnapshotJob {
         let mark = self.context.job.mark(of: version)
         var copy = JobCopy(of: version, at: source, to: target, mark: mark, if: condition)
         copy.admission = .diskOnly
-        copy.request.access = version.access
         copy.request.keepsEncryption = true
         return copy
     }

@@ -37,6 +37,8 @@ final class UploadCompleter: Sendable {
         var attempt: RequestTry?
         /// The change number that the upload's manifest had before the parts were read.
         var manifestChange: UInt64 = 1
+        /// The present settings of the bucket, if ``target`` has a cached record.
+        var revalidated: BucketSettings?
     }
 
     /// The open manifest has changed since the parts were read: some may have been freed.
@@ -125,6 +127,8 @@ final class UploadCompleter: Sendable {
             self.idempotency.countRepetition(.completeUpload)
             return .completed(object)
         }
+        let settings = plan.revalidated ?? plan.target.bucket.settings
+        try request.accessCheck(upload.attributes.access, settings)
         let sources = request.parts.compactMap { plan.parts[$0.number]?.range?.manifest }
         let keptBytes = try await self.manifests.keptBytes(by: Set(sources))
         let assembly: UploadAssembly
@@ -233,8 +237,11 @@ final class UploadCompleter: Sendable {
         ) { bucket in
             await outcome { () throws(ClusterError) in try await self.plan(request, in: bucket) }
         }
-        if let result = found.result { return try result.get() }
-        return try await self.plan(request, in: found.bucket)
+        guard var plan = try found.result?.get() else {
+            return try await self.plan(request, in: found.bucket)
+        }
+        plan.revalidated = found.bucket.settings
+        return plan
     }
 
     private func plan(
