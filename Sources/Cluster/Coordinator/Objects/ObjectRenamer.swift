@@ -32,6 +32,14 @@ final class ObjectRenamer: Sendable {
         /// The record of the source key.
         let record: ObjectRecord
         let version: Version
+
+        /// A rename adds nothing to a quota, unless a snapshot keeps the source beside the target.
+        var admission: VersionWriter.Admission {
+            let isKept = self.source.bucket.snapshots.contains {
+                self.record.version(at: $0.generation)?.id == self.version.id
+            }
+            return isKept ? .quota(bytes: self.version.size) : .diskOnly
+        }
     }
 
     private let metadata: MetadataClient
@@ -99,7 +107,7 @@ final class ObjectRenamer: Sendable {
             try request.accessCheck(plan.version.access, bucket.settings)
             let renamed = try await self.versions.withDraft(
                 at: plan.target,
-                admission: .diskOnly,
+                admission: plan.admission,
                 promised: plan.promised
             ) { draft throws(ClusterError) in try await self.rename(plan, in: draft) }
             if let renamed {
@@ -172,30 +180,22 @@ final class ObjectRenamer: Sendable {
             fence: plan.record.fence
         )
         async let promise = self.metadata.promise(plan.source.key)
-        let (prepared, generation) = try await self.prepare(incoming, plan: plan, in: draft)
-        return try await self.commit(
-            prepared,
-            offeredIn: generation,
-            plan: plan,
-            from: await promise
-        )
+        let prepared = try await self.prepare(incoming, plan: plan, in: draft)
+        return try await self.commit(prepared, plan: plan, from: await promise)
     }
 
     /// Records the incoming version at the target.
     ///
     /// The incoming version has no effect until the source is changed. So even if the outcome of
     /// this step is unknown, the rename has certainly not happened.
-    ///
-    /// - Returns: the version, and the generation of the bucket in which it was recorded.
     private func prepare(
         _ incoming: IncomingVersion,
         plan: Plan,
         in draft: VersionDraft
-    ) async throws(ClusterError) -> (IncomingVersion, generation: UInt64) {
+    ) async throws(ClusterError) -> IncomingVersion {
         do throws(ClusterError) {
-            let offer = try await draft.offer(incoming, check: plan.request.targetCheck)
-            switch offer.outcome {
-            case .offered(let prepared): return (prepared, offer.generation)
+            switch try await draft.offer(incoming, check: plan.request.targetCheck) {
+            case .offered(let prepared): return prepared
             case .refused(let refusal): throw ClusterError(refusal)
             case .versioned: throw ClusterError(.bucketKeepsVersions)
             }
@@ -212,7 +212,6 @@ final class ObjectRenamer: Sendable {
     ///   aborted.
     private func commit(
         _ incoming: IncomingVersion,
-        offeredIn generation: UInt64,
         plan: Plan,
         from promised: SharedBallot?
     ) async throws(ClusterError) -> Version? {
@@ -234,7 +233,8 @@ final class ObjectRenamer: Sendable {
                     now: now
                 )
                 change.isAllowed = bucket.settings.versioning == .never
-                change.isOfferClosed = bucket.closedGeneration >= generation
+                // A snapshot since the plan may have followed the offer, and voids the admission.
+                change.isOfferClosed = bucket.closedGeneration >= plan.source.bucket.generation
                 #if INJECTED_BUGS
                 if self.metadata.settings.injects(.moveInNewerGeneration) {
                     change.isOfferClosed = false

@@ -110,16 +110,12 @@ extension VersionDraft {
     /// change decides the rename.
     ///
     /// `check` gets the object that the target has, and may refuse to replace it.
-    ///
-    /// - Returns: the outcome, and the generation of the bucket in which it was decided.
     func offer(
         _ incoming: IncomingVersion,
         check: @escaping @Sendable (ObjectSummary?) -> WriteRefusal?
-    ) async throws(ClusterError) -> (outcome: PrepareRenameChange.Outcome, generation: UInt64) {
-        var generation = self.target.bucket.generation
-        let outcome = try await self.propose(incoming.version) { terms throws(ClusterError) in
+    ) async throws(ClusterError) -> PrepareRenameChange.Outcome {
+        try await self.propose(incoming.version) { terms throws(ClusterError) in
             try await self.metadata.change(self.target, terms) { bucket in
-                generation = bucket.generation
                 var incoming = incoming
                 try await self.metadata.keyring.renew(&incoming.version)
                 return PrepareRenameChange(
@@ -129,7 +125,6 @@ extension VersionDraft {
                 ) { current in check(current?.summary(in: bucket)) }
             }
         }
-        return (outcome, generation)
     }
 
     /// Adds a version of another cluster as it was there, if the key's newest one is `previous`.
