@@ -42,6 +42,13 @@ extension MetadataClient {
         return zip(items, outcomes).compactMap { item, outcome in outcome.map { (item, $0) } }
     }
 
+    /// The active jobs and the last ended ones, oldest first.
+    package func jobs() async throws(ClusterError) -> [JobRecord] {
+        guard self.clusterFormat >= .second else { return [] }
+        let body = try await self.read(.jobs).body
+        return try self.records.decoding(.jobs) { try JobsRecord(body: body).jobs }
+    }
+
     /// The descriptions of the other members that are up.
     package func describeMembers() async -> [NodeDescription] {
         await gather(

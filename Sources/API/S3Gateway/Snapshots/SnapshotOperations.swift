@@ -164,7 +164,8 @@ final class SnapshotOperations: StoreClient {
         }
     }
 
-    /// - Throws: `forkInProgress` unless the job ends in time, and its bucket opens.
+    /// - Throws: `forkInProgress` unless the job ends in time, and its bucket opens;
+    ///   `quotaExceeded` if other writes have taken its room before it could reserve that.
     private func waitForEnd(of started: JobRecord, _ name: BucketName) async throws(ClusterError)
         -> JobRecord
     {
@@ -173,6 +174,9 @@ final class SnapshotOperations: StoreClient {
             if let job = try await self.jobs?.jobs().first(where: { $0.id == started.id }),
                 !job.state.isActive
             {
+                guard job.failure != .quotaExceeded else {
+                    throw ClusterError(.quotaExceeded, "the fork does not fit into a quota")
+                }
                 guard job.state == .done, try await self.store.bucket(name).isFilling else {
                     return job
                 }

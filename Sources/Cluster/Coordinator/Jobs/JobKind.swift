@@ -26,6 +26,11 @@ protocol JobKind: Sendable {
     /// Lists at most `limit` keys after a position; from the first key on if that is nil.
     func nextPage(after position: [UInt8]?, limit: Int) async throws(ClusterError) -> JobPage
 
+    /// Reserves the room of all keys once they are counted; nil if no room has to be reserved.
+    ///
+    /// - Throws: `quotaExceeded`, which ends the job before its first write.
+    func reserve(_ total: KeyCount) async throws(ClusterError) -> QuotaReservation?
+
     /// Does the job's work on a key.
     ///
     /// - Throws: a ``JobProblem`` if the key stays as it is; a ``ClusterError`` of a step.
@@ -34,6 +39,8 @@ protocol JobKind: Sendable {
 
 extension JobKind {
     static func finish(_ job: JobRecord, operations: ClientOperations) async throws(ClusterError) {}
+
+    func reserve(_ total: KeyCount) async throws(ClusterError) -> QuotaReservation? { nil }
 }
 
 extension JobDefinition.Operation {

@@ -93,9 +93,7 @@ package final class JobRegistry: JobStore {
     }
 
     package func jobs() async throws(ClusterError) -> [JobRecord] {
-        guard self.metadata.clusterFormat >= .second else { return [] }
-        let body = try await self.metadata.read(.jobs).body
-        return try self.metadata.records.decoding(.jobs) { try JobsRecord(body: body).jobs }
+        try await self.metadata.jobs()
     }
 
     package func cancel(_ id: JobID) async throws(ClusterError) -> JobRecord? {

@@ -87,6 +87,7 @@ struct JobWorker: Worker {
     /// Does one step of a job, and stores its record.
     private func advance(_ job: JobRecord) async throws(ClusterError) {
         var job = job
+        var room: QuotaReservation?
         if job.isCancelling {
             job.end(as: .cancelled)
         } else {
@@ -103,14 +104,19 @@ struct JobWorker: Worker {
                 )
                 let kind = job.definition.operation.kind.init(context)
                 if job.state == .counting {
-                    try await self.count(&job, as: kind)
+                    room = try await self.count(&job, as: kind)
                 } else if try await !self.process(&job, as: kind, control: control) {
                     return
                 }
             }
         }
+        let stored = try await room.covering { () throws(ClusterError) in
+            // Each measurement that begins after this update finds the room in the job's record.
+            room?.markStored()
+            return try await self.registry.update(job)
+        }
         // If this fails after a fork has ended, the scheduler of snapshots opens its bucket.
-        guard try await self.registry.update(job) != nil, !job.state.isActive else { return }
+        guard stored != nil, !job.state.isActive else { return }
         try await job.definition.operation.kind.finish(job, operations: self.registry.operations)
     }
 
@@ -132,7 +138,11 @@ struct JobWorker: Worker {
     }
 
     /// Adds some pages to the total; after the last one the job runs, unless it is a dry run.
-    private func count(_ job: inout JobRecord, as kind: any JobKind) async throws(ClusterError) {
+    ///
+    /// - Returns: the room that the job has reserved in order to run.
+    private func count(_ job: inout JobRecord, as kind: any JobKind) async throws(ClusterError)
+        -> QuotaReservation?
+    {
         let time = self.metadata.environment.time
         for _ in 0..<Self.countedPages {
             let start = time.now
@@ -142,12 +152,27 @@ struct JobWorker: Worker {
             )
             job.progress.total += page.count
             job.position = page.next
-            guard page.next != nil else {
-                if job.definition.isDryRun { job.end(as: .done) } else { job.state = .running }
-                return
-            }
+            guard page.next != nil else { return try await self.begin(&job, as: kind) }
             guard self.registry.activity.areClientsActive() else { continue }
-            return await time.sleep(for: PageRun.pause(after: time.now.elapsed(since: start)))
+            await time.sleep(for: PageRun.pause(after: time.now.elapsed(since: start)))
+            break
+        }
+        return nil
+    }
+
+    /// Lets a job run whose keys are counted, if the quotas have room for it.
+    private func begin(_ job: inout JobRecord, as kind: any JobKind) async throws(ClusterError)
+        -> QuotaReservation?
+    {
+        guard !job.definition.isDryRun else {
+            job.end(as: .done)
+            return nil
+        }
+        job.state = .running
+        do throws(ClusterError) { return try await kind.reserve(job.progress.total) } catch {
+            guard error.code == .quotaExceeded else { throw error }
+            job.end(as: .failed, failure: .quotaExceeded)
+            return nil
         }
     }
 

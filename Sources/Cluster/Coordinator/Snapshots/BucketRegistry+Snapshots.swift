@@ -117,6 +117,8 @@ extension BucketRegistry {
     }
 
     /// Opens the bucket of a fork whose job has ended, and deletes the job's own snapshot.
+    ///
+    /// A fork that a quota has refused has no object, and its bucket is deleted.
     func finish(_ job: JobRecord) async throws(ClusterError) {
         guard let snapshot = job.definition.snapshot, let fork = job.definition.target?.bucket
         else { return }
@@ -127,5 +129,9 @@ extension BucketRegistry {
             try await self.change(.delete(own), of: source, id: job.sourceBucket)
         }
         try await self.advance(fork, id: job.targetBucket, from: .filling)
+        guard job.failure == .quotaExceeded,
+            try await self.existingBucket(fork)?.id == job.targetBucket
+        else { return }
+        try await self.deleteBucket(fork)
     }
 }

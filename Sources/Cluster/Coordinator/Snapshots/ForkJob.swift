@@ -5,12 +5,22 @@ import StoreModel
 
 /// Fills a new bucket with the objects of a snapshot.
 struct ForkJob: SnapshotJob {
+    /// Measurements that a refused fork waits for: until then a recent write may count twice.
+    private static let measurementsAwaited = 2
+
     let context: JobContext
 
     init(_ context: JobContext) { self.context = context }
 
     var consumesKeys: Bool { false }
     var reportsSkippedKeys: Bool { false }
+
+    private var fork: BucketName {
+        guard let fork = self.context.job.definition.target?.bucket else {
+            preconditionFailure("A fork has a target.")
+        }
+        return fork
+    }
 
     static func finish(_ job: JobRecord, operations: ClientOperations) async throws(ClusterError) {
         try await operations.buckets.finish(job)
@@ -26,10 +36,22 @@ struct ForkJob: SnapshotJob {
         }
     }
 
-    func execute(_ key: ObjectKey) async throws {
-        guard let fork = self.context.job.definition.target?.bucket else {
-            preconditionFailure("A fork has a target.")
+    /// A fork takes all its room at once, so that no other write makes it fail half way.
+    func reserve(_ total: KeyCount) async throws(ClusterError) -> QuotaReservation? {
+        let metadata = self.context.metadata
+        func attempt() throws(ClusterError) -> QuotaReservation? {
+            let bucket = self.context.buckets.target
+            return try metadata.quotaLedger.reserve(.init(total), in: self.fork, of: bucket)
         }
+        for _ in 0..<Self.measurementsAwaited {
+            do throws(ClusterError) { return try attempt() } catch {
+                await metadata.environment.time.sleep(for: MetadataClient.quotaInterval)
+            }
+        }
+        return try attempt()
+    }
+
+    func execute(_ key: ObjectKey) async throws {
         let source = self.context.source(key)
         let record = try await self.context.metadata.record(source)
         await self.context.metadata.environment.failpoint(.job)
@@ -37,7 +59,7 @@ struct ForkJob: SnapshotJob {
             throw JobProblem.noSuchSnapshot
         }
         let target = ObjectLocation(
-            name: ObjectName(fork, key),
+            name: ObjectName(self.fork, key),
             bucket: self.context.buckets.target
         )
         var copy = self.copy(of: version, at: source, to: target, if: .absent)

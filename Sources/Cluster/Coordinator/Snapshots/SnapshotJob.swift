@@ -4,8 +4,8 @@ import StoreModel
 
 /// A job that restores keys from a snapshot, by conditional writes.
 ///
-/// No quota is reserved: the content exists already. Source: docs/protocol/snapshots.md, rules
-/// RESTORE-1 to RESTORE-5.
+/// No quota refuses a single key: a fork has reserved the room of all, and a rollback is exempt.
+/// Source: docs/protocol/snapshots.md, rules RESTORE-1 to RESTORE-5.
 protocol SnapshotJob: JobKind {
     var context: JobContext { get }
 }

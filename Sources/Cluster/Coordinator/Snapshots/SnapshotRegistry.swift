@@ -278,9 +278,10 @@ package final class SnapshotRegistry: SnapshotStore {
         }
     }
 
-    /// Throws unless a fork fits into its quotas (rule RESTORE-5).
+    /// Refuses a fork that may not fit into its quotas, before anything is created for it.
     ///
     /// The size of a snapshot is not known; it is at most that of the source with its old versions.
+    /// The job counts the exact size, and reserves that (rule RESTORE-5).
     private func checkQuotas(ofFork name: BucketName, _ source: BucketRecord, isPresent: Bool)
         async throws(ClusterError)
     {
@@ -292,17 +293,6 @@ package final class SnapshotRegistry: SnapshotStore {
                 ? try await self.metadata.listing().readableBuckets().buckets.map(\.1).filter {
                     $0.settings.access.owner == owner
                 } : []
-            let jobs = try await self.jobs.jobs().filter { $0.definition.operation == .fork }
-            guard
-                !jobs.contains(where: { job in
-                    job.state.isActive && owned.contains { $0.id == job.sourceBucket }
-                })
-            else {
-                throw ClusterError(
-                    .snapshotUnavailable,
-                    "a user with a quota has one fork at a time"
-                )
-            }
             let sizes = try await self.metadata.usage(of: [source.id] + owned.map(\.id)).buckets
             var used = sizes.dropFirst().reduce(Usage.zero, +)
             if !isPresent {

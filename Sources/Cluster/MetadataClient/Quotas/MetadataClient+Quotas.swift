@@ -32,13 +32,21 @@ extension MetadataClient {
         guard !quotas.isEmpty else { return }
         let limited = Set(quotas.map(\.subject))
         let buckets = try await self.listing().readableBuckets().buckets.map { name, record in
-            (
-                id: record.id,
-                subjects: [QuotaSubject.bucket(name), .user(record.settings.access.owner)]
-            )
+            (record: record, subjects: QuotaLedger.subjects(of: name, record: record))
         }.filter { !limited.isDisjoint(with: $0.subjects) }
+        // The jobs are read before the sizes, so a fork that has ended is measured in full.
+        let jobs = buckets.contains { $0.record.state == .filling } ? try await self.jobs() : []
+        let measured = try await self.usage(of: buckets.map(\.record.id)).buckets
         var sums: [QuotaSubject: Usage] = [:]
-        for (bucket, usage) in zip(buckets, try await self.usage(of: buckets.map(\.id)).buckets) {
+        for (bucket, var usage) in zip(buckets, measured) {
+            if let job = jobs.restoring(bucket.record.id), job.definition.operation == .fork,
+                job.state == .running
+            {
+                // A fork counts with all that it is going to have (rule RESTORE-5).
+                let total = QuotaLedger.Amount(job.progress.total)
+                usage.bytes = total.bytes
+                usage.objects = total.objects
+            }
             for subject in bucket.subjects { sums[subject, default: .zero] += usage }
         }
         sizes = sums

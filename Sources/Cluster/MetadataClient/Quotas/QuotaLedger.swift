@@ -25,6 +25,11 @@ package final class QuotaLedger: Sendable {
             self.objects = objects
         }
 
+        /// One object for each key.
+        package init(_ count: KeyCount) {
+            self.init(bytes: count.bytes, objects: Int64(min(count.keys, 1 << 56)))
+        }
+
         package init(_ usage: Usage) {
             self.bytes = usage.bytes &+ usage.oldBytes &+ usage.uploadBytes
             self.objects = usage.objects &+ usage.oldVersions &+ usage.markers
@@ -95,11 +100,21 @@ package final class QuotaLedger: Sendable {
     ) throws(ClusterError)
         -> QuotaReservation?
     {
+        try self.reserve(amount, in: target.name.bucket, of: target.bucket, replacing: replaced)
+    }
+
+    /// Reserves room in a bucket, as ``reserve(_:at:replacing:)`` does for one of its keys.
+    package func reserve(
+        _ amount: Amount,
+        in name: BucketName,
+        of bucket: BucketRecord,
+        replacing replaced: Amount = Amount()
+    ) throws(ClusterError) -> QuotaReservation? {
         guard self.isInitialized else { throw ClusterError(.notReady, "quotas are being read") }
 
         let subjects: [QuotaSubject] = self.accounts.withLock { accounts in
             guard !accounts.isEmpty else { return [] }
-            return Self.subjects(of: target).filter { accounts[$0] != nil }
+            return Self.subjects(of: name, record: bucket).filter { accounts[$0] != nil }
         }
         guard !subjects.isEmpty else { return nil }
         let reservation = QuotaReservation(of: subjects, replacing: replaced, in: self)
@@ -111,15 +126,16 @@ package final class QuotaLedger: Sendable {
     package func byteLimits(at target: ObjectLocation) -> [QuotaSubject: UInt64] {
         self.accounts.withLock { accounts in
             var limits: [QuotaSubject: UInt64] = [:]
-            for subject in Self.subjects(of: target) {
+            for subject in Self.subjects(of: target.name.bucket, record: target.bucket) {
                 limits[subject] = accounts[subject]?.quota.bytes
             }
             return limits
         }
     }
 
-    private static func subjects(of target: ObjectLocation) -> [QuotaSubject] {
-        [.bucket(target.name.bucket), .user(target.bucket.settings.access.owner)]
+    /// The subjects against whose quotas the objects of a bucket count.
+    static func subjects(of name: BucketName, record: BucketRecord) -> [QuotaSubject] {
+        [.bucket(name), .user(record.settings.access.owner)]
     }
 
     fileprivate func reserve(
