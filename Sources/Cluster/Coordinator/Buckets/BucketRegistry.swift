@@ -11,8 +11,8 @@ final class BucketRegistry: Sendable {
     let metadata: MetadataClient
     private let membership: Membership
 
-    /// Serializes the creations that count buckets, so that those of one node keep the limit.
-    private let creations = AsyncMutex()
+    /// Serializes the creations of each owner, so that those of one node keep its quota of buckets.
+    private let creations = KeyedMutex<String>()
 
     init(metadata: MetadataClient, membership: Membership) {
         self.metadata = metadata
@@ -44,7 +44,7 @@ final class BucketRegistry: Sendable {
         guard let limit = quota?.buckets ?? (owner.isEmpty ? nil : Limit.userBuckets) else {
             return try await create()
         }
-        return try await self.creations.run { () async throws(ClusterError) in
+        return try await self.creations.run(for: owner) { () async throws(ClusterError) in
             let buckets = try await self.metadata.listing().readableBuckets().buckets
             guard !buckets.contains(where: { $0.0 == name }) else {
                 throw ClusterError(.bucketAlreadyOwned)

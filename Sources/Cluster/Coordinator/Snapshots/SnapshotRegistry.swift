@@ -19,6 +19,8 @@ package final class SnapshotRegistry: SnapshotStore {
     let buckets: BucketRegistry
     let jobs: JobRegistry
     private let idempotency: Idempotency
+    /// Serializes the forks of each sender, so that only one of them waits for the owner's lock.
+    private let forks = KeyedMutex<JobSender.Party>()
 
     init(jobs: JobRegistry) {
         self.jobs = jobs
@@ -205,7 +207,22 @@ package final class SnapshotRegistry: SnapshotStore {
         as target: BucketName,
         for sender: JobSender
     ) async throws(ClusterError) -> JobRecord {
+        try await self.forks.run(for: sender.party) { () throws(ClusterError) in
+            try await self.startFork(name, at: label, as: target, for: sender)
+        }
+    }
+
+    private func startFork(
+        _ name: BucketName,
+        at label: String?,
+        as target: BucketName,
+        for sender: JobSender
+    ) async throws(ClusterError) -> JobRecord {
         let source = try await self.metadata.writableBucket(name)
+        // The bucket may have been replaced while this request has waited for its turn.
+        guard sender.user.isEmpty || sender.user == source.settings.access.owner else {
+            throw ClusterError(.bucketNotFound)
+        }
         let named = try label.map(source.sealedSnapshot)
         if let existing = try await self.buckets.existingBucket(target) {
             let now = self.metadata.ballots.now().seconds

@@ -177,6 +177,15 @@ package struct JobSender: Hashable, Sendable, BinaryRecord {
         }
     }
 
+    /// The senders that share one turn, and one limit of jobs.
+    package enum Party: Hashable, Sendable {
+        /// The admin API, which no access key may hold up.
+        case administrator
+        case root
+        /// All keys of the user with this canonical id.
+        case user(String)
+    }
+
     /// Attributes of one sender.
     package static let attributesMax = 32
     /// Names and values of all attributes, in bytes, together with the access key and the user.
@@ -187,6 +196,10 @@ package struct JobSender: Hashable, Sendable, BinaryRecord {
     package let user: String
     /// Empty once the job has ended.
     package var context: [Attribute]
+
+    package var party: Party {
+        self.accessKey.isEmpty ? .administrator : self.user.isEmpty ? .root : .user(self.user)
+    }
 
     /// - Returns: nil if there are too many attributes, or their text is too long.
     package init?(accessKey: String, user: String, context: [Attribute] = []) {
