@@ -40,7 +40,7 @@ package enum JobsChange: RegisterChange {
             if new.definition.snapshot != nil, jobs.restoring(new.targetBucket) != nil {
                 return .keep(.conflict)
             }
-            if let refusal = Self.refusal(ofUser: new.sender.user, jobs: jobs) {
+            if let refusal = Self.refusal(of: new.sender.party, jobs: jobs) {
                 return .keep(refusal)
             }
             job = new
@@ -72,11 +72,19 @@ package enum JobsChange: RegisterChange {
         }
     }
 
-    private static func refusal(ofUser user: String, jobs: [JobRecord]) -> Outcome? {
+    private static func refusal(of party: JobSender.Party, jobs: [JobRecord]) -> Outcome? {
         let active = jobs.filter(\.state.isActive)
-        guard !user.isEmpty else { return active.count < Limit.activeJobs ? nil : .clusterLimit }
-        if active.count(where: { $0.sender.user == user }) >= Limit.userJobs { return .userLimit }
-        return active.count < Limit.activeJobs - Limit.userJobs ? nil : .clusterLimit
+        let reserved: Int
+        switch party {
+        case .administrator: reserved = 0
+        case .root: reserved = Limit.administratorJobs
+        case .user:
+            guard active.count(where: { $0.sender.party == party }) < Limit.userJobs else {
+                return .userLimit
+            }
+            reserved = Limit.userJobs
+        }
+        return active.count < Limit.activeJobs - reserved ? nil : .clusterLimit
     }
 
     /// Makes room for one more job.

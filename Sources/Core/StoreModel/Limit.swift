@@ -174,8 +174,11 @@ package enum Limit {
     /// Jobs that have not ended.
     package static let activeJobs = 32
 
-    /// Active jobs of a user other than root; this many are also reserved for root.
+    /// Active jobs of a user other than root; all such users together leave this many places free.
     package static let userJobs = 4
+
+    /// Places for active jobs that the root key leaves to the admin API.
+    package static let administratorJobs = 2
 
     /// Snapshots of one bucket that access keys have created; it can have as many protected ones.
     package static let snapshots = 100

@@ -25,7 +25,12 @@ struct JobsChangeTests {
 
     private static let (first, second) = (NodeID(high: 0, low: 1), NodeID(high: 0, low: 2))
 
-    private static func job(_ number: Int, user: String = "", prefix: String = "a/") throws
+    private static func job(
+        _ number: Int,
+        user: String = "",
+        key: String = "key",
+        prefix: String = "a/"
+    ) throws
         -> JobRecord
     {
         let bucket = try #require(BucketName("photos"))
@@ -37,22 +42,24 @@ struct JobsChangeTests {
         return JobRecord(
             id: JobID(value: UInt64(number)),
             definition: definition,
-            sender: try #require(JobSender(accessKey: "key", user: user)),
+            sender: try #require(JobSender(accessKey: key, user: user)),
             buckets: (BucketID(1), BucketID(1)),
             created: HybridTime(microseconds: UInt64(number)),
             runner: Self.first
         )
     }
 
-    @Test("A user has four active jobs, and users leave four places to root")
+    @Test("A user has four active jobs, and no key takes the last places of the administrator")
     func limits() throws {
         var list = List()
         for number in 0..<4 { try list.apply(.create(Self.job(number, user: "ada"))) }
         #expect(try list.apply(.create(Self.job(4, user: "ada"))) == .userLimit)
         for number in 4..<28 { try list.apply(.create(Self.job(number, user: "user \(number)"))) }
         #expect(try list.apply(.create(Self.job(28, user: "bob"))) == .clusterLimit)
-        for number in 28..<32 { try list.apply(.create(Self.job(number))) }
-        #expect(try list.apply(.create(Self.job(32))) == .clusterLimit)
+        for number in 28..<30 { try list.apply(.create(Self.job(number))) }
+        #expect(try list.apply(.create(Self.job(30))) == .clusterLimit)
+        for number in 30..<32 { try list.apply(.create(Self.job(number, key: ""))) }
+        #expect(try list.apply(.create(Self.job(32, key: ""))) == .clusterLimit)
         #expect(try list.jobs.count == Limit.activeJobs)
     }
 
