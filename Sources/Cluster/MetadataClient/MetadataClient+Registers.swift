@@ -42,6 +42,23 @@ extension MetadataClient {
         return zip(items, outcomes).compactMap { item, outcome in outcome.map { (item, $0) } }
     }
 
+    /// Runs long work of an item without its place in the batches, and then queues for one again.
+    ///
+    /// Otherwise one job could keep all places from deletions, repair and the other jobs.
+    ///
+    /// - Precondition: the caller runs in the `body` of ``inBatches(_:_:)``, and has its place.
+    package func outsideBatch<Value, Failure: Error>(_ work: () async throws(Failure) -> Value)
+        async throws(Failure) -> Value
+    {
+        self.batchedItems.release()
+        let result: Result<Value, Failure>
+        do throws(Failure) { result = .success(try await work()) } catch {
+            result = .failure(error)
+        }
+        await self.batchedItems.acquire()
+        return try result.get()
+    }
+
     /// The active jobs and the last ended ones, oldest first.
     package func jobs() async throws(ClusterError) -> [JobRecord] {
         guard self.clusterFormat >= .second else { return [] }

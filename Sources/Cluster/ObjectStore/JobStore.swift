@@ -56,6 +56,12 @@ package protocol JobRights: Sendable {
     /// The access list of the objects and delete markers that the job writes to the target.
     var access: AccessList { get }
 
+    /// Whether an answer evaluates a policy, and so may take milliseconds of processor time.
+    var hasPolicy: Bool { get }
+
+    /// The pause that the job owes to other work, for the evaluations since its last pause.
+    func takePause() -> Duration
+
     /// Whether the sender may read a version, and create its like at a key of the target.
     ///
     /// `version` is nil for a delete marker.
@@ -71,8 +77,11 @@ package protocol JobRights: Sendable {
 /// The rights of the root user.
 package struct AllRights: JobRights, JobAuthority {
     package let access = AccessList()
+    package let hasPolicy = false
 
     package init() {}
+
+    package func takePause() -> Duration { .zero }
 
     package func rights(of job: JobRecord, source: BucketSummary, target: BucketSummary) -> Result<
         any JobRights, JobProblem

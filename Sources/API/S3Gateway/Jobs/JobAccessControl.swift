@@ -2,6 +2,7 @@ package import ObjectStore
 import Runtime
 import S3Protocol
 package import StoreModel
+import Synchronization
 
 /// Gives a job the rights of the single requests that it replaces.
 ///
@@ -64,6 +65,14 @@ package struct JobAccessControl: JobAuthority {
 
 /// The rights of a user other than root; each question has the policy budget of one request.
 private struct UserRights: JobRights {
+    /// The pause after ``PolicyBudget/decisionSteps``, which is longer than these steps take.
+    private static let pause = Duration.milliseconds(10)
+
+    /// The steps of policies for which the job has not paused yet.
+    final class Debt: Sendable {
+        let steps = Atomic(0)
+    }
+
     let user: S3User
     let definition: JobDefinition
     let context: PolicyContext
@@ -73,17 +82,32 @@ private struct UserRights: JobRights {
     /// That of the target's bucket.
     let defaultEncryption: PolicyEncryption?
     let store: any ObjectStore
+    let debt = Debt()
+
+    var hasPolicy: Bool { self.source.hasPolicy || self.target.hasPolicy }
+
+    func takePause() -> Duration {
+        let pauses = self.debt.steps.load(ordering: .relaxed) / PolicyBudget.decisionSteps
+        self.debt.steps.subtract(pauses * PolicyBudget.decisionSteps, ordering: .relaxed)
+        return Self.pause * pauses
+    }
 
     func mayCopy(_ version: ObjectSummary?, of key: ObjectKey, to target: ObjectKey) -> Bool {
         guard let version else {
-            return self.authorize(.deleteObject, key: target, in: self.target) != nil
+            return self.allows(.init(.deleteObject), key: target, in: self.target)
         }
         let name = self.definition.includesVersions ? version.name : nil
         for operation in version.tags.isEmpty
             ? [S3Operation.getObject] : [.getObject, .getObjectTagging]
         {
-            guard let reading = self.authorize(operation, key: key, version: name, in: self.source),
-                (try? reading.check(.read, on: version)) != nil
+            guard
+                self.allows(
+                    .init(operation, hasVersion: name != nil),
+                    key: key,
+                    in: self.source,
+                    reading: version,
+                    context: self.context.with("s3:VersionId", name?.description)
+                )
             else { return false }
         }
 
@@ -102,38 +126,50 @@ private struct UserRights: JobRights {
         // A job has no customer's key, so it carries such content as it is.
         let encryption = PolicyEncryption(of: version.encryption, in: self.store)
         context.set(encryption == .customer ? .customer : self.defaultEncryption ?? encryption)
-        let writing = try? Authorizer.authorize(
-            self.user,
+        return self.allows(
             .init(.copyObject, also: version.tags.isEmpty ? [] : ["s3:PutObjectTagging"]),
-            on: .bucket(self.target.withNewBudget, key: target),
+            key: target,
+            in: self.target,
             context: context
         )
-        return writing != nil
     }
 
     func mayCompare(with object: ObjectSummary, at target: ObjectKey) -> Bool {
         [S3Operation.getObject, .getObjectTagging].allSatisfy {
-            (try? self.authorize($0, key: target, in: self.target)?.check(.read, on: object)) != nil
+            self.allows(.init($0), key: target, in: self.target, reading: object)
         }
     }
 
     func mayDelete(_ version: VersionName?, of key: ObjectKey) -> Bool {
-        self.authorize(.deleteObject, key: key, version: version, in: self.source) != nil
-    }
-
-    /// - Returns: nil if the operation is denied, whatever the object is.
-    private func authorize(
-        _ operation: S3Operation,
-        key: ObjectKey,
-        version: VersionName? = nil,
-        in bucket: BucketAccess
-    ) -> Authorization? {
-        try? Authorizer.authorize(
-            self.user,
-            .init(operation, hasVersion: version != nil),
-            on: .bucket(bucket.withNewBudget, key: key),
+        self.allows(
+            .init(.deleteObject, hasVersion: version != nil),
+            key: key,
+            in: self.source,
             context: self.context.with("s3:VersionId", version?.description)
         )
+    }
+
+    /// Authorizes one request; a read has its `object`, and `context` replaces that of the job.
+    private func allows(
+        _ action: Authorizer.Action,
+        key: ObjectKey,
+        in bucket: BucketAccess,
+        reading object: ObjectSummary? = nil,
+        context: PolicyContext? = nil
+    ) -> Bool {
+        let bucket = bucket.withNewBudget
+        defer { self.debt.steps.add(bucket.stepsSpent, ordering: .relaxed) }
+        do throws(S3Error) {
+            let authorization = try Authorizer.authorize(
+                self.user,
+                action,
+                on: .bucket(bucket, key: key),
+                context: context ?? self.context
+            )
+            guard let object else { return authorization.verdict == .allowed }
+            try authorization.check(.read, on: object)
+            return true
+        } catch { return false }
     }
 }
 

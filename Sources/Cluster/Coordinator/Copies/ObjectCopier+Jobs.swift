@@ -51,6 +51,7 @@ extension ObjectCopier {
     ///
     /// - Returns: false if the target remembers that an earlier try has added the copy.
     /// - Throws: `versionGone` if the source's content is deleted, and as ``copy(_:)``.
+    /// - Precondition: the caller is a key in a batch of ``PageRun``.
     @discardableResult
     func copy(_ copy: JobCopy, under control: JobControl) async throws(ClusterError) -> Bool {
         let request = copy.request
@@ -60,7 +61,15 @@ extension ObjectCopier {
             let progress = self.table.unlisted(request.source, to: request.target)
             return try await self.run(copy, progress: progress)
         }
+        return try await self.metadata.outsideBatch { () throws(ClusterError) in
+            try await self.transfer(copy, under: control)
+        }
+    }
 
+    private func transfer(_ copy: JobCopy, under control: JobControl) async throws(ClusterError)
+        -> Bool
+    {
+        let request = copy.request
         await control.transferSlots.acquire()
         defer { control.transferSlots.release() }
         try control.check()

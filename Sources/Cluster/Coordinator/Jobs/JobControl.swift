@@ -1,10 +1,11 @@
 import ChunkClient
+import MetadataClient
 import ObjectStore
 import Runtime
 import StoreModel
 import Synchronization
 
-/// What the tasks of one page of a job share: the sender's rights, and whether to stop.
+/// What the tasks of one page of a job share: the sender's rights, limits, and whether to stop.
 final class JobControl: Sendable {
     /// Why the work on a page ends early.
     enum Stop: Hashable, Sendable {
@@ -23,13 +24,43 @@ final class JobControl: Sendable {
 
     /// Limits the copies that move content at the same time.
     let transferSlots = AsyncSemaphore(permits: 4)
+    /// Limits the keys with a long ``KeyHistory`` that are in memory at the same time.
+    let historySlots = AsyncSemaphore(permits: 4)
+    /// Serializes the evaluations of policies, together with the pauses after them.
+    private let policyTurn = AsyncMutex()
+    private let metadata: MetadataClient
     private let state: Mutex<State>
 
-    init(rights: any JobRights) { self.state = Mutex(State(rights: rights)) }
+    init(rights: any JobRights, metadata: MetadataClient) {
+        self.metadata = metadata
+        self.state = Mutex(State(rights: rights))
+    }
 
     var rights: any JobRights {
         get { self.state.withLock { $0.rights } }
         set { self.state.withLock { $0.rights = newValue } }
+    }
+
+    /// Checks a right of the sender for a key in a batch.
+    ///
+    /// A sender can choose a policy that is slow to evaluate. That delays only its own job.
+    ///
+    /// - Throws: ``JobProblem/accessDenied``; `cancelled` if the work is to stop.
+    func require(_ isAllowed: (any JobRights) -> Bool) async throws {
+        guard self.rights.hasPolicy else {
+            guard isAllowed(self.rights) else { throw JobProblem.accessDenied }
+            return
+        }
+        try await self.metadata.outsideBatch {
+            try await self.policyTurn.run {
+                try self.check()
+                let rights = self.rights
+                let answer = isAllowed(rights)
+                let pause = rights.takePause()
+                if pause > .zero { await self.metadata.environment.time.sleep(for: pause) }
+                guard answer else { throw JobProblem.accessDenied }
+            }
+        }
     }
 
     /// The first reason to stop; nil while the work goes on.

@@ -14,7 +14,7 @@ package final class JobRegistry: JobStore {
     private struct Alarm {
         /// Ends the pause in progress.
         var sleeper: AsyncStream<Void>.Continuation?
-        /// Whether this node has created a job since the last pause.
+        /// Whether ``wake()`` was called since the last pause.
         var isSet = false
     }
 
@@ -117,7 +117,7 @@ package final class JobRegistry: JobStore {
         return if case .stored(let job) = outcome { job } else { nil }
     }
 
-    /// Waits for one ``JobSettings/interval``, or until this node creates a job.
+    /// Waits for one ``JobSettings/interval``, or until ``wake()``.
     func pause() async {
         let (events, sleeper) = AsyncStream.makeStream(of: Void.self)
         let isSet = self.alarm.withLock { alarm in
@@ -132,9 +132,11 @@ package final class JobRegistry: JobStore {
         }
         for await _ in events {}
         timer?.cancel()
+        self.alarm.withLock { $0.isSet = false }
     }
 
-    private func wake() {
+    /// Makes the worker read the jobs again, since one is new or has finished a step.
+    func wake() {
         let sleeper = self.alarm.withLock { alarm in
             alarm.isSet = true
             return alarm.sleeper

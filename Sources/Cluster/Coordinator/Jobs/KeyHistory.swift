@@ -15,6 +15,8 @@ struct KeyHistory: Sendable {
 
     /// Versions of one key that a job works on: 4 MB of entries.
     static let versionsMax = 100_000
+    /// Versions of a key that needs none of the ``JobControl/historySlots``: 40 KB of entries.
+    static let shortVersionsMax = 1_000
 
     /// Oldest first, never empty.
     let entries: [Entry]
@@ -25,8 +27,10 @@ struct KeyHistory: Sendable {
     /// Reads the current version, or all versions and delete markers if the job includes them.
     ///
     /// - Returns: nil if there are none.
-    /// - Throws: a ``ClusterError``, or ``JobProblem/tooManyVersions``.
-    init?(of source: ObjectLocation, job: JobRecord, archive: VersionArchive) async throws {
+    /// - Throws: a ``ClusterError``, or ``JobProblem/tooManyVersions`` above `limit` versions.
+    init?(of source: ObjectLocation, job: JobRecord, archive: VersionArchive, limit: Int)
+        async throws
+    {
         let record = try await archive.metadata.record(source)
         guard let newest = job.definition.includesVersions ? record.newest : record.current else {
             return nil
@@ -39,10 +43,10 @@ struct KeyHistory: Sendable {
             entries += try await archive.versions(
                 of: source,
                 after: newest,
-                limit: Self.versionsMax,
+                limit: limit,
                 as: entry
             )
-            guard entries.count <= Self.versionsMax else { throw JobProblem.tooManyVersions }
+            guard entries.count <= limit else { throw JobProblem.tooManyVersions }
         }
         self.entries = entries.reversed()
         self.newest = newest

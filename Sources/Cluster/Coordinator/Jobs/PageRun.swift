@@ -1,6 +1,5 @@
 import MetadataClient
 import ObjectStore
-import PeerProtocol
 import Runtime
 import StoreModel
 
@@ -13,12 +12,10 @@ struct PageRun: Sendable {
     let job: JobRecord
     let control: JobControl
     let kind: any JobKind
+    let share: JobShare
     let hasNextPage: Bool
 
     private var time: any TimeSource { self.registry.metadata.environment.time }
-
-    /// The pause that leaves three quarters of the time to clients, after work of this duration.
-    static func pause(after work: Duration) -> Duration { min(work * 3, .seconds(2)) }
 
     /// Processes the entries, unless the work is stopped before.
     ///
@@ -57,7 +54,7 @@ struct PageRun: Sendable {
             let start = self.time.now
             let isYielding = self.registry.activity.areClientsActive()
             // Without clients a second batch uses the time in which the first waits for disks.
-            let first = Array(left.prefix(RequestBatcher.requestsMax))
+            let first = Array(left.prefix(self.share.batchKeys))
             let second = Array(left.dropFirst(first.count).prefix(isYielding ? 0 : first.count))
             left = left.dropFirst(first.count + second.count)
             async let beside = self.registry.metadata.inBatches(second) {
@@ -66,7 +63,9 @@ struct PageRun: Sendable {
             outcomes += await self.registry.metadata.inBatches(first) { await self.execute($0.key) }
             outcomes += await beside
             if isYielding, !left.isEmpty || self.hasNextPage {
-                await self.time.sleep(for: Self.pause(after: self.time.now.elapsed(since: start)))
+                await self.time.sleep(
+                    for: self.share.pause(after: self.time.now.elapsed(since: start))
+                )
             }
             if Task.isCancelled { self.control.stop(.abandoned) }
         }

@@ -60,18 +60,30 @@ final class PrefixJob: JobKind {
         }
     }
 
-    /// There is no work if the key has no object any more.
     func execute(_ key: ObjectKey) async throws {
+        do {
+            try await self.process(key, versionsMax: KeyHistory.shortVersionsMax)
+        } catch JobProblem.tooManyVersions {
+            await self.metadata.outsideBatch { await self.control.historySlots.acquire() }
+            defer { self.control.historySlots.release() }
+            try self.control.check()
+            try await self.process(key, versionsMax: KeyHistory.versionsMax)
+        }
+    }
+
+    /// There is no work if the key has no object any more.
+    private func process(_ key: ObjectKey, versionsMax: Int) async throws {
         let source = self.context.source(key)
         guard
             let history = try await KeyHistory(
                 of: source,
                 job: self.job,
-                archive: self.manifests.archive
+                archive: self.manifests.archive,
+                limit: versionsMax
             )
         else { return }
         if self.definition.operation != .copy {
-            try self.checkDeletion(of: history.newest, at: source)
+            try await self.checkDeletion(of: history.newest, at: source)
         }
         guard let bucket = self.definition.target?.bucket else {
             return try await self.delete(history, at: source)
@@ -98,18 +110,18 @@ final class PrefixJob: JobKind {
     private func copy(_ history: KeyHistory, from source: ObjectLocation, to target: ObjectLocation)
         async throws
     {
-        try self.checkCopy(of: history.newest, from: source, to: target)
+        try await self.checkCopy(of: history.newest, from: source, to: target)
         let record = try await self.metadata.record(target)
         var previous = record.newest
         let copied = history.entries.lastIndex { $0.mark == previous?.id.low }
-        if copied == nil { try self.checkReplacing(record, at: target, by: history.newest) }
+        if copied == nil { try await self.checkReplacing(record, at: target, by: history.newest) }
 
         for (index, entry) in history.entries.enumerated().dropFirst((copied ?? -1) + 1) {
             guard let version = try await self.version(entry, of: history, at: source) else {
                 continue
             }
             if version.id != history.newest.id {
-                try self.checkCopy(of: version, from: source, to: target)
+                try await self.checkCopy(of: version, from: source, to: target)
             }
             await self.metadata.environment.failpoint(.job)
             let isStored = try await self.copy(
@@ -137,10 +149,10 @@ final class PrefixJob: JobKind {
         of version: Version,
         from source: ObjectLocation,
         to target: ObjectLocation
-    ) throws(JobProblem) {
+    ) async throws {
         let summary = version.isMarker ? nil : version.summary(in: source.bucket)
-        guard self.control.rights.mayCopy(summary, of: source.name.key, to: target.name.key) else {
-            throw .accessDenied
+        try await self.control.require {
+            $0.mayCopy(summary, of: source.name.key, to: target.name.key)
         }
     }
 
@@ -149,32 +161,29 @@ final class PrefixJob: JobKind {
         _ record: ObjectRecord,
         at target: ObjectLocation,
         by version: Version
-    ) throws(JobProblem) {
+    ) async throws {
         // A history that ends with a delete marker exists, too.
         if self.definition.existing == .keep, self.definition.includesVersions, record.newest != nil
         {
-            throw .targetExists
+            throw JobProblem.targetExists
         }
         if let old = record.current, self.definition.existing != .replace {
-            guard self.definition.existing != .keep else { throw .targetExists }
-            guard
-                self.control.rights.mayCompare(
-                    with: old.summary(in: target.bucket),
-                    at: target.name.key
-                )
-            else { throw .accessDenied }
+            guard self.definition.existing != .keep else { throw JobProblem.targetExists }
+            try await self.control.require {
+                $0.mayCompare(with: old.summary(in: target.bucket), at: target.name.key)
+            }
             if old.etag == version.etag, old.size == version.size, old.metadata == version.metadata,
                 old.tags == version.tags,
                 old.storageClass == self.definition.storageClass ?? version.storageClass
             {
-                throw .targetIdentical
+                throw JobProblem.targetIdentical
             }
         }
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.jobReplacesLaterWrite) { return }
         #endif
         guard record.newest == nil || record.modified < self.job.created else {
-            throw .targetChanged
+            throw JobProblem.targetChanged
         }
     }
 
@@ -223,6 +232,8 @@ final class PrefixJob: JobKind {
     ) async throws -> Version? {
         try self.control.check()
         if entry.name == history.newest.name { return history.newest }
+        // The keys of other jobs get their turn between two versions.
+        await self.metadata.outsideBatch {}
         let version = try await self.manifests.archive.read(source) { record, pages in
             pages.version(entry.name, of: record)
         }
@@ -279,7 +290,7 @@ final class PrefixJob: JobKind {
         at source: ObjectLocation
     ) async throws {
         guard let version = try await self.version(entry, of: history, at: source) else { return }
-        if version.id != history.newest.id { try self.checkDeletion(of: version, at: source) }
+        if version.id != history.newest.id { try await self.checkDeletion(of: version, at: source) }
         var request = DeleteRequest(
             name: source.name,
             version: self.deletedName(of: version),
@@ -305,9 +316,10 @@ final class PrefixJob: JobKind {
         }
     }
 
-    private func checkDeletion(of version: Version, at source: ObjectLocation) throws(JobProblem) {
-        guard self.control.rights.mayDelete(self.deletedName(of: version), of: source.name.key)
-        else { throw .accessDenied }
+    private func checkDeletion(of version: Version, at source: ObjectLocation) async throws {
+        try await self.control.require {
+            $0.mayDelete(self.deletedName(of: version), of: source.name.key)
+        }
     }
 
     /// The version id in the deletion of a version; nil for a deletion of the object.

@@ -1,0 +1,180 @@
+import MetadataClient
+import ObjectStore
+import Runtime
+import StoreModel
+
+/// One step of a job between two checkpoints: it counts some pages, or processes one.
+struct JobStep: Sendable {
+    /// Pages that one step counts.
+    private static let countedPages = 10
+    /// Size of a page whose content may move, in bytes, so that its progress shows (1 GiB).
+    private static let movedBytesPerPage: UInt64 = 1 << 30
+
+    let registry: JobRegistry
+    let authority: any JobAuthority
+    let share: JobShare
+
+    private var metadata: MetadataClient { self.registry.metadata }
+
+    /// Does one step of a job, and stores its record.
+    func advance(_ job: JobRecord) async throws(ClusterError) {
+        var job = job
+        var room: QuotaReservation?
+        if job.isCancelling {
+            job.end(as: .cancelled)
+        } else {
+            switch try await self.basis(of: job) {
+            case .failure(let problem): job.end(as: .failed, failure: problem)
+            case .success(let basis):
+                let control = JobControl(rights: basis.rights, metadata: self.metadata)
+                let context = JobContext(
+                    job: job,
+                    buckets: basis.buckets,
+                    control: control,
+                    authority: self.authority,
+                    operations: self.registry.operations
+                )
+                let kind = job.definition.operation.kind.init(context)
+                if job.state == .counting {
+                    room = try await self.count(&job, as: kind)
+                } else if try await !self.process(&job, as: kind, control: control) {
+                    return
+                }
+            }
+        }
+        let stored = try await room.covering { () throws(ClusterError) in
+            // Each measurement that begins after this update finds the room in the job's record.
+            room?.markStored()
+            return try await self.registry.update(job)
+        }
+        // If this fails after a fork has ended, the scheduler of snapshots opens its bucket.
+        guard stored != nil, !job.state.isActive else { return }
+        try await job.definition.operation.kind.finish(job, operations: self.registry.operations)
+    }
+
+    /// Reads the job's buckets and the sender's rights; a problem ends the job.
+    private func basis(of job: JobRecord) async throws(ClusterError) -> Result<JobBasis, JobProblem>
+    {
+        do throws(ClusterError) {
+            return try await job.definition.operation.kind.basis(
+                of: job,
+                operations: self.registry.operations,
+                authority: self.authority
+            )
+        } catch {
+            // A damaged record of another sort, such as that of the access keys, may be repaired.
+            if case .bucket? = error.undecodable?.key { return .failure(.internalError) }
+            guard error.code == .bucketNotFound else { throw error }
+            return .failure(.noSuchBucket)
+        }
+    }
+
+    /// Adds some pages to the total; after the last one the job runs, unless it is a dry run.
+    ///
+    /// - Returns: the room that the job has reserved in order to run.
+    private func count(_ job: inout JobRecord, as kind: any JobKind) async throws(ClusterError)
+        -> QuotaReservation?
+    {
+        let time = self.metadata.environment.time
+        for _ in 0..<Self.countedPages {
+            let start = time.now
+            let page = try await kind.nextPage(
+                after: job.position,
+                limit: self.registry.settings.pageEntries
+            )
+            job.progress.total += page.count
+            job.position = page.next
+            guard page.next != nil else { return try await self.begin(&job, as: kind) }
+            guard self.registry.activity.areClientsActive() else { continue }
+            await time.sleep(for: self.share.pause(after: time.now.elapsed(since: start)))
+            break
+        }
+        return nil
+    }
+
+    /// Lets a job run whose keys are counted, if the quotas have room for it.
+    private func begin(_ job: inout JobRecord, as kind: any JobKind) async throws(ClusterError)
+        -> QuotaReservation?
+    {
+        guard !job.definition.isDryRun else {
+            job.end(as: .done)
+            return nil
+        }
+        job.state = .running
+        do throws(ClusterError) { return try await kind.reserve(job.progress.total) } catch {
+            guard error.code == .quotaExceeded else { throw error }
+            job.end(as: .failed, failure: .quotaExceeded)
+            return nil
+        }
+    }
+
+    /// Processes the next page.
+    ///
+    /// - Returns: false if this node does not run the job any more.
+    private func process(_ job: inout JobRecord, as kind: any JobKind, control: JobControl)
+        async throws(ClusterError) -> Bool
+    {
+        var page = try await kind.nextPage(
+            after: job.position,
+            limit: self.registry.settings.pageEntries
+        )
+        if let earlier = job.page, kind.consumesKeys {
+            job.progress.done += page.missing(of: earlier)
+        }
+        if job.definition.storageClass != nil { page.cut(atBytes: Self.movedBytesPerPage) }
+        job.page = page.entries.last.map { JobRecord.Page(last: $0.key, count: page.count) }
+        guard let begun = try await self.registry.update(job) else { return false }
+
+        if begun.isCancelling { control.stop(.cancelled) }
+        let run = PageRun(
+            registry: self.registry,
+            job: begun,
+            control: control,
+            kind: kind,
+            share: self.share,
+            hasNextPage: page.next != nil
+        )
+        job.progress = await withTaskGroup(of: Void.self) { group in
+            group.addTask { await self.sendHeartbeats(of: begun, control: control) }
+            defer { group.cancelAll() }
+            return await run.run(page.entries)
+        }
+        assert(
+            page.next?.lexicographicallyPrecedes(job.position ?? []) != true,
+            "No page begins again."
+        )
+        job.position = page.next
+        job.page = nil
+        switch control.reasonToStop {
+        case .abandoned?: return false
+        case .cancelled?: job.end(as: .cancelled)
+        case .failed(let problem)?: job.end(as: .failed, failure: problem)
+        case nil: if page.next == nil { job.end(as: .done) }
+        }
+        return true
+    }
+
+    /// Keeps the job on this node while a page takes long, and stops the page if the job is over.
+    ///
+    /// Returns when the task is cancelled.
+    private func sendHeartbeats(of job: JobRecord, control: JobControl) async {
+        while true {
+            await self.metadata.environment.time.sleep(for: self.registry.settings.interval)
+            if Task.isCancelled { return }
+            do throws(ClusterError) {
+                guard let stored = try await self.registry.update(job) else {
+                    return control.stop(.abandoned)
+                }
+                if stored.isCancelling { control.stop(.cancelled) }
+                switch try await self.basis(of: job) {
+                case .success(let basis): control.rights = basis.rights
+                case .failure(let problem): control.stop(.failed(problem))
+                }
+            } catch {
+                // Without a quorum the job may belong to another node by now, or lack its rights.
+                if !Task.isCancelled { control.stop(.abandoned) }
+                return
+            }
+        }
+    }
+}
