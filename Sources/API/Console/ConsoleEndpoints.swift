@@ -205,9 +205,12 @@ struct ConsoleEndpoints: Sendable {
             target: target.text,
             expiry: UInt32(clamping: self.sessions.now + Self.downloadSeconds)
         )
-        return Link(
-            url: "/download/" + SessionToken(claims, secrets: [session.credential.secret]).text
+        let token = SessionToken(
+            claims,
+            secrets: [session.credential.secret],
+            cluster: self.sessions.clusterSecrets()[0]
         )
+        return Link(url: "/download/" + token.text)
     }
 }
 

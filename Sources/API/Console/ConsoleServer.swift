@@ -4,7 +4,7 @@ package import Logging
 import NIOHTTP1
 package import Runtime
 package import S3Gateway
-import S3Protocol
+package import S3Protocol
 import ServiceLifecycle
 import StoreModel
 
@@ -63,12 +63,15 @@ package struct ConsoleServer: Service, HTTPResponder {
     private let logger: Logger
 
     /// `adminRoutes` are those of the admin port; `credentials` those of `s3`.
+    ///
+    /// `clusterSecrets` returns the valid secrets of the cluster, the newest first; never none.
     package init(
         settings: ConsoleSettings,
         s3: S3Service,
         credentials: any Credentials,
         adminRoutes: [AdminRoute],
         cluster: any ConsoleCluster,
+        clusterSecrets: @escaping @Sendable () -> [SecretKey],
         time: any TimeSource,
         logger: Logger
     ) {
@@ -76,6 +79,7 @@ package struct ConsoleServer: Service, HTTPResponder {
             settings: settings,
             credentials: credentials,
             cluster: cluster,
+            clusterSecrets: clusterSecrets,
             time: time
         )
         let endpoints = ConsoleEndpoints(settings: settings, sessions: sessions, cluster: cluster)

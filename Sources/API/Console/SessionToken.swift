@@ -7,8 +7,10 @@ import StoreModel
 ///
 ///     claims (JSON) "." code by the secret key [ "." code by the admin token ]    each in hex
 ///
-/// Every node can verify it without any state. It stops being valid when the secret key changes,
-/// and its admin part when the admin token does. Source: docs/operate/security.md, "The console".
+/// Each code also depends on the cluster secret. So only a node can issue a token, and a client
+/// cannot test a guessed secret by making one. Every node can verify it without any state. It stops
+/// being valid when the secret key or the cluster secret changes, and its admin part when the admin
+/// token does. Source: docs/operate/security.md, "The console".
 package struct SessionToken: Sendable, CustomStringConvertible, CustomReflectable {
     struct Claims: Codable, Hashable, Sendable {
         let accessKey: String
@@ -35,21 +37,27 @@ package struct SessionToken: Sendable, CustomStringConvertible, CustomReflectabl
     private let codes: [[UInt8]]
 
     /// A new session; `now` is in seconds since 1970.
-    package init(accessKey: String, secret: SecretKey, adminToken: SecretKey?, now: Int64) {
+    package init(
+        accessKey: String,
+        secret: SecretKey,
+        adminToken: SecretKey?,
+        cluster: SecretKey,
+        now: Int64
+    ) {
         let claims = Claims(
             accessKey: accessKey,
             session: .random(in: 1...UInt64.max),
             issued: UInt32(clamping: now)
         )
-        self.init(claims, secrets: [secret, adminToken].compactMap(\.self))
+        self.init(claims, secrets: [secret, adminToken].compactMap(\.self), cluster: cluster)
     }
 
-    init(_ claims: Claims, secrets: [SecretKey]) {
+    init(_ claims: Claims, secrets: [SecretKey], cluster: SecretKey) {
         // Strings and integers always encode.
         let payload = Array((try? JSONEncoder().encode(claims)) ?? Data())
         self.claims = claims
         self.payload = payload
-        self.codes = secrets.map { $0.derivedKey(for: Self.purpose).code(for: payload) }
+        self.codes = secrets.map { Self.key(of: $0, cluster: cluster).code(for: payload) }
     }
 
     /// Parses a token without verifying it; nil if the text is none.
@@ -73,13 +81,22 @@ package struct SessionToken: Sendable, CustomStringConvertible, CustomReflectabl
     /// Whether the token has an admin part, valid or not.
     var claimsAdmin: Bool { self.codes.count > 1 }
 
-    func isSigned(by secret: SecretKey) -> Bool {
-        secret.derivedKey(for: Self.purpose).isCode(self.codes[0], for: self.payload)
+    /// `cluster` has the valid secrets of the cluster.
+    func isSigned(by secret: SecretKey, in cluster: [SecretKey]) -> Bool {
+        self.isCode(self.codes[0], by: secret, in: cluster)
     }
 
-    func isSigned(byAdmin token: SecretKey) -> Bool {
-        self.claimsAdmin
-            && token.derivedKey(for: Self.purpose).isCode(self.codes[1], for: self.payload)
+    func isSigned(byAdmin token: SecretKey, in cluster: [SecretKey]) -> Bool {
+        self.claimsAdmin && self.isCode(self.codes[1], by: token, in: cluster)
+    }
+
+    private func isCode(_ code: [UInt8], by secret: SecretKey, in cluster: [SecretKey]) -> Bool {
+        cluster.contains { Self.key(of: secret, cluster: $0).isCode(code, for: self.payload) }
+    }
+
+    private static func key(of secret: SecretKey, cluster: SecretKey) -> AuthenticationKey {
+        let salt = cluster.derivedKey(for: Self.purpose).code(for: [])
+        return AuthenticationKey(secret.derivedKey(for: Self.purpose).code(for: salt))
     }
 
     /// The entry that ends the session; it is kept as long as any node could accept the token.

@@ -33,13 +33,15 @@ final class Sessions: Sendable {
         var failure: MonotonicInstant?
     }
 
+    /// Returns the valid secrets of the cluster; the first one signs new tokens.
+    let clusterSecrets: @Sendable () -> [SecretKey]
     private let settings: ConsoleSettings
     private let credentials: any Credentials
     private let cluster: any ConsoleCluster
     private let time: any TimeSource
     /// Failed sign-ins by client address.
     private let clients = FailureLimiter()
-    /// Wrong admin tokens by access key.
+    /// Sign-ins with a wrong admin token, by access key.
     private let adminGuesses = FailureLimiter()
     /// Orders the checks of admin tokens, so that valid ones in parallel never reach the limit.
     private let adminChecks = Mutex(())
@@ -49,8 +51,10 @@ final class Sessions: Sendable {
         settings: ConsoleSettings,
         credentials: any Credentials,
         cluster: any ConsoleCluster,
+        clusterSecrets: @escaping @Sendable () -> [SecretKey],
         time: any TimeSource
     ) {
+        self.clusterSecrets = clusterSecrets
         self.settings = settings
         self.credentials = credentials
         self.cluster = cluster
@@ -79,18 +83,27 @@ final class Sessions: Sendable {
             self.clients.succeeded(client.limitKey)
             throw error
         }
+        let secrets = self.clusterSecrets()
         let token = SessionToken(
             accessKey: request.accessKey,
             secret: SecretKey(request.secretKey),
             adminToken: request.adminToken.map(SecretKey.init),
+            cluster: secrets[0],
             now: self.now
         )
         // An unknown key takes the same work as a known one.
-        guard token.isSigned(by: credential?.secret ?? SecretKey("")), let credential else {
+        guard token.isSigned(by: credential?.secret ?? SecretKey(""), in: secrets), let credential
+        else {
             throw AdminError(.unauthorized, "wrong access key or secret key")
         }
         let session = Session(token: token, credential: credential, isConfirmed: true)
-        if token.claimsAdmin { try self.checkAdmin(session) }
+        if token.claimsAdmin {
+            try self.adminChecks.withLock { _ throws(AdminError) in
+                try self.adminGuesses.begin(request.accessKey, at: self.time.now)
+                try self.checkAdmin(session)
+                self.adminGuesses.succeeded(request.accessKey)
+            }
+        }
         self.clients.succeeded(client.limitKey)
         return session
     }
@@ -110,7 +123,8 @@ final class Sessions: Sendable {
             self.now < self.expiry(of: token)
         else { throw Self.ended }
         let credential = try await self.credential(for: token.claims.accessKey)
-        guard token.isSigned(by: credential?.secret ?? SecretKey("")), let credential else {
+        let secret = credential?.secret ?? SecretKey("")
+        guard token.isSigned(by: secret, in: self.clusterSecrets()), let credential else {
             throw Self.ended
         }
         let read = await self.readSignOuts()
@@ -129,14 +143,8 @@ final class Sessions: Sendable {
         guard session.token.claimsAdmin else {
             throw AdminError(.forbidden, "this needs the admin token: sign in again with it")
         }
-        // The holder of a key can make tokens, so each wrong one is a guess of the admin token.
-        let key = session.token.claims.accessKey
-        try self.adminChecks.withLock { _ throws(AdminError) in
-            try self.adminGuesses.begin(key, at: self.time.now)
-            guard session.token.isSigned(byAdmin: adminToken) else {
-                throw AdminError(.forbidden, "wrong admin token")
-            }
-            self.adminGuesses.succeeded(key)
+        guard session.token.isSigned(byAdmin: adminToken, in: self.clusterSecrets()) else {
+            throw AdminError(.forbidden, "wrong admin token")
         }
     }
 

@@ -80,7 +80,8 @@ package final class RotatingSecret: Sendable {
         apply(valid, false)
     }
 
-    var validCount: Int { self.state.withLock { $0.valid.count } }
+    /// The secret in use, and during a rotation also the previous one.
+    package var valid: [Secret] { self.state.withLock { $0.valid } }
 
     /// Reads the files and executes a step, unless they have changed since they had `fingerprint`.
     package func execute(_ step: Step, challenge: String, fingerprint: String?) throws(AdminError)

@@ -145,6 +145,7 @@ extension NodeConfiguration {
         gateway: S3Server,
         keys: KeyDirectory,
         administrator: Administrator,
+        clusterSecret: RotatingSecret?,
         tls: TLSHandlerFactory?,
         time: any TimeSource
     ) -> PortService? {
@@ -160,12 +161,15 @@ extension NodeConfiguration {
         settings.s3Port = self.s3.listen.port
         settings.region = self.s3.region
         settings.version = ProductVersion.text
+        // A single node may have no cluster secret. Its sessions then end with its process.
+        let ownSecret = SecretFile.random(43)
         let server = ConsoleServer(
             settings: settings,
             s3: gateway.service,
             credentials: keys,
             adminRoutes: administrator.routes,
             cluster: administrator,
+            clusterSecrets: { (clusterSecret?.valid ?? [ownSecret]).map { SecretKey($0.text) } },
             time: time,
             logger: Logger(label: "triolet.console")
         )

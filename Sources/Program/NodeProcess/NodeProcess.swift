@@ -134,6 +134,7 @@ package enum NodeProcess {
             gateway: gateway,
             keys: keys,
             administrator: administrator,
+            clusterSecret: clusterSecret,
             tls: certificate?.handlers,
             time: environment.time
         )

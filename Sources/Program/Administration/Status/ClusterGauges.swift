@@ -67,7 +67,9 @@ struct ClusterGauges: Worker {
         self.registry.replaceGauge("task_blocked", by: tasks { $0.waitsFor == nil ? 0 : 1 })
         self.registry.replaceGauge(
             "secrets_valid",
-            by: self.monitor.secrets.map { ([("secret", $0.kind.rawValue)], Double($0.validCount)) }
+            by: self.monitor.secrets.map {
+                ([("secret", $0.kind.rawValue)], Double($0.valid.count))
+            }
         )
     }
 

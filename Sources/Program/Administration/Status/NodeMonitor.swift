@@ -75,7 +75,7 @@ final class NodeMonitor: Sendable {
             from: coordinator.layout,
             as: self.admin.node.id
         )
-        status.rotating = self.secrets.filter { $0.validCount > 1 }.map(\.kind)
+        status.rotating = self.secrets.filter { $0.valid.count > 1 }.map(\.kind)
         let tasks = [self.migration(), self.repair(repair), self.scrub()].compactMap(\.self)
         status.tasks = self.trends.withLock { $0.progress.measure(tasks, at: now) }
         return status

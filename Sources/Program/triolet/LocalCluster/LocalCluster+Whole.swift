@@ -41,6 +41,7 @@ extension LocalCluster {
             accessKey: self.root.accessKey,
             secret: SecretKey(self.root.secretKey.text),
             adminToken: SecretKey(try self.consoleToken().text),
+            cluster: SecretKey(try SecretFile.read(self.directory.peerSecret).text),
             now: Int64(Date().timeIntervalSince1970)
         )
         return "http://\(self.plan.console(number))/#session=\(session.text)"
