@@ -40,7 +40,7 @@ package struct AdminRouter: HTTPResponder {
         } catch {
             self.logger.error(
                 "admin request failed with an internal error",
-                metadata: ["path": "\(head.uri)", "error": "\(error)"]
+                metadata: ["path": "\(head.loggedTarget)", "error": "\(error)"]
             )
             response = HTTPResponse(.internalServerError)
         }
@@ -61,7 +61,7 @@ package struct AdminRouter: HTTPResponder {
             "admin request",
             metadata: [
                 "method": "\(head.method.rawValue)",
-                "path": "\(head.uri)",
+                "path": "\(head.loggedTarget)",
                 "status": "\(status.code)",
                 "remote": "\(exchange.client.socket?.ipAddress ?? "unknown")",
             ]
@@ -99,5 +99,11 @@ package struct AdminRouter: HTTPResponder {
         }
         return try await route.handler(request)
     }
+}
 
+extension HTTPRequestHead {
+    /// The first KiB of the target, since a client needs no proof to cause a line in the log.
+    fileprivate var loggedTarget: String {
+        String(decoding: self.uri.utf8.prefix(1 << 10), as: UTF8.self)
+    }
 }

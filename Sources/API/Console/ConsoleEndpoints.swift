@@ -13,12 +13,14 @@ import StoreModel
 struct ConsoleEndpoints: Sendable {
     /// Time in which a download has to begin, in seconds.
     private static let downloadSeconds: Int64 = 60
+    /// The longest policy that a list of buckets parses without a pause, in bytes.
+    private static let shortPolicyBytes = 1 << 10
 
     let settings: ConsoleSettings
     let sessions: Sessions
     let cluster: any ConsoleCluster
-    /// A list reads all buckets, so only one is in progress.
-    private let listing = AsyncMutex()
+    /// A list reads all buckets, so each user has only one in progress.
+    private let listing = KeyedMutex<String>()
 
     init(settings: ConsoleSettings, sessions: Sessions, cluster: any ConsoleCluster) {
         self.settings = settings
@@ -84,7 +86,10 @@ struct ConsoleEndpoints: Sendable {
         handler: @escaping @Sendable (AdminRequest, Session) async throws -> HTTPResponse
     ) -> AdminRoute {
         AdminRoute(method, path, access: .token, description: description) { request in
-            try await handler(request, self.sessions.session(in: request.headers))
+            let session = try await self.sessions.session(in: request.headers)
+            try self.sessions.beginRequest(of: session)
+            defer { self.sessions.endRequest(of: session) }
+            return try await handler(request, session)
         }
     }
 
@@ -137,32 +142,41 @@ struct ConsoleEndpoints: Sendable {
     private func buckets(of session: Session) async throws(AdminError) -> VisibleBuckets {
         try session.checkConfirmed()
         let user = session.credential.owner
-        await self.listing.acquire()
-        defer { self.listing.release() }
-        guard let all = try? await self.cluster.buckets() else {
-            throw AdminError(.unavailable, "too few nodes answer to list the buckets")
-        }
-        let accounts = all.contains { $0.isOwned(by: user) } ? await self.cluster.accounts() : []
-        let byName = Dictionary(accounts.map { ($0.quota.bucket, $0) }) { first, _ in first }
-        let visible = all.filter { $0.isOwned(by: user) || $0.isGranted(to: user) }
-        return VisibleBuckets(
-            buckets: visible.map { summary in
-                var bucket = VisibleBuckets.Bucket(
-                    name: summary.name.text,
-                    created: Double(summary.created.microseconds) / 1e6,
-                    owned: summary.isOwned(by: user)
-                )
-                guard bucket.owned else { return bucket }
-                bucket.`public` = summary.isPublic
-                bucket.versioning = "\(summary.settings.versioning)"
-                bucket.documents = BucketDocument.Kind.allCases.filter {
-                    summary.settings[$0] != nil
-                }.map { "\($0)" }
-                bucket.usage = byName[bucket.name]?.usage
-                bucket.quota = byName[bucket.name]?.quota
-                return bucket
+        return try await self.listing.run(for: user.id) { () throws(AdminError) in
+            guard
+                var buckets = try? await self.cluster.buckets(as: { await self.row($0, for: user) })
+            else {
+                throw AdminError(.unavailable, "too few nodes answer to list the buckets")
             }
+            let accounts = buckets.contains(where: \.owned) ? await self.cluster.accounts() : []
+            let byName = Dictionary(accounts.map { ($0.quota.bucket, $0) }) { first, _ in first }
+            for index in buckets.indices where buckets[index].owned {
+                let account = byName[buckets[index].name]
+                buckets[index].usage = account?.usage
+                buckets[index].quota = account?.quota
+            }
+            return VisibleBuckets(buckets: buckets)
+        }
+    }
+
+    /// What a user sees of a bucket, without its sizes; nil if it does not see the bucket.
+    private func row(_ summary: BucketSummary, for user: S3User) async -> VisibleBuckets.Bucket? {
+        if summary.settings[.policy]?.count ?? 0 > Self.shortPolicyBytes {
+            // The event loop serves other requests between two long policies.
+            await self.sessions.time.sleep(for: .milliseconds(1))
+        }
+        var bucket = VisibleBuckets.Bucket(
+            name: summary.name.text,
+            created: Double(summary.created.microseconds) / 1e6,
+            owned: summary.isOwned(by: user)
         )
+        guard bucket.owned else { return summary.isGranted(to: user) ? bucket : nil }
+        bucket.`public` = summary.isPublic
+        bucket.versioning = "\(summary.settings.versioning)"
+        bucket.documents = BucketDocument.Kind.allCases.filter {
+            summary.settings[$0] != nil
+        }.map { "\($0)" }
+        return bucket
     }
 
     // MARK: Links

@@ -18,7 +18,7 @@ import StoreModel
 ///
 /// Source: docs/operate/security.md, "The console".
 package struct ConsoleServer: Service, HTTPResponder {
-    private static let connectionsMax = 256
+    static let connectionsMax = 256
 
     /// The pages run only their own scripts, load nothing from elsewhere, and cannot be framed.
     ///
@@ -184,6 +184,8 @@ package struct ConsoleServer: Service, HTTPResponder {
         // A HEAD has no content to run, and shows the object's own type and encoding.
         var headers = Self.objectHeaders
         if head.method == .HEAD { headers = ["Cache-Control": "no-store"] }
+        try self.sessions.beginRequest(of: session)
+        defer { self.sessions.endRequest(of: session) }
         await self.s3.answer(exchange.forwarded(as: head, fixedHeaders: headers))
     }
 }

@@ -37,8 +37,8 @@ package protocol ConsoleCluster: Sendable {
     /// Ends a session on all nodes; `now` is in seconds since 1970.
     func signOut(_ session: SignOutsRecord.Entry, at now: UInt64) async throws(ClusterError)
 
-    /// All buckets with their documents, sorted by name.
-    func buckets() async throws(ClusterError) -> [BucketSummary]
+    /// Maps all buckets with their documents in order of name, and keeps only the results.
+    func buckets<Row>(as row: (BucketSummary) async -> Row?) async throws(ClusterError) -> [Row]
 
     /// Sizes and quotas of buckets and users; empty while they are not available.
     func accounts() async -> [AccountList.Account]

@@ -38,7 +38,7 @@ final class Sessions: Sendable {
     private let settings: ConsoleSettings
     private let credentials: any Credentials
     private let cluster: any ConsoleCluster
-    private let time: any TimeSource
+    let time: any TimeSource
     /// Failed sign-ins by client address.
     private let clients = FailureLimiter()
     /// Sign-ins with a wrong admin token, by access key.
@@ -46,6 +46,8 @@ final class Sessions: Sendable {
     /// Orders the checks of admin tokens, so that valid ones in parallel never reach the limit.
     private let adminChecks = Mutex(())
     private let known = Mutex(Known())
+    /// Requests in progress by user, so that no user keeps all connections of the port busy.
+    private let slots = RequestSlots(count: ConsoleServer.connectionsMax)
 
     init(
         settings: ConsoleSettings,
@@ -147,6 +149,17 @@ final class Sessions: Sendable {
             throw AdminError(.forbidden, "wrong admin token")
         }
     }
+
+    /// Takes a request slot of the session's user; followed by one ``endRequest(of:)``.
+    ///
+    /// - Throws: `unavailable` if the user has its share.
+    func beginRequest(of session: Session) throws(AdminError) {
+        guard self.slots.take(for: session.credential.owner.id) else {
+            throw AdminError(.unavailable, "this user has too many requests in progress: try again")
+        }
+    }
+
+    func endRequest(of session: Session) { self.slots.release(for: session.credential.owner.id) }
 
     /// Ends a session on all nodes.
     ///

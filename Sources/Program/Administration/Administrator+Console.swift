@@ -1,6 +1,7 @@
 package import AdminAPI
 import Console
 import Coordinator
+import MetadataClient
 package import ObjectStore
 package import StoreModel
 
@@ -14,8 +15,14 @@ extension Administrator: ConsoleCluster {
         try await self.access.store.signOut(session, at: now)
     }
 
-    package func buckets() async throws(ClusterError) -> [BucketSummary] {
-        try await self.access.store.bucketsWithDocuments()
+    package func buckets<Row>(as row: (BucketSummary) async -> Row?) async throws(ClusterError)
+        -> [Row]
+    {
+        let (rows, skipped) = try await self.access.store.metadata.listing().mapBuckets {
+            await row(BucketSummary($0, $1))
+        }
+        if let skipped { throw skipped }
+        return rows
     }
 
     package func accounts() async -> [AccountList.Account] {

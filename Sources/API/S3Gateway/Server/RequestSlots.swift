@@ -6,7 +6,7 @@ import Synchronization
 /// gets three quarters of all, two get three sevenths each, and the next one always finds some.
 /// Source: Choudhury and Hahne, "Dynamic queue length thresholds for shared-memory packet
 /// switches", 1998.
-final class RequestSlots: Sendable {
+package final class RequestSlots: Sendable {
     private struct Slots {
         var free: Int
         /// Slots in use, by user; never 0.
@@ -15,12 +15,12 @@ final class RequestSlots: Sendable {
 
     private let slots: Mutex<Slots>
 
-    init(count: Int) { self.slots = Mutex(Slots(free: count)) }
+    package init(count: Int) { self.slots = Mutex(Slots(free: count)) }
 
     /// Acquires a slot, to be returned by ``release(for:)``.
     ///
     /// - Returns: false if the user has its share, or `share` slots, or no slot is free.
-    func take(for user: String, atMost share: Int = .max) -> Bool {
+    package func take(for user: String, atMost share: Int = .max) -> Bool {
         self.slots.withLock { slots in
             let used = slots.used[user, default: 0] + 1
             let free = slots.free - 1
@@ -31,7 +31,7 @@ final class RequestSlots: Sendable {
         }
     }
 
-    func release(for user: String) {
+    package func release(for user: String) {
         self.slots.withLock { slots in
             guard let index = slots.used.index(forKey: user) else {
                 preconditionFailure("\(user) has no slot.")

@@ -216,12 +216,26 @@ package struct Listing: Sendable {
         async throws(ClusterError)
         -> (buckets: [(BucketName, BucketRecord)], skipped: ClusterError?)
     {
-        var buckets: [(BucketName, BucketRecord)] = []
+        try await self.mapBuckets { name, bucket in
+            var bucket = bucket
+            for kind in BucketDocument.Kind.allCases where !kinds.contains(kind) {
+                bucket.settings[kind] = nil
+            }
+            return (name, bucket)
+        }
+    }
+
+    /// Like ``readableBuckets(keeping:)``, but keeps only what `transform` returns of each bucket.
+    package func mapBuckets<Value>(_ transform: (BucketName, BucketRecord) async -> Value?)
+        async throws(ClusterError) -> (buckets: [Value], skipped: ClusterError?)
+    {
+        var buckets: [Value] = []
+        var found = 0
         var skipped: ClusterError?
         var after: [UInt8]?
         var rounds = 0
         // Each bucket that exists allows a further round, so that large ones hide no others.
-        while rounds < Self.roundsMax + buckets.count {
+        while rounds < Self.roundsMax + found {
             rounds += 1
             let round = try await self.round(
                 ScanRequest(.buckets, after: after, limit: Limit.scanRows)
@@ -233,11 +247,9 @@ package struct Listing: Sendable {
                     guard let record = try await self.record(index, of: round, &reads) else {
                         continue
                     }
-                    var bucket = try BucketRecord(decoding: record)
-                    for kind in BucketDocument.Kind.allCases where !kinds.contains(kind) {
-                        bucket.settings[kind] = nil
-                    }
-                    buckets.append((name, bucket))
+                    let bucket = try BucketRecord(decoding: record)
+                    found += 1
+                    if let value = await transform(name, bucket) { buckets.append(value) }
                 } catch let error as ClusterError where error.undecodable == nil {
                     throw error
                 } catch {
