@@ -1,0 +1,545 @@
+"""One table: every way to write and to read an object (ways.py), against every rule.
+
+Each row is a rule. Its `cells` name the ways for each outcome, and `exempt` those for which the rule does not
+decide, with their outcome and the reason. Every cell is executed, also an exempt one."""
+
+import json
+import re
+import shutil
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, field
+
+import pytest
+import urllib3
+from lib.cluster import REPOSITORY, code, new_key, started, wait_until
+from ways import CUSTOMER, READS, WRITES, Scene, User, begin_upload, refusal
+
+SSE = "s3:x-amz-server-side-encryption"
+ARN = "arn:aws:kms:us-east-1:111122223333:key/billing"
+BILLING = {"ServerSideEncryption": "aws:kms", "SSEKMSKeyId": "alias/billing"}
+PUBLIC = {"ACL": "public-read"}
+ONLY_BILLING = {"StringNotEquals": {f"{SSE}-aws-kms-key-id": ARN}}
+OK, DENIED = "ok", "AccessDenied"
+
+
+@dataclass
+class Rule:
+    name: str
+    # These functions of a scene impose the rule.
+    steps: list
+    cells: dict
+    exempt: list = field(default_factory=list)
+    # The object has, or is to get, these parameters of PutObject.
+    properties: dict = field(default_factory=dict)
+    # This function returns the outcome of a write that has succeeded.
+    observe: Callable = lambda scene: OK
+    # This function of the node returns once the rule is in force.
+    settle: Callable = lambda node: None
+    # The rule covers these kinds of bucket documents.
+    documents: tuple = ()
+    # This user has written the object that is read.
+    writer: str = "alice"
+
+    def expected(self):
+        groups = [*self.cells.items(), *((outcome, ways) for ways, outcome, _ in self.exempt)]
+        return [(way, outcome) for outcome, ways in groups for way in ways.split()]
+
+
+# Imposing a rule
+
+
+def deny(actions, *condition):
+    return lambda scene: scene.set_policy(("Allow", "s3:*"), ("Deny", actions, *condition))
+
+
+def allow_reading(*statements):
+    """Bob may list, write and delete, but reads only by these statements or by an access list."""
+    return lambda scene: scene.set_policy(("Allow", ["s3:List*", "s3:Put*", "s3:Delete*"]), *statements)
+
+
+def tag(value):
+    tags = {"TagSet": [{"Key": "class", "Value": value}]}
+    return lambda scene: scene.root.put_object_tagging(**scene.name, Tagging=tags)
+
+
+def encrypt_by_default(scene):
+    rule = {"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "aws:kms", "KMSMasterKeyID": "billing"}}
+    scene.root.put_bucket_encryption(Bucket=scene.bucket, ServerSideEncryptionConfiguration={"Rules": [rule]})
+
+
+def retain_by_default(scene):
+    scene.root.put_bucket_versioning(Bucket=scene.bucket, VersioningConfiguration={"Status": "Enabled"})
+    lock = {"ObjectLockEnabled": "Enabled", "Rule": {"DefaultRetention": {"Mode": "COMPLIANCE", "Days": 1}}}
+    scene.root.put_object_lock_configuration(Bucket=scene.bucket, ObjectLockConfiguration=lock)
+
+
+def block(setting):
+    return lambda scene: scene.root.put_public_access_block(
+        Bucket=scene.bucket, PublicAccessBlockConfiguration={setting: True}
+    )
+
+
+def enforce_ownership(scene):
+    controls = {"Rules": [{"ObjectOwnership": "BucketOwnerEnforced"}]}
+    scene.root.put_bucket_ownership_controls(Bucket=scene.bucket, OwnershipControls=controls)
+
+
+def take_snapshot(scene):
+    scene.before = listing(scene, scene.bucket)
+    scene.snapshot("before")
+
+
+def use_up_quota(node):
+    node.command("quota", "set", "--user", "alice", "--bytes", "1", "--objects", "1")
+    node.undo = lambda: (node.command("quota", "remove", "--user", "alice"), node.wait_for_steps("measure-quotas", 2))
+    node.wait_for_steps("measure-quotas", 2)
+
+
+def fill_disk(node):
+    """A reserve above the free space makes a node full, without the right to mount."""
+
+    def restart(reserve, expected):
+        node.environment["TRIOLET_TUNING_DISK_RESERVE"] = reserve
+        node.restart(1)
+        wait_until(lambda: code(node.root.put_object, Bucket="bobs", Key="probe") == expected, "the reserve applies")
+
+    free = shutil.disk_usage(node.directory).free
+    if free > 800 << 30:
+        pytest.skip("the disk has more room than the largest reserve")
+    node.undo = lambda: restart("256MiB", None)
+    restart(str(free * 8 // 7), "SlowDown")
+
+
+# Observing a written object
+
+
+def header(name, otherwise):
+    return lambda scene: scene.root.head_object(**scene.result).get(name, otherwise)
+
+
+def visibility(scene):
+    answer = urllib3.request("HEAD", f"{scene.node.endpoint(1)}/{scene.result['Bucket']}/object")
+    return {200: "public", 403: "private"}[answer.status]
+
+
+def owner(scene):
+    reader = scene.root if code(scene.alice.s3.head_object, **scene.result) else scene.alice.s3
+    return reader.get_object_acl(**scene.result)["Owner"]["DisplayName"]
+
+
+def listing(scene, bucket):
+    return scene.root.list_objects_v2(Bucket=bucket).get("Contents", [])
+
+
+def snapshot_state(scene):
+    return "unchanged" if listing(scene, f"{scene.bucket}--before") == scene.before else "changed"
+
+
+# The table of writes
+
+REQUESTS = "put form copy upload part-copy"
+ABOVE_POLICIES = [
+    ("rollback", OK, "only the admin API starts it, and no policy binds that"),
+    ("fork", OK, "the owner writes a new bucket, which has no policy"),
+]
+ROLLBACK_ABOVE_QUOTA = ("rollback", OK, "an administrator must be able to undo what has filled the quota")
+NO_GRANTS = ("job fork", "private", "it copies no grants")
+
+WRITE_RULES = [
+    Rule(
+        "control: a public object",
+        [],
+        {"public": f"{REQUESTS} completion rename rollback"},
+        [NO_GRANTS],
+        properties=PUBLIC,
+        observe=visibility,
+    ),
+    Rule(
+        "policy: denies writes",
+        [deny("s3:PutObject")],
+        {DENIED: f"{REQUESTS} completion rename job"},
+        ABOVE_POLICIES,
+        documents=("policy",),
+    ),
+    Rule(
+        "policy: denies SSE-C",
+        [deny("s3:PutObject", {"Null": {f"{SSE}-customer-algorithm": "false"}})],
+        {DENIED: f"{REQUESTS} completion rename job"},
+        ABOVE_POLICIES,
+        properties=CUSTOMER,
+    ),
+    Rule(
+        "policy: demands the key that the object has",
+        [deny("s3:PutObject", ONLY_BILLING)],
+        {OK: f"{REQUESTS} completion rename job"},
+        ABOVE_POLICIES,
+        properties=BILLING,
+    ),
+    Rule(
+        "policy: demands another key",
+        [deny("s3:PutObject", ONLY_BILLING)],
+        {DENIED: f"{REQUESTS} completion rename job"},
+        ABOVE_POLICIES,
+        properties={"ServerSideEncryption": "aws:kms"},
+    ),
+    Rule(
+        "policy: demands the default key, which a rename and an older upload do not get",
+        [encrypt_by_default, deny("s3:PutObject", ONLY_BILLING)],
+        {OK: f"{REQUESTS} job", DENIED: "completion rename"},
+        ABOVE_POLICIES,
+    ),
+    Rule(
+        "policy: demands the tag that the object has",
+        [deny("s3:PutObject", {"StringNotEquals": {"s3:RequestObjectTag/class": "good"}})],
+        {OK: f"{REQUESTS} completion rename job"},
+        ABOVE_POLICIES,
+        properties={"Tagging": "class=good"},
+    ),
+    Rule(
+        "policy: demands another tag",
+        [deny("s3:PutObject", {"StringNotEquals": {"s3:RequestObjectTag/class": "good"}})],
+        {DENIED: f"{REQUESTS} rename job"},
+        [*ABOVE_POLICIES, ("completion", OK, "the tags of an upload are judged once, at its creation")],
+        properties={"Tagging": "class=evil"},
+    ),
+    Rule(
+        "quota",
+        [],
+        {"QuotaExceeded": f"{REQUESTS} completion job fork"},
+        [ROLLBACK_ABOVE_QUOTA, ("rename", OK, "it frees as much as it takes")],
+        settle=use_up_quota,
+    ),
+    Rule(
+        "quota: a snapshot keeps the source",
+        [take_snapshot],
+        {"QuotaExceeded": f"{REQUESTS} completion rename job fork"},
+        [ROLLBACK_ABOVE_QUOTA],
+        settle=use_up_quota,
+    ),
+    Rule(
+        "default encryption",
+        [encrypt_by_default],
+        {"aws:kms": f"{REQUESTS} job"},
+        [
+            ("completion", "plain", "the creation of an upload decides its encryption, as in S3"),
+            ("rename rollback fork", "plain", "it stores no content, but names bytes that are older than the default"),
+        ],
+        observe=header("ServerSideEncryption", "plain"),
+        documents=("encryption",),
+    ),
+    Rule(
+        "lock",
+        [retain_by_default],
+        {"COMPLIANCE": f"{REQUESTS} completion job rollback"},
+        [
+            ("rename", "NotImplemented", "a bucket with versions has no renames"),
+            ("fork", "unlocked", "a new bucket has no lock, and the source keeps its versions"),
+        ],
+        observe=header("ObjectLockMode", "unlocked"),
+        documents=("objectLock",),
+    ),
+    Rule(
+        "public access block",
+        [block("BlockPublicAcls")],
+        {DENIED: f"{REQUESTS} completion rename", "private": "rollback"},
+        [NO_GRANTS],
+        properties=PUBLIC,
+        observe=visibility,
+        documents=("publicAccessBlock",),
+    ),
+    Rule(
+        "ownership: the writer",
+        [],
+        {"bob": f"{REQUESTS} completion rename job rollback", "alice": "fork"},
+        observe=owner,
+    ),
+    Rule(
+        "ownership: enforced",
+        [enforce_ownership],
+        {"alice": f"{REQUESTS} completion rename job rollback fork"},
+        observe=owner,
+        documents=("ownershipControls",),
+    ),
+    Rule("full disk", [], {"StorageFull": f"{REQUESTS} completion rename job rollback fork"}, settle=fill_disk),
+    Rule(
+        "snapshots",
+        [take_snapshot],
+        {"unchanged": f"{REQUESTS} completion rename job rollback fork"},
+        observe=snapshot_state,
+    ),
+]
+
+# The table of reads. The snapshot is older than each rule.
+
+LIVE = "get version head attributes part"
+OLD = "snapshot-get snapshot-version snapshot-head snapshot-attributes snapshot-header"
+COPIES = "copy part-copy"
+OLD_COPIES = "snapshot-copy snapshot-part-copy"
+BUCKET = f"{LIVE} tags {COPIES} job rename"
+SNAPSHOT = f"{OLD} snapshot-tags {OLD_COPIES}"
+NO_FORK = ("fork", DENIED, "only the bucket's owner forks it")
+OWN_ACTION = ("tags snapshot-tags", OK, "tags have actions of their own")
+CURRENT = (
+    "get head attributes part copy part-copy job rename",
+    OK,
+    "it reads the current object, and names no version",
+)
+
+READ_RULES = [
+    Rule("control: all is allowed", [], {OK: f"{BUCKET} {SNAPSHOT}"}, [NO_FORK]),
+    Rule("policy: allows no read", [allow_reading()], {DENIED: f"{BUCKET} {SNAPSHOT}"}, [NO_FORK]),
+    Rule(
+        "policy: denies current objects",
+        [deny("s3:GetObject")],
+        {DENIED: f"{CURRENT[0]} {OLD} {OLD_COPIES}"},
+        [NO_FORK, OWN_ACTION, ("version", OK, "a named version has an action of its own, as in S3")],
+        documents=("policy",),
+    ),
+    Rule(
+        "policy: denies the version",
+        [deny("s3:GetObjectVersion", {"StringEquals": {"s3:VersionId": "null"}})],
+        {DENIED: f"version {OLD} {OLD_COPIES}"},
+        [NO_FORK, OWN_ACTION, CURRENT],
+    ),
+    Rule(
+        "policy: denies a tag that the object has got",
+        [tag("secret"), deny("s3:Get*", {"StringEquals": {"s3:ExistingObjectTag/class": "secret"}})],
+        {DENIED: f"{BUCKET} {SNAPSHOT}"},
+        [NO_FORK],
+    ),
+    *(
+        Rule(
+            f"policy: allows a tag that the object has {verb}",
+            [tag(now), allow_reading(("Allow", "s3:Get*", {"StringEquals": {"s3:ExistingObjectTag/class": "open"}}))],
+            {outcome: f"{BUCKET} {SNAPSHOT}"},
+            [NO_FORK],
+            properties={"Tagging": "class=open"},
+        )
+        for verb, now, outcome in [("kept", "open", OK), ("lost", "secret", DENIED)]
+    ),
+    Rule(
+        "quota",
+        [],
+        {"QuotaExceeded": "rename"},
+        [NO_FORK, (f"{LIVE} tags {COPIES} job {SNAPSHOT}", OK, "it adds nothing to the source's bucket")],
+        settle=use_up_quota,
+    ),
+    Rule(
+        "default encryption",
+        [encrypt_by_default],
+        {},
+        [NO_FORK, (f"{BUCKET} {SNAPSHOT}", OK, "the default concerns only new content")],
+        documents=("encryption",),
+    ),
+    Rule(
+        "encryption: the reader lacks the customer's key",
+        [],
+        {"InvalidRequest": f"{LIVE} {COPIES} {OLD} {OLD_COPIES}"},
+        [
+            NO_FORK,
+            ("tags snapshot-tags", OK, "tags are not encrypted"),
+            ("job rename", OK, "it carries the content under the same key"),
+        ],
+        properties=CUSTOMER,
+    ),
+    Rule(
+        "lock",
+        [retain_by_default, lambda scene: scene.root.put_object_legal_hold(**scene.name, LegalHold={"Status": "ON"})],
+        {"NotImplemented": "rename"},
+        [NO_FORK, (f"{LIVE} tags {COPIES} job {SNAPSHOT}", OK, "a lock only prevents destruction")],
+        documents=("objectLock",),
+    ),
+    Rule(
+        "snapshots: they keep no grant",
+        [allow_reading()],
+        {OK: BUCKET, DENIED: SNAPSHOT},
+        [NO_FORK],
+        properties=PUBLIC,
+    ),
+    Rule(
+        "public access block",
+        [allow_reading(), block("IgnorePublicAcls")],
+        {DENIED: f"{BUCKET} {SNAPSHOT}"},
+        [NO_FORK],
+        properties=PUBLIC,
+        documents=("publicAccessBlock",),
+    ),
+    Rule("ownership: the writer", [allow_reading()], {OK: f"{BUCKET} {SNAPSHOT}"}, [NO_FORK], writer="bob"),
+    Rule(
+        "ownership: enforced",
+        [allow_reading(), enforce_ownership],
+        {DENIED: f"{BUCKET} {SNAPSHOT}"},
+        [NO_FORK],
+        writer="bob",
+        documents=("ownershipControls",),
+    ),
+    Rule(
+        "full disk",
+        [],
+        {"StorageFull": f"{COPIES} job rename {OLD_COPIES}"},
+        [NO_FORK, (f"{LIVE} tags {OLD} snapshot-tags", OK, "it writes nothing")],
+        settle=fill_disk,
+    ),
+]
+
+# What the sources have, and the tables need not have.
+NO_WAYS = {"delete": "this kind of job neither reads nor creates an object"}
+NO_RULES = {
+    "cors": "only browsers enforce it",
+    "lifecycle": "it acts on stored versions, whichever way has written them",
+    "tagging": "the tags of a bucket decide nothing",
+    "snapshotSchedule": "it only creates snapshots",
+    "code": "it decides how new chunks are stored, and refuses nothing",
+}
+
+
+@pytest.fixture(scope="module")
+def shared_node(tmp_path_factory):
+    directory = tmp_path_factory.mktemp("rules")
+    new_key(directory / "keys")
+    settings = {
+        "TRIOLET_ENCRYPTION_KEY_FILE": new_key(directory / "keys", "billing"),
+        "TRIOLET_ENCRYPTION_CUSTOMER_KEYS_WITHOUT_TLS": "true",
+    }
+    for node in started(directory / "cluster", nodes=1, environment=settings):
+        node.root, node.alice, node.bob = node.s3(1, attempts=1), User(node, "alice"), User(node, "bob")
+        node.bob.s3.create_bucket(Bucket="bobs")
+        wait_until(lambda: not code(node.root.put_object, Bucket="bobs", Key="probe", **BILLING), "no key is current")
+        yield node
+
+
+@pytest.fixture
+def node(shared_node):
+    shared_node.undo = lambda: None
+    yield shared_node
+    shared_node.undo()
+
+
+def impose(rule, scenes):
+    def apply(scene):
+        for step in rule.steps:
+            step(scene)
+
+    # A setting that binds writes takes a second, which the buckets spend together.
+    with ThreadPoolExecutor(len(scenes)) as pool:
+        list(pool.map(apply, scenes))
+    rule.settle(scenes[0].node)
+
+
+@pytest.mark.parametrize("rule", WRITE_RULES, ids=lambda rule: rule.name)
+def test_every_way_to_write_obeys(node, rule):
+    scenes = {way: Scene(node) for way in WRITES}
+    writes = {way: prepare(scenes[way], rule.properties) for way, prepare in WRITES.items()}
+    impose(rule, list(scenes.values()))
+    outcomes = {}
+    for way, scene in scenes.items():
+        refused = refusal(writes[way])
+        is_absent = code(scene.root.head_object, **scene.result) == "404"
+        assert is_absent == bool(refused), f"{way} has answered {refused}"
+        outcomes[way] = refused or rule.observe(scene)
+    assert outcomes == dict(rule.expected())
+
+
+@pytest.mark.parametrize("rule", READ_RULES, ids=lambda rule: rule.name)
+def test_every_way_to_read_obeys(node, rule):
+    scene = Scene(node)
+    scene.upload = begin_upload(getattr(node, rule.writer).s3, scene.name, rule.properties)()
+    scene.snapshot("old")
+    impose(rule, [scene])
+    outcomes = {way: refusal(lambda: read(scene, dict(scene.name))) or OK for way, read in READS.items()}
+    assert outcomes == dict(rule.expected())
+
+
+def source_text(pattern):
+    return "".join(file.read_text() for file in REPOSITORY.glob(f"Sources/{pattern}.swift"))
+
+
+def cases_of(declaration):
+    """The names of the cases of the first enumeration in a declaration of the module StoreModel."""
+    body = re.search(rf"{declaration}.*?enum (.*?)\}}", source_text("Core/StoreModel/**/*"), re.S)[1]
+    return set(re.findall(r"case (\w+) =", body))
+
+
+@pytest.mark.quick
+def test_a_new_way_or_rule_needs_its_cells():
+    operations = re.findall(r'S3Operation\(\s*"(\w+)",(.*?)\) \{', source_text("API/S3Gateway/**/*"), re.S)
+    marks = r'"s3:PutObject"|effect: \.(creates|renames|prepares)Object|authority: \.object\(\.read\)'
+    entries = {name for name, text in operations if re.search(marks, text)} | cases_of("struct JobDefinition:")
+    assert entries == {entry for way in [*WRITES.values(), *READS.values()] for entry in way.entries} | set(NO_WAYS)
+    for rules, ways in (WRITE_RULES, WRITES), (READ_RULES, READS):
+        assert cases_of("struct BucketDocument:") == {kind for rule in rules for kind in rule.documents} | set(NO_RULES)
+        for rule in rules:
+            assert sorted(way for way, _ in rule.expected()) == sorted(ways), rule.name
+            assert all(reason for _, _, reason in rule.exempt), rule.name
+
+
+# Rules that only some ways can meet
+
+
+@pytest.mark.parametrize(("source", "expected"), [(BILLING, None), ({}, DENIED), (CUSTOMER, DENIED)])
+def test_a_copy_without_headers_is_judged_by_the_encryption_that_it_keeps(node, source, expected):
+    scene = Scene(node)
+    copy = {"CopySource": scene.source(**source)} | {f"CopySource{n}": v for n, v in source.items() if n in CUSTOMER}
+    deny("s3:PutObject", {"Null": {SSE: "true", f"{SSE}-customer-algorithm": "true"}})(scene)
+    assert code(scene.bob.s3.copy_object, **scene.name, **copy) == expected
+
+
+@pytest.mark.parametrize("way", OLD_COPIES.split())
+def test_a_policy_against_copies_from_a_bucket_covers_its_snapshots(node, way):
+    scene = Scene(node)
+    WRITES["put"](scene, {})()
+    scene.snapshot("old")
+    node.undo = lambda: node.root.delete_bucket_policy(Bucket="bobs")
+    for pattern, expected in (f"{scene.bucket}/*", DENIED), (f"{scene.bucket}--*", DENIED), ("other/*", None):
+        statement = {"Effect": "Deny", "Principal": "*", "Action": "s3:PutObject", "Resource": "*"}
+        statement["Condition"] = {"StringLike": {"s3:x-amz-copy-source": pattern}}
+        node.root.put_bucket_policy(Bucket="bobs", Policy=json.dumps({"Statement": statement}))
+        assert refusal(lambda: READS[way](scene, scene.name)) == expected
+
+
+@pytest.mark.parametrize("action", ["s3:ListBucket", "s3:ListBucketVersions"])
+def test_a_snapshot_shows_which_keys_it_lacks_only_to_users_who_may_list_it(node, action):
+    scene = Scene(node)
+    scene.snapshot("old")
+    s3, old = scene.bob.s3, f"{scene.bucket}--old"
+    assert code(s3.get_object, Bucket=old, Key="absent") == "NoSuchKey"
+    deny(action)(scene)
+    assert code(s3.get_object, Bucket=old, Key="absent") == code(s3.list_objects_v2, Bucket=old) == DENIED
+
+
+def test_an_access_list_lets_only_the_owner_destroy_a_version(node):
+    scene = Scene(node)
+    node.root.delete_bucket_policy(Bucket=scene.bucket)
+    node.root.put_bucket_acl(Bucket=scene.bucket, ACL="public-read-write")
+    node.root.put_bucket_versioning(Bucket=scene.bucket, VersioningConfiguration={"Status": "Enabled"})
+    s3 = scene.bob.s3
+    first, second = ({"Key": "object", "VersionId": s3.put_object(**scene.name)["VersionId"]} for _ in range(2))
+    assert code(s3.delete_object, Bucket=scene.bucket, **first) == DENIED
+    assert s3.delete_objects(Bucket=scene.bucket, Delete={"Objects": [first]})["Errors"][0]["Code"] == DENIED
+    assert refusal(lambda: scene.run_job(Operation="Delete", Prefix="", Versions="true")) == DENIED
+    assert s3.delete_object(**scene.name)["DeleteMarker"]
+    scene.alice.s3.delete_object(Bucket=scene.bucket, **first)
+    scene.set_policy(("Allow", "s3:DeleteObjectVersion"))
+    s3.delete_object(Bucket=scene.bucket, **second)
+
+
+def test_the_creation_of_a_bucket_ignores_no_stated_setting(node):
+    scene = Scene(node)
+    s3, name = scene.alice.s3, {"Bucket": scene.bucket}
+    s3.put_bucket_acl(**name, ACL="public-read")
+    for other in {"ACL": "private"}, {"GrantRead": f"id={scene.bob.id}"}, {"ObjectOwnership": "BucketOwnerEnforced"}:
+        assert code(s3.create_bucket, **name, **other) == "BucketAlreadyOwnedByYou"
+    for same in {}, PUBLIC, {"ObjectOwnership": "ObjectWriter"}:
+        s3.create_bucket(**name, **same)
+    assert len(s3.get_bucket_acl(**name)["Grants"]) == 2
+    for other in {"x-amz-acl": "public-read"}, {"x-amz-object-ownership": "BucketOwnerEnforced"}:
+        headers = other | {"x-tigris-fork-source-bucket": scene.bucket}
+        assert refusal(lambda: scene.alice.request("PUT", "/never", headers=headers)) == "NotImplemented"
+
+
+def test_a_fork_has_the_public_access_block_of_its_source(node):
+    scene = Scene(node)
+    block("BlockPublicAcls")(scene)
+    WRITES["fork"](scene, {})()
+    assert code(scene.alice.s3.put_object_acl, **scene.result, **PUBLIC) == DENIED

@@ -1,0 +1,274 @@
+"""Every way to write an object and to read one, for the table of test_ways_and_rules.py."""
+
+import base64
+import hashlib
+import json
+import re
+import uuid
+
+import urllib3
+from botocore.exceptions import ClientError
+from lib.cluster import wait_until
+from lib.fast import FastClient, Refused
+
+# The content is too long to be inline.
+BODY = b"content " * 4_000
+CUSTOMER = {"SSECustomerAlgorithm": "AES256", "SSECustomerKey": "c" * 32}
+
+
+class User:
+    def __init__(self, node, name):
+        new = json.loads(node.command("key", "create", "--user", name, "--json").stdout)
+        access_key, secret_key = new["key"]["id"], new["secret_key"]
+        self.id = new["key"]["user"]["id"]
+        self.s3 = node.s3(1, 1, access_key, secret_key, signature_version="s3v4")
+        self.keys = node.keys() | {"AWS_ACCESS_KEY_ID": access_key, "AWS_SECRET_ACCESS_KEY": secret_key}
+        self.host = node.host(1)
+
+    def request(self, *arguments, **options):
+        """Sends what boto3 cannot send, and returns the body."""
+        client = FastClient(self.host, self.keys)
+        try:
+            return client.request(*arguments, **options).decode()
+        finally:
+            client.close()
+
+
+class Scene:
+    """The bucket of one cell. Alice owns it, and Bob writes or reads its key `object`."""
+
+    def __init__(self, node):
+        self.node, self.root, self.alice, self.bob = node, node.root, node.alice, node.bob
+        self.bucket = f"b{uuid.uuid4().hex}"
+        self.name = {"Bucket": self.bucket, "Key": "object"}
+        # A fork has the written object in another bucket.
+        self.result = dict(self.name)
+        self.alice.s3.create_bucket(Bucket=self.bucket)
+        self.set_policy(("Allow", "s3:*"))
+
+    def set_policy(self, *statements):
+        """Each statement is for Bob: an effect, the actions, and optionally a condition."""
+        common = {"Principal": {"CanonicalUser": self.bob.id}, "Resource": "*"}
+        document = [common | dict(zip(("Effect", "Action", "Condition"), statement)) for statement in statements]
+        self.root.put_bucket_policy(Bucket=self.bucket, Policy=json.dumps({"Statement": document}))
+
+    def snapshot(self, name):
+        self.alice.request("PUT", f"/{self.bucket}", headers={"x-tigris-snapshot": f"true; name={name}"})
+
+    def source(self, **properties):
+        self.bob.s3.put_object(Bucket=self.bucket, Key="source", Body=BODY, **properties)
+        return f"{self.bucket}/source"
+
+    def run_job(self, **elements):
+        document = "".join(f"<{name}>{value}</{name}>" for name, value in elements.items())
+        started = self.bob.request("POST", f"/{self.bucket}", {"triolet-job": ""}, f"<Job>{document}</Job>".encode())
+
+        def ended():
+            job = self.bob.request("GET", "/", {"triolet-job": re.search("<Id>(.*?)<", started)[1]})
+            return re.search("<State>(Done|Failed)", job) and job
+
+        if problem := re.search("<Code>.*?</Code>", wait_until(ended, "the job does not end")):
+            raise Refused(200, problem[0].encode())
+
+
+def refusal(attempt):
+    """The error code with which an attempt fails, under one name for all ways; None for a success."""
+    try:
+        attempt()
+        return None
+    except ClientError as error:
+        code = error.response["Error"]["Code"]
+    except Refused as error:
+        code = re.search("<Code>(.*?)<", str(error))[1]
+    return {"403": "AccessDenied", "400": "InvalidRequest", "SlowDown": "StorageFull"}.get(code, code)
+
+
+def way(table, name, *entries):
+    """Adds a function to a table of ways. `entries` are the operations and kinds of jobs that it covers."""
+
+    def add(function):
+        function.entries = entries
+        table[name] = function
+        return function
+
+    return add
+
+
+# A way to write prepares what it needs before the rule exists, and returns the write itself. That write
+# tries to give `object` the properties, which are parameters of PutObject.
+WRITES = {}
+
+
+@way(WRITES, "put", "PutObject")
+def put(scene, properties):
+    return lambda: scene.bob.s3.put_object(**scene.name, Body=BODY, **properties)
+
+
+@way(WRITES, "form", "PostObject")
+def form(scene, properties):
+    members = scene.root.meta.service_model.operation_model("PutObject").input_shape.members
+    fields = {members[name].serialization["name"]: value for name, value in properties.items()}
+    if "ACL" in properties:
+        fields["acl"] = fields.pop("x-amz-acl")
+    if "Tagging" in properties:
+        key, value = fields.pop("x-amz-tagging").split("=")
+        fields["tagging"] = f"<Tagging><TagSet><Tag><Key>{key}</Key><Value>{value}</Value></Tag></TagSet></Tagging>"
+    if key := properties.get("SSECustomerKey", "").encode():
+        for suffix, value in ("key", key), ("key-md5", hashlib.md5(key).digest()):
+            fields[f"x-amz-server-side-encryption-customer-{suffix}"] = base64.b64encode(value).decode()
+    conditions = [{name: value} for name, value in fields.items()]
+    post = scene.bob.s3.generate_presigned_post(**scene.name, Fields=fields, Conditions=conditions)
+
+    def write():
+        answer = urllib3.request("POST", post["url"], fields=post["fields"] | {"file": ("file", BODY)}, retries=False)
+        if answer.status != 204:
+            raise Refused(answer.status, answer.data)
+
+    return write
+
+
+@way(WRITES, "copy", "CopyObject")
+def copy(scene, properties):
+    source = scene.source()
+    return lambda: scene.bob.s3.copy_object(**scene.name, CopySource=source, TaggingDirective="REPLACE", **properties)
+
+
+def begin_upload(s3, name, properties, source=None):
+    """Opens an upload and stores its only part; returns its completion."""
+    upload = name | {"UploadId": s3.create_multipart_upload(**name, **properties)["UploadId"]}
+    part = upload | {"PartNumber": 1} | {name: properties[name] for name in CUSTOMER if name in properties}
+    if source:
+        etag = s3.upload_part_copy(**part, CopySource=source)["CopyPartResult"]["ETag"]
+    else:
+        etag = s3.upload_part(**part, Body=BODY)["ETag"]
+
+    def complete():
+        s3.complete_multipart_upload(**upload, MultipartUpload={"Parts": [{"PartNumber": 1, "ETag": etag}]})
+        return upload["UploadId"]
+
+    return complete
+
+
+@way(WRITES, "upload", "CreateMultipartUpload", "UploadPart")
+def upload(scene, properties):
+    return lambda: begin_upload(scene.bob.s3, scene.name, properties)()
+
+
+@way(WRITES, "part-copy", "UploadPartCopy")
+def part_copy(scene, properties):
+    source = scene.source()
+    return lambda: begin_upload(scene.bob.s3, scene.name, properties, source)()
+
+
+@way(WRITES, "completion", "CompleteMultipartUpload")
+def completion(scene, properties):
+    """The upload and its part are older than the rule."""
+    return begin_upload(scene.bob.s3, scene.name, properties)
+
+
+@way(WRITES, "rename", "RenameObject")
+def rename(scene, properties):
+    source = scene.source(**properties)
+    return lambda: scene.bob.s3.rename_object(**scene.name, RenameSource=f"/{source}")
+
+
+@way(WRITES, "job", "copy", "move")
+def job(scene, properties):
+    scene.source(**properties)
+    return lambda: scene.run_job(Operation="Move", Key="source", TargetKey="object")
+
+
+@way(WRITES, "rollback", "rollback")
+def rollback(scene, properties):
+    put(scene, properties)()
+    scene.snapshot("good")
+    scene.root.delete_object(**scene.name)
+
+    def write():
+        result = scene.node.command("snapshot", "rollback", scene.bucket, "good", "--yes", check=False)
+        if result.returncode != 0:
+            assert "free disk space" in result.stderr
+            raise Refused(503, b"<Code>StorageFull</Code>")
+
+    return write
+
+
+@way(WRITES, "fork", "fork")
+def fork(scene, properties):
+    put(scene, properties)()
+    scene.result["Bucket"] += "-fork"
+    headers = {"x-tigris-fork-source-bucket": scene.bucket}
+    return lambda: scene.alice.request("PUT", f"/{scene.result['Bucket']}", headers=headers)
+
+
+# A way to read gets the name of the object. Those that copy it write to the bucket `bobs`.
+READS = {}
+
+
+@way(READS, "get", "GetObject")
+def get(scene, name):
+    assert scene.bob.s3.get_object(**name)["Body"].read() == BODY
+
+
+@way(READS, "version")
+def get_version(scene, name):
+    get(scene, name | {"VersionId": "null"})
+
+
+@way(READS, "head", "HeadObject")
+def head(scene, name):
+    scene.bob.s3.head_object(**name)
+
+
+@way(READS, "attributes", "GetObjectAttributes")
+def attributes(scene, name):
+    scene.bob.s3.get_object_attributes(**name, ObjectAttributes=["ETag"])
+
+
+@way(READS, "tags", "GetObjectTagging")
+def tags(scene, name):
+    scene.bob.s3.get_object_tagging(**name)
+
+
+@way(READS, "copy")
+def copy_out(scene, name):
+    scene.bob.s3.copy_object(Bucket="bobs", Key=scene.bucket, CopySource=name)
+
+
+@way(READS, "part-copy")
+def part_copy_out(scene, name):
+    begin_upload(scene.bob.s3, {"Bucket": "bobs", "Key": scene.bucket}, {}, source=name)()
+
+
+def in_snapshot(read):
+    return lambda scene, name: read(scene, name | {"Bucket": f"{scene.bucket}--old"})
+
+
+for name, read in list(READS.items()):
+    way(READS, f"snapshot-{name}")(in_snapshot(read))
+
+
+@way(READS, "snapshot-header")
+def get_by_header(scene, _):
+    scene.bob.request("GET", f"/{scene.bucket}/object", headers={"x-tigris-snapshot-version": "old"})
+
+
+@way(READS, "part", "GetPart")
+def get_part(scene, _):
+    scene.bob.request("GET", f"/{scene.bucket}/object", {"part": "", "uploadId": scene.upload, "partNumber": "1"})
+
+
+@way(READS, "job")
+def job_out(scene, _):
+    scene.run_job(Operation="Copy", Key="object", TargetBucket="bobs", TargetKey=f"{scene.bucket}-job")
+
+
+@way(READS, "fork")
+def fork_out(scene, _):
+    scene.bob.request("PUT", f"/{scene.bucket}-fork", headers={"x-tigris-fork-source-bucket": scene.bucket})
+
+
+# This way comes last, since it moves the object.
+@way(READS, "rename")
+def rename_out(scene, _):
+    scene.bob.s3.rename_object(Bucket=scene.bucket, Key="moved", RenameSource="object")
