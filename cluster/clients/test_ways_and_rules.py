@@ -542,4 +542,4 @@ def test_a_fork_has_the_public_access_block_of_its_source(node):
     scene = Scene(node)
     block("BlockPublicAcls")(scene)
     WRITES["fork"](scene, {})()
-    assert code(scene.alice.s3.put_object_acl, **scene.result, **PUBLIC) == DENIED
+    assert code(scene.alice.s3.put_object, **scene.result, **PUBLIC) == DENIED

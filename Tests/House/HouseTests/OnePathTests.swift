@@ -21,6 +21,17 @@ struct OnePathTests {
         #expect(try self.files(with: "PutChange(") == [draft, "ChangeReceiver.swift"])
     }
 
+    @Test("A new user of drafts needs its way in cluster/clients/ways.py")
+    func ways() throws {
+        // A recovery is no way of clients: it fills a new cluster with versions as they were.
+        #expect(
+            try self.files(with: ".withDraft(") == [
+                "ObjectWriter.swift", "ObjectCopier.swift", "ObjectCopier+Jobs.swift",
+                "ObjectRenamer.swift", "UploadCompleter.swift", "Coordinator+Restore.swift",
+            ]
+        )
+    }
+
     @Test("Only the authorizer asks whether a user is root")
     func root() throws {
         // A user stores the flag.

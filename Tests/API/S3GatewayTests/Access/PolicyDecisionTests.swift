@@ -44,6 +44,31 @@ struct PolicyDecisionTests {
         return request
     }
 
+    @Test(
+        "A condition names an encryption key by its name, its alias or an ARN",
+        arguments: [
+            ("StringEquals", "billing", true), ("StringEquals", "alias/billing", true),
+            ("StringEquals", "arn:aws:kms:billing", true),
+            ("StringEquals", "arn:aws:kms:us-east-1:111122223333:key/billing", true),
+            ("StringEquals", "arn:aws:kms:us-east-1:111122223333:key/bill", false),
+            ("StringEquals", "arn:aws:kms:us-east-1:111122223333:*", false),
+            ("StringEquals", "alias/${aws:username}", true),
+            ("StringLike", "arn:aws:kms:us-*", true), ("StringLike", "*/other", false),
+            ("ArnEquals", "arn:aws:kms:eu-west-1:111122223333:alias/billing", true),
+            ("ArnLike", "arn:aws:kms:*:*:key/b*", true),
+            ("ArnLike", "arn:aws:kms:*:*:key/x*", false),
+            ("ArnNotEqualsIfExists", "arn:aws:kms:us-east-1:111122223333:key/billing", false),
+        ]
+    )
+    func keyID(comparison: String, value: String, holds: Bool) throws {
+        let condition = #"{"\#(comparison)": {"\#(PolicyConditionKey.keyID)": "\#(value)"}}"#
+        let policy = try Self.policy("Allow", condition: condition)
+        var request = Self.request("alice", "PutObject", with: ["aws:username": ["billing"]])
+        request.context.set(PolicyEncryption.named("billing"))
+        #expect(policy.decision(on: request) == (holds ? .allowed : .silent))
+        #expect(policy.isPublic, "Every client can name every key.")
+    }
+
     private static let everyone = "alice bob carol unsigned"
 
     @Test(

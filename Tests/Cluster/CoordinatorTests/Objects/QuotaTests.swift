@@ -83,6 +83,31 @@ struct QuotaTests {
         }
     }
 
+    @Test("A rename needs room exactly if a snapshot keeps its source, also one that overtakes it")
+    func rename() throws {
+        try TestCluster.runWithSnapshots { cluster in
+            @Sendable func rename(_ source: String, to target: String) async -> ClusterError.Code? {
+                let request = RenameRequest(object(source).key, to: object(target).key, in: photos)
+                return await code { _ = try await cluster[0].rename(request) }
+            }
+            try await cluster.put(["old": 30_000])
+            try await cluster.snapshot()
+            try await cluster.put(["new": 30_000])
+            try await cluster.limitOwner(bytes: 60_000)
+            #expect(await rename("old", to: "a") == .quotaExceeded)
+            #expect(await rename("new", to: "b") == nil)
+
+            let failpoints = DelayedFailpoints(of: 0, in: cluster)
+            failpoints.arm(.reference)
+            async let overtaken = rename("b", to: "c")
+            await failpoints.reached(.reference)
+            try await cluster.snapshot(at: 1)
+            failpoints.open(.reference)
+            #expect(await overtaken == .quotaExceeded)
+            #expect(try await cluster.sizes() == ["old": 30_000, "b": 30_000])
+        }
+    }
+
     @Test("A node that starts admits no write before it knows the quotas")
     func start() throws {
         try TestCluster.run { cluster in

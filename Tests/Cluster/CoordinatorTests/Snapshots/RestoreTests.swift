@@ -87,6 +87,44 @@ struct RestoreTests {
         }
     }
 
+    @Test("A fork has the room of all its objects while it fills, on every node (RESTORE-5)")
+    func reservation() throws {
+        try TestCluster.runWithSnapshots { cluster in
+            try await cluster.put(["a": 400])
+            try await cluster.limitOwner(bytes: 1_000)
+            let failpoints = DelayedFailpoints(of: 0, in: cluster)
+            failpoints.arm(.job)
+            let job = try await Self.startFork(cluster)
+            await failpoints.reached(.job)
+            await Self.expectNoRoom(for: 201, through: cluster[0])
+            try await cluster.limitOwner(bytes: 1_000)
+            for node in 0..<3 { await Self.expectNoRoom(for: 201, through: cluster[node]) }
+            try await cluster.put(["b": 200])
+            failpoints.open(.job)
+            try await cluster.end(of: job)
+            #expect(try await cluster.sizes(of: Self.fork) == ["a": 400])
+        }
+    }
+
+    @Test("A fork whose room another write takes first leaves neither a bucket nor a snapshot")
+    func overtaken() throws {
+        try TestCluster.runWithSnapshots { cluster in
+            try await cluster.put(["a": 400])
+            try await cluster.limitOwner(bytes: 1_000)
+            let failpoints = DelayedFailpoints(of: 0, in: cluster)
+            failpoints.arm(.snapshot)
+            async let job = Self.startFork(cluster)
+            await failpoints.reached(.snapshot)
+            try await cluster.put(["b": 400])
+            failpoints.open(.snapshot)
+            _ = try await job
+            await cluster.wait(.seconds(10))
+            #expect(try await cluster[1].jobs.jobs().map(\.failure) == [.quotaExceeded])
+            #expect(try await cluster[1].buckets().map(\.name) == [photos])
+            #expect(try await cluster[1].bucket(photos).snapshots.isEmpty)
+        }
+    }
+
     @Test("A rollback destroys no locked version, and what it writes gets the default retention")
     func lock() throws {
         try TestCluster.runWithSnapshots { cluster in
@@ -158,6 +196,10 @@ struct RestoreTests {
             #expect(try await cluster.end(of: job).progress.done.keys == 25)
             #expect(try await cluster.sizes(of: forks ? Self.fork : photos) == all)
         }
+    }
+
+    private static func expectNoRoom(for bytes: Int, through node: Coordinator) async {
+        #expect(await code { try await node.put(object("b"), content(bytes)) } == .quotaExceeded)
     }
 
     private static func startFork(_ cluster: TestCluster, at snapshot: Snapshot? = nil) async throws

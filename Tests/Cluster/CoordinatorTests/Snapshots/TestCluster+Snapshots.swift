@@ -1,6 +1,7 @@
 import Coordinator
 import Maintenance
 import Membership
+import MetadataClient
 import NIOCore
 import ObjectStore
 import Runtime
@@ -57,6 +58,13 @@ extension TestCluster {
         for (key, size) in sizes {
             try await self[0].put(object(key), content(size, seed: UInt64(size)))
         }
+    }
+
+    /// Gives the root user a quota, and lets all nodes measure its sizes.
+    func limitOwner(bytes: UInt64) async throws {
+        #expect(try await self[0].metadata.set(Quota(of: .user(""), bytes: bytes)))
+        await self.wait()
+        for node in self.nodes { try await node.coordinator.metadata.measureQuotas() }
     }
 
     /// Starts the pruners of all nodes, and collects what they release.
