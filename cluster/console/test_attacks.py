@@ -7,6 +7,7 @@ import json
 import socket
 import time
 from concurrent.futures import ThreadPoolExecutor
+from http.client import HTTPConnection
 
 from lib.browser import address, admin_token, new_key, request, root_key, sign_in
 from lib.cluster import code, started, wait_until
@@ -226,26 +227,47 @@ def test_a_session_works_on_every_node_and_ends_everywhere(tabs, fresh_cluster):
     cluster.command("secret", "rotate", "root")
     assert statuses(root) == {401}
 
+    # A session lasts as long as the cluster secret of its time is valid.
+    _, before = sign_in(address(cluster), root_key(cluster))
+    secret = cluster.directory / "peer_secret"
+    previous = secret.rename(cluster.directory / "peer_secret.previous")
+    secret.touch(0o600)
+    secret.write_text("a new secret of the cluster\n")
+    cluster.command("secret", "rotate", "cluster")
+    _, after = sign_in(address(cluster), root_key(cluster))
+    assert statuses(before) == statuses(after) == {200}
+    previous.unlink()
+    cluster.command("secret", "rotate", "cluster")
+    assert statuses(before) == {401}
+    wait_until(lambda: statuses(after) == {200}, "the nodes do not connect again")
+
 
 def test_sessions_expire_and_guesses_are_limited(tmp_path):
     for cluster in started(tmp_path, nodes=1, environment={"TRIOLET_CONSOLE_SESSION_LIFETIME": "1h"}):
         origin, key = address(cluster), new_key(cluster, "mallory")
 
-        def forged(age, *secrets):
-            """The holder of a secret key can make its tokens."""
+        def made(age, cluster_secret):
             claims = json.dumps({"accessKey": key[0], "session": 1, "issued": int(time.time()) - age}).encode()
-            keys = [hmac.digest(secret.encode(), b"triolet console session", "sha256") for secret in secrets]
-            return ".".join([claims.hex(), *(hmac.digest(derived, claims, "sha256").hex() for derived in keys)])
+            own, shared = (
+                hmac.digest(text.encode(), b"triolet console session", "sha256") for text in (key[1], cluster_secret)
+            )
+            signing = hmac.digest(own, hmac.digest(shared, b"", "sha256"), "sha256")
+            return f"{claims.hex()}.{hmac.digest(signing, claims, 'sha256').hex()}"
 
-        assert [request(origin + "/s3/", token=forged(age, key[1]))[0] for age in (3_500, 3_700, -86_400)] == [
-            200,
-            401,
-            401,
-        ]
-        guesses = [*map(str, range(10)), admin_token(cluster)]
-        assert [request(origin + "/v1/keys", token=forged(0, key[1], guess))[0] for guess in guesses] == [403] * 10 + [
-            429
-        ]
+        secret = (cluster.directory / "peer_secret").read_text().strip()
+        tokens = [made(3_500, secret), made(3_700, secret), made(-86_400, secret), made(0, "")]
+        assert [request(origin + "/s3/", token=token)[0] for token in tokens] == [200, 401, 401, 401]
+
+        def guess_admin_token(number, guess):
+            """Each guess comes from another address."""
+            connection = HTTPConnection(origin.removeprefix("http://"), source_address=(f"127.0.2.{number}", 0))
+            body = json.dumps({"access_key": key[0], "secret_key": key[1], "admin_token": guess})
+            connection.request("POST", "/api/session", body, {"Content-Type": "application/json"})
+            with contextlib.closing(connection):
+                return connection.getresponse().status
+
+        guesses = enumerate([*map(str, range(10)), admin_token(cluster)], 1)
+        assert [guess_admin_token(*guess) for guess in guesses] == [403] * 10 + [429]
         with ThreadPoolExecutor(8) as pool:
             statuses = list(pool.map(lambda guess: sign_in(origin, (key[0], str(guess)))[0], range(40)))
         assert sorted(statuses) == [401] * 10 + [429] * 30 and sign_in(origin, key)[0] == 429
@@ -261,3 +283,26 @@ def test_sign_ins_that_never_end_keep_out_no_other_address(cluster):
             with contextlib.suppress(OSError):
                 connection.sendall(head)
         assert sign_in(address(cluster, 3), root_key(cluster))[0] == 200
+
+
+def test_requests_of_one_user_that_never_end_keep_out_no_other_user(cluster):
+    _, token = sign_in(address(cluster, 2), new_key(cluster, "greedy"))
+    head = f"POST /api/links HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer {token}\r\nContent-Type: application/json\r\n"
+    with contextlib.ExitStack() as held:
+        statuses = []
+        for number in range(260):
+            source = (f"127.0.3.{1 + number % 8}", 0)
+            connection = held.enter_context(socket.create_connection(("127.0.0.1", cluster.base_port + 13), 60, source))
+            connection.sendall(f"{head}Content-Length: 4000\r\nExpect: 100-continue\r\n\r\n".encode())
+            statuses.append(connection.recv(12)[-3:])
+        assert set(statuses) == {b"100", b"503"}
+        _, other = sign_in(address(cluster, 2), root_key(cluster))
+        assert request(address(cluster, 2) + "/api/buckets", token=other)[0] == 200
+
+
+def test_a_request_without_a_session_causes_a_short_line_in_the_log(cluster):
+    assert request(address(cluster) + "/long" + "a" * 30_000, "POST")[0] == 404
+    paths = wait_until(
+        lambda: [line["path"] for line in cluster.log(1) if line.get("path", "").startswith("/long")], "no line"
+    )
+    assert len(paths[0]) == 1_024
