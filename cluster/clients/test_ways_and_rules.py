@@ -199,9 +199,23 @@ WRITE_RULES = [
     Rule(
         "policy: demands another tag",
         [deny("s3:PutObject", {"StringNotEquals": {"s3:RequestObjectTag/class": "good"}})],
-        {DENIED: f"{REQUESTS} rename job"},
-        [*ABOVE_POLICIES, ("completion", OK, "the tags of an upload are judged once, at its creation")],
+        {DENIED: f"{REQUESTS} completion rename job"},
+        ABOVE_POLICIES,
         properties={"Tagging": "class=evil"},
+    ),
+    Rule(
+        "policy: demands the access list that the object has",
+        [deny("s3:PutObject", {"StringNotEquals": {"s3:x-amz-acl": "bucket-owner-full-control"}})],
+        {OK: f"{REQUESTS} completion rename"},
+        [*ABOVE_POLICIES, ("job", DENIED, NO_GRANTS[2])],
+        properties={"ACL": "bucket-owner-full-control"},
+    ),
+    Rule(
+        "policy: denies a public access list",
+        [deny("s3:PutObject", {"StringEquals": {"s3:x-amz-acl": "public-read"}})],
+        {DENIED: f"{REQUESTS} completion rename"},
+        [*ABOVE_POLICIES, ("job", OK, NO_GRANTS[2])],
+        properties=PUBLIC,
     ),
     Rule(
         "quota",
@@ -506,6 +520,15 @@ def test_a_snapshot_shows_which_keys_it_lacks_only_to_users_who_may_list_it(node
     assert code(s3.get_object, Bucket=old, Key="absent") == "NoSuchKey"
     deny(action)(scene)
     assert code(s3.get_object, Bucket=old, Key="absent") == code(s3.list_objects_v2, Bucket=old) == DENIED
+
+
+def test_a_denied_tag_hides_the_parts_of_an_open_upload(node):
+    scene = Scene(node)
+    scene.upload = node.root.create_multipart_upload(**scene.name, Tagging="class=secret")["UploadId"]
+    node.root.upload_part(**scene.name, UploadId=scene.upload, PartNumber=1, Body=b"x")
+    READS["part"](scene, scene.name)
+    deny("s3:GetObject", {"StringEquals": {"s3:ExistingObjectTag/class": "secret"}})(scene)
+    assert refusal(lambda: READS["part"](scene, scene.name)) == DENIED
 
 
 def test_an_access_list_lets_only_the_owner_destroy_a_version(node):

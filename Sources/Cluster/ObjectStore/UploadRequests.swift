@@ -55,6 +55,8 @@ package struct UploadSummary: Hashable, Sendable {
     package let owner: String
     /// The key that encrypts all its parts; nil for a plain upload.
     package var encryption: WrappedKey?
+    /// What its object is going to have.
+    package var attributes = ObjectAttributes(metadata: ObjectMetadata())
 
     package init(
         id: UploadID,

@@ -63,9 +63,8 @@ final class AccessControl: StoreClient {
             return request.with(.none, access: access)
         }
         var context = try request.policyContext(version: version, of: operation)
-        if operation.writesObject, access.hasCondition(on: \.isOfEncryption) {
-            let known = try await self.encryption(writtenBy: operation, request, in: access.bucket)
-            if let known { context.set(known) } else { context.pending.insert(.encryption) }
+        if operation.writesObject, access.hasPolicy {
+            try await self.describeObject(writtenBy: operation, request, to: access, in: &context)
         }
         action.further = operation.furtherActions(request, hasVersion: version != nil)
         let authorization = try Authorizer.authorize(

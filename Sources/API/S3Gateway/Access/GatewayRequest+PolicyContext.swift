@@ -83,10 +83,7 @@ extension GatewayRequest {
         return context
     }
 
-    /// What the object that the operation creates takes from its source, whatever the headers say.
-    ///
-    /// The policy has judged these properties of an upload at its creation, and no later request
-    /// changes them.
+    /// What the new object takes from its source or its upload, whatever the headers say.
     func inheritance(of operation: S3Operation) -> Set<PolicyContext.Inheritance> {
         if operation.continuesUpload {
             return [.tags, .accessList, .storageClass, .websiteRedirect, .lock]

@@ -1,5 +1,6 @@
 import Encryption
 import ObjectStore
+import S3Protocol
 import StoreModel
 
 /// The encryption that a new object really gets, by which a policy judges its write.
@@ -23,6 +24,18 @@ enum PolicyEncryption: Hashable, Sendable {
         }
     }
 
+    /// What headers ask for, or nil; invalid ones fail the write after its authorization.
+    init?(askedBy headers: [HeaderField]) {
+        guard let algorithm = headers.first(EncryptionHeaders.algorithm) else {
+            guard headers.first(EncryptionHeaders.customer + "algorithm") != nil else { return nil }
+            self = .customer
+            return
+        }
+        let keyID = headers.first(EncryptionHeaders.keyID)
+        let request = try? EncryptionHeaders.request(algorithm: algorithm, keyID: keyID)
+        self = request.map { PolicyEncryption($0) } ?? .plain
+    }
+
     /// The encryption of an existing object or upload.
     init(of key: WrappedKey?, in store: any ObjectStore) {
         switch key?.kind {
@@ -44,6 +57,7 @@ enum PolicyEncryption: Hashable, Sendable {
 extension PolicyContext {
     /// Sets the condition keys as the headers of a PutObject with this encryption would.
     mutating func set(_ encryption: PolicyEncryption) {
+        self.pending.remove(.encryption)
         var algorithm: String?
         var keyName: String?
         switch encryption {

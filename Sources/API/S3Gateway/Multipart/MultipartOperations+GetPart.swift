@@ -182,6 +182,7 @@ extension UploadSummary {
             modified: self.initiated,
             metadata: ObjectMetadata(),
             checksums: [],
+            tags: self.attributes.tags,
             access: AccessList(owner: self.owner)
         )
     }

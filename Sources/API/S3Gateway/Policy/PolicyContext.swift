@@ -5,7 +5,7 @@ struct PolicyContext: Hashable, Sendable {
     /// By names in lower case: condition keys are not case-sensitive.
     private var values: [ExactText: [String]] = [:]
 
-    /// What the new object inherits from a source that has not been read yet, or from its upload.
+    /// What the new object inherits from a source or an upload that has not been read yet.
     var pending: Set<Inheritance> = []
 
     /// A property that a copy or a rename takes from its source, or a part from its upload.

@@ -59,6 +59,7 @@ extension UploadSummary {
             owner: upload.attributes.access.owner
         )
         self.encryption = upload.isEncrypted ? upload.key : nil
+        self.attributes = upload.attributes
     }
 }
 
