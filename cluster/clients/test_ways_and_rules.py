@@ -559,6 +559,11 @@ def test_the_creation_of_a_bucket_ignores_no_stated_setting(node):
     for other in {"x-amz-acl": "public-read"}, {"x-amz-object-ownership": "BucketOwnerEnforced"}:
         headers = other | {"x-tigris-fork-source-bucket": scene.bucket}
         assert refusal(lambda: scene.alice.request("PUT", "/never", headers=headers)) == "NotImplemented"
+    tags = (
+        b"<CreateBucketConfiguration><Tags><Tag><Key>a</Key><Value>b</Value></Tag></Tags></CreateBucketConfiguration>"
+    )
+    headers = {"x-tigris-fork-source-bucket": scene.bucket}
+    assert refusal(lambda: scene.alice.request("PUT", "/never", body=tags, headers=headers)) == "NotImplemented"
 
 
 def test_a_fork_has_the_public_access_block_of_its_source(node):

@@ -124,7 +124,7 @@ final class SnapshotOperations: StoreClient {
         guard case .user(let verified, let user) = request.sender,
             let sender = JobSender(accessKey: verified.accessKey, user: user.recordID)
         else { throw S3Error(.accessDenied) }
-        try Self.checkSettings(ofFork: request, source: source)
+        try await Self.checkSettings(ofFork: request, source: source)
         let label = request.snapshotParameter(SnapshotHeaders.forkVersion)
         let job = try await self.withS3Errors(request.subject) { () throws(ClusterError) in
             try await self.waitForEnd(
@@ -149,10 +149,14 @@ final class SnapshotOperations: StoreClient {
         return .empty(.ok, headers: ["Location": "/\(request.bucket)"])
     }
 
-    /// Throws `NotImplemented` if the headers state a setting that the fork would not get.
+    /// Throws `NotImplemented` if the request states a setting that the fork would not get.
     private static func checkSettings(ofFork request: GatewayRequest, source: BucketSummary)
-        throws(S3Error)
+        async throws(S3Error)
     {
+        let body = try await request.wholeBody(bytesMax: Limit.bucketDocumentBytes)
+        guard try NewBucketDocument(parsing: body).tags.isEmpty else {
+            throw .notImplemented("A fork with tags")
+        }
         guard request.headers.first("x-amz-bucket-object-lock-enabled")?.lowercased() != "true"
         else { throw .notImplemented("A fork with object lock") }
         guard [nil, .canned("private")].contains(try AccessHeaders.read(request.headers)) else {
