@@ -178,11 +178,15 @@ final class SnapshotOperations: StoreClient {
             if let job = try await self.jobs?.jobs().first(where: { $0.id == started.id }),
                 !job.state.isActive
             {
-                guard job.failure != .quotaExceeded else {
-                    throw ClusterError(.quotaExceeded, "the fork does not fit into a quota")
-                }
-                guard job.state == .done, try await self.store.bucket(name).isFilling else {
-                    return job
+                if job.failure == .quotaExceeded {
+                    // The answer follows the deletion of the fork's empty bucket.
+                    guard (try? await self.store.bucket(name))?.created == job.created else {
+                        throw ClusterError(.quotaExceeded, "the fork does not fit into a quota")
+                    }
+                } else {
+                    guard job.state == .done, try await self.store.bucket(name).isFilling else {
+                        return job
+                    }
                 }
             }
             await self.time.sleep(for: .milliseconds(5) + self.time.now.elapsed(since: began) / 50)

@@ -310,6 +310,18 @@ package final class SnapshotRegistry: SnapshotStore {
                 ? try await self.metadata.listing().readableBuckets().buckets.map(\.1).filter {
                     $0.settings.access.owner == owner
                 } : []
+            // Otherwise forks through several nodes would each reserve the same room.
+            let jobs = try await self.jobs.jobs().filter { $0.definition.operation == .fork }
+            guard
+                !jobs.contains(where: { job in
+                    job.state.isActive && owned.contains { $0.id == job.sourceBucket }
+                })
+            else {
+                throw ClusterError(
+                    .snapshotUnavailable,
+                    "a user with a quota has one fork at a time"
+                )
+            }
             let sizes = try await self.metadata.usage(of: [source.id] + owned.map(\.id)).buckets
             var used = sizes.dropFirst().reduce(Usage.zero, +)
             if !isPresent {

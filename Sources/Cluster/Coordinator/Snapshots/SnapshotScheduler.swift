@@ -105,7 +105,13 @@ struct SnapshotScheduler: Worker {
     private func maintain(_ name: BucketName) async throws(ClusterError) {
         let stored = try await self.metadata.storedBucket(name)
         if stored.state == .filling {
-            if try await self.registry.jobs.jobs().restoring(stored.id) == nil {
+            let jobs = try await self.registry.jobs.jobs()
+            guard jobs.restoring(stored.id) == nil else { return }
+            if let ended = jobs.first(where: {
+                $0.targetBucket == stored.id && $0.definition.operation == .fork
+            }) {
+                try await self.registry.buckets.finish(ended)
+            } else {
                 try await self.registry.buckets.advance(name, id: stored.id, from: .filling)
             }
             return
