@@ -11,7 +11,7 @@ final class JobControl: Sendable {
     enum Stop: Hashable, Sendable {
         case cancelled
         case failed(JobProblem)
-        /// Another node runs the job, or this one shuts down: nothing is recorded.
+        /// Nothing is recorded: the page is done again, by another node or under new settings.
         case abandoned
     }
 
@@ -23,15 +23,19 @@ final class JobControl: Sendable {
     }
 
     /// Limits the copies that move content at the same time.
-    let transferSlots = AsyncSemaphore(permits: 4)
+    let transferSlots: AsyncSemaphore
     /// Limits the keys with a long ``KeyHistory`` that are in memory at the same time.
-    let historySlots = AsyncSemaphore(permits: 4)
+    let historySlots: AsyncSemaphore
     /// Serializes the evaluations of policies, together with the pauses after them.
     private let policyTurn = AsyncMutex()
+    private let share: JobShare
     private let metadata: MetadataClient
     private let state: Mutex<State>
 
-    init(rights: any JobRights, metadata: MetadataClient) {
+    init(rights: any JobRights, share: JobShare, metadata: MetadataClient) {
+        self.transferSlots = AsyncSemaphore(permits: share.longKeys)
+        self.historySlots = AsyncSemaphore(permits: share.longKeys)
+        self.share = share
         self.metadata = metadata
         self.state = Mutex(State(rights: rights))
     }
@@ -56,7 +60,7 @@ final class JobControl: Sendable {
                 try self.check()
                 let rights = self.rights
                 let answer = isAllowed(rights)
-                let pause = rights.takePause()
+                let pause = rights.takePause() * self.share.ownJobs
                 if pause > .zero { await self.metadata.environment.time.sleep(for: pause) }
                 guard answer else { throw JobProblem.accessDenied }
             }

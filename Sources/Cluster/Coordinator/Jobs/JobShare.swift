@@ -11,7 +11,7 @@ struct JobShare: Sendable {
     /// The users that have jobs on the node.
     private let parties: Int
     /// The jobs of this job's user on the node.
-    private let ownJobs: Int
+    let ownJobs: Int
 
     /// `all` has the party of each job of the node, this one included.
     init(of party: JobSender.Party, among all: [JobSender.Party]) {
@@ -22,6 +22,9 @@ struct JobShare: Sendable {
 
     /// The number of keys in one batch.
     var batchKeys: Int { max(1, RequestBatcher.requestsMax / self.ownJobs) }
+
+    /// The number of objects whose content moves at a time, and that of long histories in memory.
+    var longKeys: Int { max(1, 4 / self.ownJobs) }
 
     /// The pause after work of this duration, with which all jobs together leave three quarters of
     /// the time to clients.

@@ -9,6 +9,10 @@ struct JobStep: Sendable {
     private static let countedPages = 10
     /// Size of a page whose content may move, in bytes, so that its progress shows (1 GiB).
     private static let movedBytesPerPage: UInt64 = 1 << 30
+    /// The settings of the target that a page reads only once; it starts over if one changes.
+    private static let documentsOfPage: [BucketDocument.Kind] = [
+        .encryption, .ownershipControls, .publicAccessBlock,
+    ]
 
     let registry: JobRegistry
     let authority: any JobAuthority
@@ -26,7 +30,11 @@ struct JobStep: Sendable {
             switch try await self.basis(of: job) {
             case .failure(let problem): job.end(as: .failed, failure: problem)
             case .success(let basis):
-                let control = JobControl(rights: basis.rights, metadata: self.metadata)
+                let control = JobControl(
+                    rights: basis.rights,
+                    share: self.share,
+                    metadata: self.metadata
+                )
                 let context = JobContext(
                     job: job,
                     buckets: basis.buckets,
@@ -37,7 +45,7 @@ struct JobStep: Sendable {
                 let kind = job.definition.operation.kind.init(context)
                 if job.state == .counting {
                     room = try await self.count(&job, as: kind)
-                } else if try await !self.process(&job, as: kind, control: control) {
+                } else if try await !self.process(&job, as: kind, context: context) {
                     return
                 }
             }
@@ -76,7 +84,9 @@ struct JobStep: Sendable {
         -> QuotaReservation?
     {
         let time = self.metadata.environment.time
-        for _ in 0..<Self.countedPages {
+        // Counting sends no heartbeats, so its checkpoints have to be as frequent as those.
+        let end = time.now.advanced(by: self.registry.settings.interval)
+        for _ in 0..<Self.countedPages where time.now < end {
             let start = time.now
             let page = try await kind.nextPage(
                 after: job.position,
@@ -110,10 +120,11 @@ struct JobStep: Sendable {
 
     /// Processes the next page.
     ///
-    /// - Returns: false if this node does not run the job any more.
-    private func process(_ job: inout JobRecord, as kind: any JobKind, control: JobControl)
+    /// - Returns: false if the page was abandoned.
+    private func process(_ job: inout JobRecord, as kind: any JobKind, context: JobContext)
         async throws(ClusterError) -> Bool
     {
+        let control = context.control
         var page = try await kind.nextPage(
             after: job.position,
             limit: self.registry.settings.pageEntries
@@ -135,7 +146,7 @@ struct JobStep: Sendable {
             hasNextPage: page.next != nil
         )
         job.progress = await withTaskGroup(of: Void.self) { group in
-            group.addTask { await self.sendHeartbeats(of: begun, control: control) }
+            group.addTask { await self.sendHeartbeats(of: begun, context: context) }
             defer { group.cancelAll() }
             return await run.run(page.entries)
         }
@@ -157,7 +168,8 @@ struct JobStep: Sendable {
     /// Keeps the job on this node while a page takes long, and stops the page if the job is over.
     ///
     /// Returns when the task is cancelled.
-    private func sendHeartbeats(of job: JobRecord, control: JobControl) async {
+    private func sendHeartbeats(of job: JobRecord, context: JobContext) async {
+        let control = context.control
         while true {
             await self.metadata.environment.time.sleep(for: self.registry.settings.interval)
             if Task.isCancelled { return }
@@ -167,7 +179,13 @@ struct JobStep: Sendable {
                 }
                 if stored.isCancelling { control.stop(.cancelled) }
                 switch try await self.basis(of: job) {
-                case .success(let basis): control.rights = basis.rights
+                case .success(let basis):
+                    let old = context.buckets.target.settings
+                    let new = basis.buckets.target.settings
+                    guard Self.documentsOfPage.allSatisfy({ old[$0] == new[$0] }) else {
+                        return control.stop(.abandoned)
+                    }
+                    control.rights = basis.rights
                 case .failure(let problem): control.stop(.failed(problem))
                 }
             } catch {

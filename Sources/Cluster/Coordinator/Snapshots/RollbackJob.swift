@@ -42,6 +42,7 @@ struct RollbackJob: SnapshotJob {
         let record = try await self.metadata.record(target)
         let version = record.version(at: self.snapshot.generation)
         await self.metadata.environment.failpoint(.job)
+        try self.context.control.check()
         guard record.difference(from: self.snapshot.generation) != nil else { return }
         let undone = self.undone
         guard undone.contains(record.since) else {

@@ -40,6 +40,7 @@ struct JobFairnessTests {
 
     @Test(
         "A rollback and a bulk deletion end while all keys of a job's batches take long",
+        .slow,
         arguments: Burden.allCases
     )
     func longKeys(burden: Burden) throws {
@@ -115,6 +116,7 @@ struct JobFairnessTests {
             JobShare(of: bob, among: all),
         ]
         #expect(shares.map(\.batchKeys) == [128, 128, 32])
+        #expect(shares.map(\.longKeys) == [4, 4, 1])
         #expect(
             shares.map { $0.pause(after: .milliseconds(1)) }
                 == [3, 7, 31].map { .milliseconds($0) }

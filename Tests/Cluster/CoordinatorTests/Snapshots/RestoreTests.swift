@@ -1,4 +1,5 @@
 import Coordinator
+import Membership
 import MetadataClient
 import NIOCore
 import ObjectStore
@@ -122,6 +123,37 @@ struct RestoreTests {
             #expect(try await cluster[1].jobs.jobs().map(\.failure) == [.quotaExceeded])
             #expect(try await cluster[1].buckets().map(\.name) == [photos])
             #expect(try await cluster[1].bucket(photos).snapshots.isEmpty)
+        }
+    }
+
+    /// Marks a restored object with whether its bucket had a public access block.
+    private struct MarkingAuthority: JobAuthority {
+        func rights(of job: JobRecord, source: BucketSummary, target: BucketSummary) -> Result<
+            any JobRights, JobProblem
+        > { .success(AllRights()) }
+
+        func restored(_ list: AccessList, under settings: BucketSettings) -> AccessList {
+            AccessList(owner: settings[.publicAccessBlock] == nil ? "open" : "blocked")
+        }
+    }
+
+    @Test("A long page of a rollback follows a public access block that is set meanwhile")
+    func newSetting() throws {
+        try TestCluster.run { cluster in
+            for node in cluster.nodes { await node.coordinator.membership.raiseFormat() }
+            cluster.nodes[0].start([cluster[0].jobs.worker(authority: MarkingAuthority())])
+            try await cluster.put(["a": 1])
+            let snapshot = try await cluster.snapshot()
+            try await cluster[0].delete(object("a"))
+            let failpoints = DelayedFailpoints(of: 0, in: cluster)
+            failpoints.arm(.job)
+            let job = try await cluster.rollBack(to: snapshot).job
+            await failpoints.reached(.job)
+            try await cluster[1].set(.document(.publicAccessBlock, [1]), of: photos)
+            await cluster.wait(.seconds(2))
+            failpoints.open(.job)
+            try await cluster.end(of: job)
+            #expect(try await cluster[1].open(object("a")).summary.access.owner == "blocked")
         }
     }
 
