@@ -1,5 +1,6 @@
 """Resource exhaustion and crashes caused by one client do not affect other clients."""
 
+import contextlib
 import os
 import resource
 import signal
@@ -78,3 +79,19 @@ def test_open_files(cluster):
     finally:
         resource.setrlimit(resource.RLIMIT_NOFILE, (soft, hard))
     assert resource.prlimit(cluster.pid(3), resource.RLIMIT_NOFILE)[0] >= min(hard, 2_048)
+
+
+def test_tasks_run_on_event_loops(cluster):
+    """The program as it is linked leaves libdispatch's pool idle, whose threads then end (decision 3)"""
+
+    def pool():
+        names = []
+        for file in cluster.process(1).glob("task/*/comm"):
+            # A thread may end after it was listed.
+            with contextlib.suppress(OSError):
+                names.append(file.read_text())
+        assert any(name.startswith("NIO") for name in names)
+        # A thread of the pool has the last 15 bytes of its queue's label as its name.
+        return [name for name in names if name.endswith("default-qos\n")]
+
+    wait_until(lambda: not pool(), "tasks keep the threads of libdispatch busy")

@@ -300,6 +300,24 @@ int cplatform_raise_open_files(uint64_t most)
     return setrlimit(RLIMIT_NOFILE, &limit) < 0 ? errno : 0;
 }
 
+// The runtime calls this hook with a job and with its own way to enqueue it.
+// Source: include/swift/Runtime/ConcurrencyHooks.def in Swift 6.3.
+extern __attribute__((swiftcall)) void (*swift_task_enqueueGlobal_hook)(void *job, void *original);
+
+static void (*global_enqueue)(void *job);
+
+static __attribute__((swiftcall)) void enqueue_global(void *job, void *original)
+{
+    (void)original;
+    global_enqueue(job);
+}
+
+void cplatform_set_global_executor(void (*enqueue)(void *job))
+{
+    global_enqueue = enqueue;
+    swift_task_enqueueGlobal_hook = enqueue_global;
+}
+
 int cplatform_bound_allocator(int arenas, int kept)
 {
 #ifdef __GLIBC__

@@ -52,6 +52,10 @@ void cplatform_trim_allocator(void);
 // errno.
 int cplatform_raise_open_files(uint64_t most);
 
+// Makes Swift's runtime pass each job of its global executor to `enqueue`, on any thread. Call it
+// while no other thread starts jobs.
+void cplatform_set_global_executor(void (*enqueue)(void *job));
+
 // Names of everything in a directory, one after another; NULL after the last.
 struct cplatform_listing;
 int cplatform_list_begin(int directory, struct cplatform_listing **listing);

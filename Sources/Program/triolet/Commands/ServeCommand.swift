@@ -2,8 +2,6 @@ import ArgumentParser
 import Configuration
 import FoundationEssentials
 import Logging
-import NIOCore
-import NIOPosix
 import NodeProcess
 import Platform
 
@@ -31,9 +29,7 @@ struct ServeCommand: AsyncParsableCommand {
     static func prepareProcess() {
         CrashReports.disable(unlessSetIn: ProcessInfo.processInfo.environment)
         ProcessLimits.raiseOpenFiles()
-        // Tasks and sockets share threads, so that replies need no thread switch
-        // (docs/decisions/0003-one-executor.md).
-        NIOSingletons.unsafeTryInstallSingletonPosixEventLoopGroupAsConcurrencyGlobalExecutor()
+        GlobalExecutor.useEventLoops()
     }
 
     /// Runs the node of a configuration.
