@@ -33,7 +33,7 @@ package final class PeerServer: Sendable {
     ///
     /// Many silent ones must not lock nodes out: a further one replaces the oldest.
     package let handshakes: ConnectionLimiter
-    private let listener: any Channel
+    let listener: any Channel
     /// Bounds the bytes of long requests.
     let budget: MemoryLimiter
     /// Where the server listens.
@@ -77,6 +77,13 @@ package final class PeerServer: Sendable {
         let bootstrap = ServerBootstrap(group: group)
             .serverChannelOption(.backlog, value: 256)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
+            .serverChannelInitializer { listener in
+                // Without a free file descriptor every accept fails at once. This handler then
+                // pauses for a second, so that the event loop does not spin.
+                listener.eventLoop.makeCompletedFuture {
+                    try listener.pipeline.syncOperations.addHandler(AcceptBackoffHandler())
+                }
+            }
             .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
             .childChannelOption(
                 .recvAllocator,

@@ -1,4 +1,5 @@
 import EventLoopSupport
+import Glibc
 import NIOCore
 import NIOPosix
 import Runtime
@@ -48,6 +49,34 @@ struct PeerConnectionTests {
         }
         await pair.shutdown()
         try await group.shutdownGracefully()
+    }
+
+    /// Counts how often the listener is asked to accept.
+    private final class AcceptCounter: ChannelOutboundHandler {
+        typealias OutboundIn = Never
+
+        var count = 0
+
+        func read(context: ChannelHandlerContext) {
+            self.count += 1
+            context.read()
+        }
+    }
+
+    @Test("A process out of file descriptors pauses before it accepts connections again")
+    func noDescriptors() async throws {
+        let pair = try await PeerPair()
+        let listener = pair.server.listener
+        let immediateAccepts = try await listener.eventLoop.submit {
+            let counter = AcceptCounter()
+            try listener.pipeline.syncOperations.addHandler(counter, position: .first)
+            listener.pipeline.fireErrorCaught(IOError(errnoCode: EMFILE, reason: "accept"))
+            listener.read()
+            return counter.count
+        }.get()
+        #expect(immediateAccepts == 0)
+        #expect(try await pair.call(message("x")).kind == 2)
+        await pair.shutdown()
     }
 
     @Test("A connection that breaks fails the calls in flight, and the next call opens a new one")
