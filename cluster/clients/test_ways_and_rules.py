@@ -499,6 +499,16 @@ def test_a_copy_without_headers_is_judged_by_the_encryption_that_it_keeps(node, 
     assert code(scene.bob.s3.copy_object, **scene.name, **copy) == expected
 
 
+@pytest.mark.parametrize(
+    ("source", "upload", "expected"), [(BILLING, {}, DENIED), ({}, {}, None), (BILLING, BILLING, None)]
+)
+def test_a_part_copy_is_judged_by_the_encryption_that_it_gives_a_plain_upload(node, source, upload, expected):
+    scene = Scene(node)
+    name = scene.source(**source)
+    deny("s3:PutObject", {"StringEquals": {SSE: "AES256"}})(scene)
+    assert refusal(lambda: begin_upload(scene.bob.s3, scene.name, upload, name)()) == expected
+
+
 @pytest.mark.parametrize("way", OLD_COPIES.split())
 def test_a_policy_against_copies_from_a_bucket_covers_its_snapshots(node, way):
     scene = Scene(node)

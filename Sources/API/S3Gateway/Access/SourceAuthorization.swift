@@ -49,7 +49,7 @@ struct SourceAuthorization: Sendable {
         try self.reading.check(.read, on: object)
         guard let target = self.request.access else { return }
         var context = self.request.authorization.context
-        // A part takes nothing but bytes from its source.
+        // A part takes none of these properties from its source.
         let inherited = self.operation.continuesUpload ? [] : context.pending
         let takesTags = inherited.contains(.tags) && !object.tags.isEmpty
         if takesTags { try self.checkReadingTags(of: object) }
@@ -66,6 +66,14 @@ struct SourceAuthorization: Sendable {
         }
         let key = self.request.resource.key
         if !inherited.isEmpty { try self.request.authorize(action, key: key, context: context) }
+        if self.operation.continuesUpload, context.isPlain,
+            let kind = object.encryption?.kind, kind != .customer
+        {
+            // A plain upload keeps such a part encrypted, so its object may get SSE-S3.
+            var encrypted = context
+            encrypted.set(.managed)
+            try self.request.authorize(action, key: key, context: encrypted)
+        }
         guard self.name.snapshot != nil else { return }
         // A policy that refuses copies from a bucket also refuses those from its snapshots.
         context[PolicyConditionKey.copySource] = [self.name.description]

@@ -55,6 +55,13 @@ enum PolicyEncryption: Hashable, Sendable {
 }
 
 extension PolicyContext {
+    private static let customerAlgorithm = "s3:\(EncryptionHeaders.customer)algorithm"
+
+    /// Whether the condition keys describe an object without encryption.
+    var isPlain: Bool {
+        self[PolicyConditionKey.encryption] == nil && self[Self.customerAlgorithm] == nil
+    }
+
     /// Sets the condition keys as the headers of a PutObject with this encryption would.
     mutating func set(_ encryption: PolicyEncryption) {
         self.pending.remove(.encryption)
@@ -69,7 +76,6 @@ extension PolicyContext {
         }
         self[PolicyConditionKey.encryption] = algorithm.map { [$0] }
         self[PolicyConditionKey.keyID] = keyName.map { [$0] }
-        self["s3:\(EncryptionHeaders.customer)algorithm"] =
-            encryption == .customer ? ["AES256"] : nil
+        self[Self.customerAlgorithm] = encryption == .customer ? ["AES256"] : nil
     }
 }
