@@ -223,7 +223,7 @@ def test_a_session_works_on_every_node_and_ends_everywhere(tabs, fresh_cluster):
     secret = cluster.directory / "secret_key"
     secret.rename(cluster.directory / "secret_key.previous")
     secret.touch(0o600)
-    secret.write_text("a new secret of root\n")
+    secret.write_text("a-new-secret-of-root\n")
     cluster.command("secret", "rotate", "root")
     assert statuses(root) == {401}
 
