@@ -216,6 +216,11 @@ final class LayoutChanger: Sendable {
         if self.cluster.newestLayout?.members.contains(node.id) == true {
             self.history.report(Violation(.changeNotInForce, "\(member.name) has joined again"))
         }
+        // The nodes that this machine has replaced bar its name, too.
+        for former in self.cluster.newestLayout?.record.nodes ?? []
+        where former.name == node.name && former.id != node.id {
+            await self.execute(.forget(former.id))
+        }
         await self.execute(.forget(node.id))
         member.isMember = true
         self.cluster.log.record("\(member.name) may join again")
