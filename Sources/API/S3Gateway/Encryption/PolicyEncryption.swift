@@ -55,11 +55,10 @@ enum PolicyEncryption: Hashable, Sendable {
 }
 
 extension PolicyContext {
-    private static let customerAlgorithm = "s3:\(EncryptionHeaders.customer)algorithm"
-
     /// Whether the condition keys describe an object without encryption.
     var isPlain: Bool {
-        self[PolicyConditionKey.encryption] == nil && self[Self.customerAlgorithm] == nil
+        self[PolicyConditionKey.encryption] == nil
+            && self[PolicyConditionKey.customerAlgorithm] == nil
     }
 
     /// Sets the condition keys as the headers of a PutObject with this encryption would.
@@ -76,6 +75,6 @@ extension PolicyContext {
         }
         self[PolicyConditionKey.encryption] = algorithm.map { [$0] }
         self[PolicyConditionKey.keyID] = keyName.map { [$0] }
-        self[Self.customerAlgorithm] = encryption == .customer ? ["AES256"] : nil
+        self[PolicyConditionKey.customerAlgorithm] = encryption == .customer ? ["AES256"] : nil
     }
 }

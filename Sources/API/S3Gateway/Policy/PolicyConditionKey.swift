@@ -16,6 +16,7 @@ struct PolicyConditionKey: Hashable, Sendable {
     /// The algorithm of a new object, and the prefix of all other keys on its encryption.
     static let encryption = "s3:" + EncryptionHeaders.algorithm
     static let keyID = "s3:" + EncryptionHeaders.keyID
+    static let customerAlgorithm = "s3:" + EncryptionHeaders.customer + "algorithm"
 
     /// In lower case.
     let name: String
