@@ -25,7 +25,12 @@ package struct ContentKey: Sendable {
     init(_ key: SymmetricKey, wrappedBy wrapper: WrappingKey) {
         let bytes = WrappedBytes(exactly: wrapper.key.wrap(key))
         self.key = key
-        self.wrapped = WrappedKey(wrapper.kind, keyID: wrapper.id, bytes: bytes)
+        self.wrapped = WrappedKey(
+            wrapper.kind,
+            keyID: wrapper.id,
+            bytes: bytes,
+            label: wrapper.label
+        )
         self.customer = wrapper.customer
     }
 

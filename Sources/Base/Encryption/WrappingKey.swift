@@ -8,6 +8,8 @@ package struct WrappingKey: Sendable {
     /// The ``KeyVersion/id`` of a cluster key; 0 for a customer's key.
     package let id: UInt64
     var customer: CustomerKey?
+    /// The label of the keys that it wraps.
+    package var label = KeyLabel()
 }
 
 /// The key of SSE-C, which a client sends with each request; nodes never store it.
@@ -43,18 +45,20 @@ package enum EncryptionRequest: Hashable, Sendable {
     /// SSE-S3.
     case managed
     /// SSE-KMS, with the name of a cluster key.
-    case named(String)
+    case named(String, label: KeyLabel = KeyLabel())
     /// SSE-C.
     case customer(CustomerKey)
 
-    /// What the default of a bucket asks for.
-    package init(_ setting: BucketEncryption) { self = setting.keyName.map(Self.named) ?? .managed }
+    /// What the default of a bucket asks for; nil if the setting has no default.
+    package init?(_ setting: BucketEncryption) {
+        guard setting.hasDefault else { return nil }
+        self = setting.keyName.map { .named($0, label: setting.label) } ?? .managed
+    }
 
     /// The default of a bucket, else that of a cluster that `encryptsAll`; nil if there is none.
     package init?(defaultOf bucket: BucketSettings, encryptsAll: Bool) {
-        guard let setting = bucket.encryption ?? (encryptsAll ? BucketEncryption() : nil) else {
-            return nil
-        }
-        self.init(setting)
+        let own = bucket.encryption.flatMap { EncryptionRequest($0) }
+        guard let request = own ?? (encryptsAll ? .managed : nil) else { return nil }
+        self = request
     }
 }

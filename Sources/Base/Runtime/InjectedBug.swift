@@ -107,6 +107,7 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
     case rollbackReplacesLaterWrite =
         "a rollback replaces a write that has followed its start (RESTORE-2)"
     case jobBeginsWithoutFence = "a rollback begins without a fence (RESTORE-3)"
+    case writeIgnoresFreeze = "a client writes a key while a rollback restores it (RESTORE-6)"
     case fenceLostByRestart = "a node forgets the fences of buckets when it restarts (B1)"
     case joinedWithoutFences =
         "a node that joins a partition accepts writes before it has the fences (B4)"

@@ -90,9 +90,9 @@ extension LifecycleRules {
 
     /// Whether an upload of a key is due.
     package func aborts(_ key: ObjectKey, initiated: HybridTime, at clock: LifecycleClock) -> Bool {
-        self.rules.contains {
-            $0.isEnabled && $0.filter.matches(key) && $0.aborts(initiated, clock)
-        }
+        self.abort(ofUploadTo: key, initiated: initiated, day: clock.day).map {
+            $0.time <= clock.now
+        } ?? false
     }
 
     /// Evaluates the oldest `limit` versions from the number `start` on, of a key with pages.
@@ -176,9 +176,4 @@ extension LifecycleRule {
             && clock.hasPassed(noncurrent.days, since: replaced)
     }
 
-    fileprivate func aborts(_ initiated: HybridTime, _ clock: LifecycleClock) -> Bool {
-        assert(self.isEnabled, "Only enabled rules are evaluated.")
-        guard let days = self.abortDays, !self.filter.isAboutContent else { return false }
-        return clock.hasPassed(days, since: initiated)
-    }
 }

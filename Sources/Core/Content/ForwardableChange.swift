@@ -18,6 +18,7 @@ extension WriteCondition: BinaryRecord {
         case 3: self = .expects(try Self.expected(from: &reader))
         case 4: self = .unchanged(try reader.readOptional(Version.init(from:)))
         case 5: self = .changed(in: try reader.readGenerations())
+        case 6: self = .newest(try reader.readOptional(VersionID.init(from:)))
         case let tag: throw .unknownTag(tag)
         }
     }
@@ -59,6 +60,9 @@ extension WriteCondition: BinaryRecord {
         case .changed(let generations):
             writer.write(UInt8(5))
             writer.write(generations: generations)
+        case .newest(let id):
+            writer.write(UInt8(6))
+            writer.writeOptional(id) { $1.encode(into: &$0) }
         case .unchanged(let version):
             writer.write(UInt8(4))
             writer.writeOptional(version) { $1.encode(into: &$0) }

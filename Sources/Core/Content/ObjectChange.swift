@@ -24,7 +24,7 @@ package struct PutChange: RegisterChange {
         }
 
         let kind: Kind
-        let attempt: RequestTry
+        package let attempt: RequestTry
         /// When this try arrived: its content may take longer than a key remembers the first one.
         let began: HybridTime
 
@@ -71,12 +71,17 @@ package struct PutChange: RegisterChange {
         {
             return .keep(.refused(refusal))
         }
-        switch record.makeRoom(for: self.version, at: ballot) {
+        var added = self.version
+        // A cache would take an earlier time for proof that the key is unchanged (rule JOB-5).
+        if let kept = added.keptTime, let shown = record.newest?.lastModified, kept < shown {
+            added.keptTime = nil
+        }
+        switch record.makeRoom(for: added, at: ballot) {
         case .dropped: break
         case .above(let ceiling): return .retry(above: ceiling)
         case .refused(let refusal): return .keep(.refused(refusal))
         }
-        let version = record.add(self.version, at: ballot)
+        let version = record.add(added, at: ballot)
         let request = self.request.map {
             RecentRequest($0.attempt.key, $0.effect, version, at: version.modified)
         }

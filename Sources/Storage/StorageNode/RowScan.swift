@@ -213,7 +213,7 @@ struct RowScan: Sendable {
                 return record.version(at: generation).map { .live($0.withoutContent.encoded) }
                     ?? .deleted
             case .changed(_, let generation, _):
-                return record.difference(from: generation).map { .live($0) } ?? .deleted
+                return record.difference(from: generation).map { .live($0.encoded) } ?? .deleted
             case .revised:
                 return .live(
                     record.revisions.map {

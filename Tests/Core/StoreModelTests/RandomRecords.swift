@@ -289,12 +289,16 @@ extension SplitMix64 {
         WrappedKey(
             [.managed, .named, .customer].randomElement(using: &self) ?? .managed,
             keyID: self.next(),
-            bytes: self.opaque(bytes: WrappedBytes.byteCount)
+            bytes: self.opaque(bytes: WrappedBytes.byteCount),
+            label: KeyLabel(id: self.optional { $0.text(upTo: 8) }, isBucketKeyEnabled: self.flip())
         )
     }
 
     mutating func protectedVersion() -> Version {
         var version = self.version()
+        if self.flip() {
+            version.keptTime = HybridTime(microseconds: version.modified.microseconds / 2)
+        }
         guard !version.isMarker else { return version }
         let extent = Extent(key: self.wrappedKey().bytes, length: self.number(1...1 << 40))
         version.encryption = VersionEncryption(

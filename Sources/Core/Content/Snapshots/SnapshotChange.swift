@@ -10,16 +10,20 @@ package struct SnapshotChange: RegisterChange {
     package enum Step: Hashable, Sendable {
         /// Pauses the bucket if it is active in that generation.
         case pause(generation: UInt64)
-        /// Ends the pause of that generation, and lists the snapshot if there is one.
-        case resume(generation: UInt64, Snapshot?)
+        /// Ends the pause of that generation, and stores the snapshot and the freeze, if any.
+        case resume(generation: UInt64, Snapshot?, freeze: WriteFreeze? = nil)
         /// Makes the snapshot that closes a generation visible.
         case seal(UInt64)
         /// Records that a job begins to read the snapshot that closes a generation.
         case startJob(UInt64)
         /// Deletes a snapshot if it is unchanged.
         case delete(Snapshot)
-        /// Starts the next generation if the bucket is in that state, and makes it active.
-        case advance(from: BucketRecord.State)
+        /// Makes a fork that is filling active, in the next generation.
+        case open
+        /// Freezes keys from the next generation on, if the bucket is active and has no freeze.
+        case freeze(WriteFreeze)
+        /// Ends the freeze of this job with the next generation, if the bucket is active.
+        case thaw(JobID)
     }
 
     private let bucket: BucketID
@@ -47,8 +51,10 @@ package struct SnapshotChange: RegisterChange {
             guard record.state == .active, record.generation == generation else { return false }
             record.state = .paused
             record.generation = generation + 1
-        case .resume(let generation, let snapshot):
+        case .resume(let generation, let snapshot, let freeze):
             guard record.state == .paused, record.generation == generation else { return false }
+            assert(freeze == nil || record.freeze == nil, "One rollback runs at a time.")
+            record.freeze = freeze ?? record.freeze
             record.state = .active
             record.generation = generation + 1
             guard let snapshot else { break }
@@ -70,10 +76,18 @@ package struct SnapshotChange: RegisterChange {
             guard let index = record.snapshots.firstIndex(of: snapshot) else { return false }
             record.snapshots.remove(at: index)
             record.deletedSnapshots &+= 1
-        case .advance(let state):
-            guard record.state == state else { return false }
+        case .open:
+            guard record.state == .filling else { return false }
             record.state = .active
-            record.generation = record.generation + 1
+            record.generation += 1
+        case .freeze(let freeze):
+            guard record.state == .active, record.freeze == nil else { return false }
+            record.freeze = freeze
+            record.generation += 1
+        case .thaw(let job):
+            guard record.state == .active, record.freeze?.job == job else { return false }
+            record.freeze = nil
+            record.generation += 1
         }
         return true
     }

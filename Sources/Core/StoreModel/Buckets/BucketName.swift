@@ -28,6 +28,11 @@ package struct BucketName: Hashable, Comparable, Sendable, BinaryRecord, CustomS
         self = name
     }
 
+    /// Whether a dash stands beside a dot, as in no host name; only old buckets have such names.
+    package var hasDashBesideDot: Bool {
+        zip(self.text, self.text.dropFirst()).contains { $0 == ("-", ".") || $0 == (".", "-") }
+    }
+
     /// Whether no label between the dots is empty, and the labels are not an IPv4 address.
     private static func hasValidDots(_ text: String) -> Bool {
         let labels = text.utf8.split(separator: 0x2E, omittingEmptySubsequences: false)

@@ -1,7 +1,8 @@
 /// The record of one bucket.
 ///
-///     version u8 = 1 or 2 | state u8 | id u64 | generation u64 | created u64 | settings
-///     | version 2: origin? | deleted snapshots u64 | snapshots: u32 count, each
+///     version u8 = 1 to 3 | state u8 | id u64 | generation u64 | created u64 | settings
+///     | from version 2: origin? | deleted snapshots u64 | snapshots: u32 count, each
+///     | version 3: freeze
 ///
 /// The generation grows with each snapshot, each attempt to delete the bucket and each change of
 /// its versioning, lifecycle rules or object lock. Every accept of an object carries the generation
@@ -28,6 +29,8 @@ package struct BucketRecord: Hashable, Sendable, BinaryRecord {
     package var deletedSnapshots: UInt64 = 0
     /// Nil unless the bucket is a fork.
     package var origin: ForkOrigin?
+    /// Nil unless a rollback runs, or has just ended.
+    package var freeze: WriteFreeze?
 
     /// Whether a new version leaves the existing ones in place.
     package var keepsVersions: Bool { self.settings.versioning == .enabled }
@@ -48,7 +51,7 @@ package struct BucketRecord: Hashable, Sendable, BinaryRecord {
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         let version: UInt8 = try reader.read()
-        guard version == 1 || version == 2 else { throw .unsupportedVersion(version) }
+        guard (1...3).contains(version) else { throw .unsupportedVersion(version) }
         let tag: UInt8 = try reader.read()
         guard let state = State(rawValue: tag) else { throw .unknownTag(tag) }
         self.state = state
@@ -56,17 +59,19 @@ package struct BucketRecord: Hashable, Sendable, BinaryRecord {
         self.generation = try reader.read()
         self.created = try HybridTime(from: &reader)
         self.settings = try BucketSettings(from: &reader)
-        if version == 2 {
+        if version >= 2 {
             self.origin = try reader.readOptional(ForkOrigin.init(from:))
             self.deletedSnapshots = try reader.read()
             self.snapshots = try reader.readList(limit: 2 * Limit.snapshots, Snapshot.init(from:))
         }
+        if version == 3 { self.freeze = try WriteFreeze(from: &reader) }
         guard version == self.formatVersion else { throw .invalid("version of a bucket") }
     }
 
     /// Buckets that never had a snapshot keep the bytes of release 0.2.0.
     private var formatVersion: UInt8 {
-        self.snapshots.isEmpty && self.deletedSnapshots == 0 && self.origin == nil ? 1 : 2
+        if self.freeze != nil { return 3 }
+        return self.snapshots.isEmpty && self.deletedSnapshots == 0 && self.origin == nil ? 1 : 2
     }
 
     package func encode(into writer: inout ByteWriter) {
@@ -76,9 +81,10 @@ package struct BucketRecord: Hashable, Sendable, BinaryRecord {
         writer.write(self.generation)
         self.created.encode(into: &writer)
         self.settings.encode(into: &writer)
-        guard self.formatVersion == 2 else { return }
+        guard self.formatVersion >= 2 else { return }
         writer.writeOptional(self.origin) { $1.encode(into: &$0) }
         writer.write(self.deletedSnapshots)
         writer.writeList(self.snapshots) { $1.encode(into: &$0) }
+        self.freeze?.encode(into: &writer)
     }
 }

@@ -103,6 +103,18 @@ extension LifecycleRules {
         return first
     }
 
+    /// When the first rule aborts an upload of a key; nil if none does.
+    package func abort(ofUploadTo key: ObjectKey, initiated: HybridTime, day: LifecycleDay)
+        -> LifecycleExpiry?
+    {
+        self.rules.compactMap { rule -> LifecycleExpiry? in
+            guard rule.isEnabled, rule.filter.matches(key), !rule.filter.isAboutContent,
+                let days = rule.abortDays
+            else { return nil }
+            return LifecycleExpiry(time: day.end(of: days, after: initiated), rule: rule.id)
+        }.min { $0.time < $1.time }
+    }
+
     /// The longest common prefix of the keys that enabled rules match; nil if no rule is enabled.
     package var commonPrefix: [UInt8]? {
         var common: [UInt8]?

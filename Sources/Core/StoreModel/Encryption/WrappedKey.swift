@@ -46,12 +46,12 @@ package struct AuthenticationTag: Hashable, Sendable, BinaryRecord {
 
 /// The content key of a version or an upload, wrapped by a cluster key or by a customer's key.
 ///
-///     kind u8 | id of the cluster key u64 | wrapped bytes
+///     kind u8 (bit 7: with a label) | id of the cluster key u64 | wrapped bytes | label
 ///
 /// Source: docs/protocol/encryption.md.
 package struct WrappedKey: Hashable, Sendable, BinaryRecord {
     /// The kind of server-side encryption that the client has asked for.
-    package enum Kind: UInt8, Hashable, Sendable, BinaryRecord {
+    package enum Kind: UInt8, Hashable, Sendable {
         /// SSE-S3: the default cluster key.
         case managed = 1
         /// SSE-KMS: a cluster key that the client names.
@@ -60,27 +60,38 @@ package struct WrappedKey: Hashable, Sendable, BinaryRecord {
         case customer = 3
     }
 
+    private static let labelFlag: UInt8 = 0x80
+
     package let kind: Kind
     /// The ``KeyVersion/id`` of the cluster key; 0 for a customer's key.
     package let keyID: UInt64
     package let bytes: WrappedBytes
+    /// Empty unless the kind is SSE-KMS.
+    package var label = KeyLabel()
 
-    package init(_ kind: Kind, keyID: UInt64, bytes: WrappedBytes) {
+    package init(_ kind: Kind, keyID: UInt64, bytes: WrappedBytes, label: KeyLabel = KeyLabel()) {
         self.kind = kind
         self.keyID = keyID
         self.bytes = bytes
+        self.label = label
     }
 
     package init(from reader: inout ByteReader) throws(RecordError) {
-        self.kind = try Kind(from: &reader)
+        let tag: UInt8 = try reader.read()
+        guard let kind = Kind(rawValue: tag & ~Self.labelFlag) else { throw .unknownTag(tag) }
+        self.kind = kind
         self.keyID = try reader.read()
         self.bytes = try WrappedBytes(from: &reader)
+        guard tag & Self.labelFlag != 0 else { return }
+        self.label = try KeyLabel(from: &reader)
+        guard !self.label.isEmpty else { throw .invalid("label of a key") }
     }
 
     package func encode(into writer: inout ByteWriter) {
-        self.kind.encode(into: &writer)
+        writer.write(self.kind.rawValue | (self.label.isEmpty ? 0 : Self.labelFlag))
         writer.write(self.keyID)
         self.bytes.encode(into: &writer)
+        if !self.label.isEmpty { self.label.encode(into: &writer) }
     }
 }
 

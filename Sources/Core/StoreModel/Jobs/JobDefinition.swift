@@ -23,6 +23,11 @@ package struct KeyPrefix: Hashable, Sendable, BinaryRecord, CustomStringConverti
         writer.writeBytes(self.bytes)
     }
 
+    /// The prefix of the folder with this name: `a` is `a/`, so that `ab` is no part of it.
+    package static func folder(_ name: String) -> String {
+        name.isEmpty || name.utf8.last == UInt8(ascii: "/") ? name : name + "/"
+    }
+
     package var text: String { String(decoding: self.bytes, as: UTF8.self) }
 
     package var description: String { "\(self.bucket)/\(self.text)" }
@@ -60,6 +65,8 @@ package struct JobDefinition: Hashable, Sendable, BinaryRecord {
     package var includesVersions = false
     /// Whether the job only counts its keys.
     package var isDryRun = false
+    /// Whether copies show the time of their sources; a move always asks for that.
+    package var keepsTimes: Bool
     package var existing = Existing.replace
     /// Nil keeps the storage class of each source.
     package var storageClass: StorageClass?
@@ -73,6 +80,7 @@ package struct JobDefinition: Hashable, Sendable, BinaryRecord {
         self.operation = operation
         self.source = source
         self.target = target
+        self.keepsTimes = operation == .move
     }
 
     /// Whether a key can be both a source and a target, which is not allowed.
@@ -97,7 +105,10 @@ package struct JobDefinition: Hashable, Sendable, BinaryRecord {
         self.target = self.operation.hasTarget ? try KeyPrefix(from: &reader) : nil
         self.isSingleKey = try reader.readBool()
         self.includesVersions = try reader.readBool()
-        self.isDryRun = try reader.readBool()
+        let flags: UInt8 = try reader.read()
+        guard flags < 4 else { throw .unknownTag(flags) }
+        self.isDryRun = flags & 1 != 0
+        self.keepsTimes = flags & 2 != 0
         self.existing = try Existing(from: &reader)
         self.storageClass = try reader.readOptional(StorageClass.init(from:))
         if self.operation.readsSnapshot { self.snapshot = try JobSnapshot(from: &reader) }
@@ -109,7 +120,7 @@ package struct JobDefinition: Hashable, Sendable, BinaryRecord {
         self.target?.encode(into: &writer)
         writer.write(self.isSingleKey)
         writer.write(self.includesVersions)
-        writer.write(self.isDryRun)
+        writer.write(UInt8(self.isDryRun ? 1 : 0) | UInt8(self.keepsTimes ? 2 : 0))
         self.existing.encode(into: &writer)
         writer.writeOptional(self.storageClass) { $1.encode(into: &$0) }
         assert(self.operation.readsSnapshot == (self.snapshot != nil), "The operation decides.")

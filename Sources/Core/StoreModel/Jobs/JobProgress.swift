@@ -65,6 +65,12 @@ package enum JobProblem: UInt8, Error, Hashable, Sendable, BinaryRecord, CaseIte
     case writtenLater = 18
     /// The snapshot was deleted before the job could begin to read it.
     case noSuchSnapshot = 19
+    /// A rollback has frozen keys that the job writes.
+    case rollbackInProgress = 20
+    /// The freeze of a rollback has ended before its job.
+    case interrupted = 21
+    /// The source is under SSE-C, which the target's bucket blocks.
+    case customerKeyBlocked = 22
 
     /// Whether the request has asked for this outcome, so that it is no failure.
     package var isSkip: Bool {

@@ -70,6 +70,20 @@ package struct JobRecord: Hashable, Sendable, BinaryRecord {
     package var position: [UInt8]?
     package var page: Page?
     package var progress = JobProgress()
+    /// What the counted keys look like.
+    package var formats: [PathBoundFormat] = []
+
+    /// Whether a copy has got a new time although the job keeps times (rule JOB-5).
+    package var hasRenewedTimes = false
+
+    /// What the sender has to know, although no key fails for it.
+    package var warnings: [String] {
+        let times =
+            "Some objects have a new Last-Modified, since their targets had a later or a locked"
+            + " history. Time travel in tables may be wrong. See docs/reference/tables.md."
+        return self.formats.compactMap { $0.warning(about: self.definition.operation) }
+            + (self.hasRenewedTimes ? [times] : [])
+    }
 
     package init(
         id: JobID,
@@ -108,7 +122,10 @@ package struct JobRecord: Hashable, Sendable, BinaryRecord {
         self.updated = try HybridTime(from: &reader)
         self.state = try State(from: &reader)
         self.failure = try reader.readOptional(JobProblem.init(from:))
-        self.isCancelling = try reader.readBool()
+        let flags: UInt8 = try reader.read()
+        guard flags < 8 else { throw .unknownTag(flags) }
+        self.isCancelling = flags & 1 != 0
+        self.hasRenewedTimes = flags & 4 != 0
         self.runner = try NodeID(from: &reader)
         self.revision = try reader.read()
         self.position = try reader.readOptional { reader throws(RecordError) in
@@ -118,6 +135,12 @@ package struct JobRecord: Hashable, Sendable, BinaryRecord {
             Page(last: try ObjectKey(from: &reader), count: try KeyCount(from: &reader))
         }
         self.progress = try JobProgress(from: &reader)
+        guard flags & 2 != 0 else { return }
+        self.formats = try reader.readList(
+            limit: PathBoundFormat.allCases.count,
+            PathBoundFormat.init(from:)
+        )
+        guard !self.formats.isEmpty else { throw .invalid("formats of a job") }
     }
 
     package func encode(into writer: inout ByteWriter) {
@@ -130,7 +153,8 @@ package struct JobRecord: Hashable, Sendable, BinaryRecord {
         self.updated.encode(into: &writer)
         self.state.encode(into: &writer)
         writer.writeOptional(self.failure) { $1.encode(into: &$0) }
-        writer.write(self.isCancelling)
+        let warnings: UInt8 = (self.formats.isEmpty ? 0 : 2) | (self.hasRenewedTimes ? 4 : 0)
+        writer.write(UInt8(self.isCancelling ? 1 : 0) | warnings)
         self.runner.encode(into: &writer)
         writer.write(self.revision)
         writer.writeOptional(self.position) { $0.writeBytes($1) }
@@ -139,6 +163,7 @@ package struct JobRecord: Hashable, Sendable, BinaryRecord {
             page.count.encode(into: &writer)
         }
         self.progress.encode(into: &writer)
+        if !self.formats.isEmpty { writer.writeList(self.formats) { $1.encode(into: &$0) } }
     }
 }
 

@@ -77,11 +77,13 @@ extension Version {
     /// - Returns: false if the version must be decoded, for example a delete marker.
     static func skipDescription(_ reader: inout ByteReader) throws(RecordError) -> Bool {
         _ = try VersionID(from: &reader)
-        guard try reader.read(UInt8.self) < 2 else { return false }
+        let flags: UInt8 = try reader.read()
+        guard flags & ~Self.keptTimeFlag < 2 else { return false }
         try reader.skipASCII(limit: Self.etagBytes)
         guard try reader.read(UInt64.self) <= Limit.assembledBytes else { return false }
         _ = try StorageClass(from: &reader)
         _ = try HybridTime(from: &reader)
+        if flags & Self.keptTimeFlag != 0 { _ = try HybridTime(from: &reader) }
         for _ in 0..<ObjectMetadata.headers {
             if try reader.readBool() {
                 try reader.skipASCII(limit: ObjectMetadata.storedHeaderBytes)

@@ -50,6 +50,8 @@ package enum VersionContent: Hashable, Sendable, BinaryRecord {
 package struct Version: Hashable, Sendable, BinaryRecord {
     /// Longest ETag: 32 digits, a dash and a part count.
     package static let etagBytes = 64
+    /// The flag of the binary form that announces ``keptTime``.
+    static let keptTimeFlag: UInt8 = 16
 
     package var id: VersionID
     /// Whether clients know it by the id `null`; a key has at most one such version.
@@ -63,7 +65,12 @@ package struct Version: Hashable, Sendable, BinaryRecord {
     /// Bytes of content, at most ``Limit/assembledBytes``.
     package var size: UInt64
     package var storageClass: StorageClass
+    /// When the version arrived at its key; every rule of the store uses this time.
     package var modified: HybridTime
+    /// The ``lastModified`` of the version that a job has copied; nil if the copy has a new time.
+    ///
+    /// It is not after ``modified``. Source: docs/protocol/jobs.md, rule JOB-5.
+    package var keptTime: HybridTime?
     package var metadata: ObjectMetadata
     /// The checksum that clients see, and after it the CRC64NVME of the content if that is another.
     package var checksums: [Checksum]
@@ -141,12 +148,13 @@ package struct Version: Hashable, Sendable, BinaryRecord {
     package init(from reader: inout ByteReader) throws(RecordError) {
         let id = try VersionID(from: &reader)
         let flags: UInt8 = try reader.read()
-        guard flags < 16 else { throw .unknownTag(flags) }
+        guard flags < 32 else { throw .unknownTag(flags) }
         let etag = try reader.readString(limit: Self.etagBytes)
         let size: UInt64 = try reader.read()
         guard size <= Limit.assembledBytes else { throw .invalid("size of a version") }
         let storageClass = try StorageClass(from: &reader)
         let modified = try HybridTime(from: &reader)
+        let keptTime = flags & Self.keptTimeFlag == 0 ? nil : try HybridTime(from: &reader)
         let metadata = try ObjectMetadata(from: &reader)
         let checksums = try reader.readList(limit: Limit.checksums, Checksum.init(from:))
         let content = try VersionContent(from: &reader)
@@ -175,6 +183,7 @@ package struct Version: Hashable, Sendable, BinaryRecord {
             isNull: flags & 1 != 0
         )
         self.isMarker = isMarker
+        self.keptTime = keptTime
         if flags & 4 != 0 { self.lock = try ObjectLock(from: &reader) }
         if flags & 8 != 0 { self.encryption = try VersionEncryption(from: &reader) }
     }
@@ -186,12 +195,14 @@ package struct Version: Hashable, Sendable, BinaryRecord {
         assert(self.tags.count <= Limit.objectTags, "Tags are bounded.")
         assert(!self.isMarker || self.content == .inline([]), "A delete marker has no content.")
         self.id.encode(into: &writer)
-        let additions: UInt8 = (self.lock.isEmpty ? 0 : 4) | (self.encryption == nil ? 0 : 8)
+        var additions: UInt8 = (self.lock.isEmpty ? 0 : 4) | (self.encryption == nil ? 0 : 8)
+        if self.keptTime != nil { additions |= Self.keptTimeFlag }
         writer.write(UInt8(self.isNull ? 1 : 0) | UInt8(self.isMarker ? 2 : 0) | additions)
         writer.writeString(self.etag)
         writer.write(self.size)
         self.storageClass.encode(into: &writer)
         self.modified.encode(into: &writer)
+        self.keptTime?.encode(into: &writer)
         self.metadata.encode(into: &writer)
         writer.writeList(self.checksums) { $1.encode(into: &$0) }
         self.content.encode(into: &writer)
@@ -202,6 +213,9 @@ package struct Version: Hashable, Sendable, BinaryRecord {
         if !self.lock.isEmpty { self.lock.encode(into: &writer) }
         self.encryption?.encode(into: &writer)
     }
+
+    /// The time in responses and in the conditions of clients: `Last-Modified`.
+    package var lastModified: HybridTime { self.keptTime ?? self.modified }
 
     /// The checksum that clients see; empty if there is none.
     package var shownChecksums: [Checksum] {

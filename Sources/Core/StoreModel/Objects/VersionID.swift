@@ -18,6 +18,9 @@ package struct VersionID: Hashable, Sendable, BinaryRecord, CustomStringConverti
         self.init(high: time.milliseconds << 16 | time.microseconds % 1_000, low: random)
     }
 
+    /// The last 64 bits of the ids under which rollbacks restore this version.
+    package var restoredMark: UInt64 { self.high &+ self.low }
+
     /// When the id was drawn, in milliseconds since 1970.
     package var milliseconds: UInt64 { self.high >> 16 }
 

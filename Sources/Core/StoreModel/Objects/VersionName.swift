@@ -75,6 +75,7 @@ extension Version {
         var version = self.withoutContent
         version.metadata = ObjectMetadata()
         version.parts = []
+        version.encryption?.key.label = KeyLabel()
         version.sequence = 0
         return version
     }

@@ -16,6 +16,8 @@ package enum WriteCondition: Hashable, Sendable {
     ///
     /// Rollbacks use it. Only ``refusal(in:)`` evaluates it.
     case changed(in: Range<UInt64>)
+    /// The newest version has this id, whatever its lock is; otherwise like ``changed(in:)``.
+    case newest(VersionID?)
 }
 
 /// The expected state of the version that a deletion removes or hides.
@@ -52,8 +54,12 @@ package struct ExpectedVersion: Hashable, Sendable {
 extension WriteCondition {
     /// The refusal by a condition on the whole record; nil if it holds, or is of another kind.
     package func refusal(in record: ObjectRecord) -> WriteRefusal? {
-        guard case .changed(let generations) = self else { return nil }
-        return generations.contains(record.since) ? nil : .preconditionFailed
+        switch self {
+        case .changed(let generations):
+            generations.contains(record.since) ? nil : .preconditionFailed
+        case .newest(let id): record.newest?.id == id ? nil : .preconditionFailed
+        default: nil
+        }
     }
 
     /// The refusal of a write that follows, removes or hides `version`; nil if the condition holds.
@@ -66,7 +72,11 @@ extension WriteCondition {
         guard let version, !version.isMarker else {
             return self.refusal(onETag: nil, size: nil, modified: nil)
         }
-        return self.refusal(onETag: version.etag, size: version.size, modified: version.modified)
+        return self.refusal(
+            onETag: version.etag,
+            size: version.size,
+            modified: version.lastModified
+        )
     }
 
     /// The refusal of a write, given the current version's fields; nil if the condition holds.
@@ -78,7 +88,7 @@ extension WriteCondition {
         modified: HybridTime?
     ) -> WriteRefusal? {
         switch self {
-        case .none, .changed: return nil
+        case .none, .changed, .newest: return nil
         case .unchanged: return .preconditionFailed
         case .absent: return current == nil ? nil : .preconditionFailed
         case .matches(let etag):

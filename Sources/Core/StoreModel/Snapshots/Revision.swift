@@ -63,15 +63,20 @@ extension ObjectRecord {
         return self.revisions.first { $0.generations.contains(generation) }?.version
     }
 
-    /// What a rollback to a snapshot has to know of this key; nil if it has nothing to restore.
+    /// What a rollback to a snapshot does with this key; nil if it has nothing to restore.
     ///
-    /// The bytes are the size of the snapshot's version, or none if the snapshot lacks the key.
-    package func difference(from generation: UInt64) -> [UInt8]? {
+    /// A rollback can neither set nor end a lock, so another lock is no difference. Neither is the
+    /// new id of a version that an earlier rollback has restored.
+    package func difference(from generation: UInt64) -> KeyDifference? {
         guard self.since > generation else { return nil }
-        guard let old = self.version(at: generation) else { return self.current == nil ? nil : [] }
-        var writer = ByteWriter()
-        writer.write(old.size)
-        return writer.bytes
+        let old = self.version(at: generation)
+        switch (old, self.current) {
+        case (nil, nil): return nil
+        case (let old?, let new?) where new.id == old.id || new.id.low == old.id.restoredMark:
+            if new.tags == old.tags, new.access == old.access { return nil }
+        default: break
+        }
+        return KeyDifference(restoredBytes: old?.size, written: self.modified)
     }
 }
 
