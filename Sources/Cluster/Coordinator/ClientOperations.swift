@@ -36,7 +36,7 @@ struct ClientOperations: Sendable {
         let lifecycleDay = maintenance.lifecycle.lifecycleDay
         self.copies = CopyTable(metadata.environment)
         self.buckets = BucketRegistry(metadata: metadata, membership: membership)
-        self.lister = ObjectLister(archive: manifests.archive)
+        self.lister = ObjectLister(archive: manifests.archive, lifecycleDay: lifecycleDay)
         self.opener = ObjectOpener(manifests: manifests, lifecycleDay: lifecycleDay)
         self.versions = VersionWriter(manifests: manifests, idempotency: idempotency)
         self.writer = ObjectWriter(versions: self.versions, lifecycleDay: lifecycleDay)
@@ -49,7 +49,8 @@ struct ClientOperations: Sendable {
         self.renamer = ObjectRenamer(versions: self.versions, lifecycleDay: lifecycleDay)
         self.uploads = MultipartUploads(
             manifests: manifests,
-            idempotency: idempotency
+            idempotency: idempotency,
+            lifecycleDay: lifecycleDay
         )
         self.partWriter = PartWriter(manifests: manifests, cleaner: maintenance.uploads)
         self.partCopier = PartCopier(

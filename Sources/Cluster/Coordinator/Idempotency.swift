@@ -170,7 +170,8 @@ extension ClusterError.Code {
         case .objectNotFound, .versionNotFound, .versionIsMarker, .sourceBucketNotFound,
             .sourceNotFound, .sourceIsMarker, .preconditionFailed, .sourcePreconditionFailed,
             .entityTooLarge, .tooManyVersions, .bucketKeepsVersions, .uploadNotFound,
-            .uploadConflict, .keyChanged, .quotaExceeded, .wrongCustomerKey, .snapshotNotFound:
+            .uploadConflict, .keyChanged, .quotaExceeded, .wrongCustomerKey, .snapshotNotFound,
+            .rollbackInProgress, .customerKeyBlocked:
             true
         case .bucketNotFound, .bucketAlreadyOwned, .bucketNotEmpty, .tooManyBuckets, .versionGone,
             .tokenReused,
@@ -178,7 +179,7 @@ extension ClusterError.Code {
             .outcomeUnknown, .dataUnavailable, .storageFull, .notReady, .internalError,
             .locked, .lockNotEnabled, .lockNeedsVersioning, .timeUnconfirmed, .olderRelease,
             .noClusterKeys, .unknownKey, .keyUnavailable, .snapshotConflict, .snapshotProtected,
-            .snapshotUnavailable, .forkInProgress:
+            .snapshotUnavailable, .forkInProgress, .invalidBucketName:
             false
         }
     }

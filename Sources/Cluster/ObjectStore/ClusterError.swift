@@ -24,6 +24,8 @@ package struct ClusterError: Error, Sendable, CustomStringConvertible {
         case bucketNotFound
         case bucketAlreadyOwned
         case bucketNotEmpty
+        /// A new bucket would have a dash beside a dot.
+        case invalidBucketName
         /// The user owns as many buckets as allowed.
         case tooManyBuckets
         /// The key has no version, or the newest one is a delete marker: ``ClusterError/marker``.
@@ -65,6 +67,8 @@ package struct ClusterError: Error, Sendable, CustomStringConvertible {
         case keyUnavailable
         /// The content is under SSE-C, and the request has no key or another one.
         case wrongCustomerKey
+        /// The bucket refuses new objects under SSE-C.
+        case customerKeyBlocked
         /// The bucket has no such snapshot, or not any more.
         case snapshotNotFound
         /// The snapshots or jobs of the bucket forbid the request: see ``ClusterError/detail``.
@@ -75,6 +79,8 @@ package struct ClusterError: Error, Sendable, CustomStringConvertible {
         case snapshotUnavailable
         /// The bucket is a fork that does not have all its objects yet. Retry.
         case forkInProgress
+        /// A rollback has frozen the key: see ``ClusterError/detail``.
+        case rollbackInProgress
         /// The request needs a format that a member does not read yet.
         case olderRelease
         /// The client token was used for a rename with another target or other conditions.
@@ -135,6 +141,20 @@ package struct ClusterError: Error, Sendable, CustomStringConvertible {
         self.cause = cause
     }
 
+    /// An error that names its bucket, for messages to administrators.
+    package init(_ code: Code, bucket: BucketName) {
+        self.init(code, facts: ["bucket": bucket.text])
+    }
+
+    /// The refusal of a write to a frozen key.
+    package init(_ freeze: WriteFreeze) {
+        self.init(
+            .rollbackInProgress,
+            "the rollback \(freeze.job) is restoring keys of \(freeze.keys.bucket)."
+                + " Stop this client, and start it anew after the rollback"
+        )
+    }
+
     /// The error of an operation whose change was refused.
     package init(_ refusal: WriteRefusal) {
         switch refusal {
@@ -178,6 +198,7 @@ extension ClusterError.Code {
         case .bucketNotFound: "the bucket does not exist"
         case .bucketAlreadyOwned: "the bucket already exists"
         case .bucketNotEmpty: "the bucket has objects, versions or open uploads"
+        case .invalidBucketName: "the name of a bucket has no dash beside a dot"
         case .tooManyBuckets: "the user has too many buckets"
         case .objectNotFound: "the object does not exist"
         case .versionNotFound: "the version does not exist"
@@ -199,11 +220,13 @@ extension ClusterError.Code {
         case .unknownKey: "no cluster key has that name"
         case .keyUnavailable: "a cluster key is not active yet, or this node lacks it"
         case .wrongCustomerKey: "the customer's key is missing or wrong"
+        case .customerKeyBlocked: "the bucket blocks SSE-C"
         case .snapshotNotFound: "the snapshot does not exist"
         case .snapshotConflict: "a snapshot or a job of the bucket forbids it"
         case .snapshotProtected: "the snapshot is protected"
         case .snapshotUnavailable: "a snapshot needs all nodes"
         case .forkInProgress: "the fork is still being filled"
+        case .rollbackInProgress: "a rollback restores the key"
         case .olderRelease: "a node has not run release 0.3.0 or later yet"
         case .tokenReused: "the client token was used with other parameters"
         case .uploadNotFound: "the upload is not open"

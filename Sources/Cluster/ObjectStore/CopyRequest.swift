@@ -36,8 +36,8 @@ package struct CopyRequest: Sendable {
     package var keepsCustomerKey = false
     /// Whether the target is encrypted exactly as the source is, whatever the defaults say.
     package var keepsEncryption = false
-    /// Whether a target without versions gets the source's time of modification, as in a fork.
-    package var keepsTime = false
+    /// The ``Version/keptTime`` of the target, which only jobs set.
+    package var keptTime: HybridTime?
     package var condition: WriteCondition
     package var token: ClientToken?
     /// Largest source that is copied, in bytes.

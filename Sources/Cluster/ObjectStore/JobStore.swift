@@ -8,7 +8,8 @@ package protocol JobStore: Sendable {
     ///
     /// With `earlier` it counts as started when that job did, and so spares all writes since then.
     ///
-    /// - Throws: `sourceBucketNotFound`, `bucketNotFound`; after `outcomeUnknown` it may run.
+    /// - Throws: `sourceBucketNotFound`, `bucketNotFound`, `rollbackInProgress`; after
+    ///   `outcomeUnknown` it may run.
     func start(_ definition: JobDefinition, for sender: JobSender, following earlier: JobRecord?)
         async throws(ClusterError)
         -> Result<JobRecord, JobRefusal>

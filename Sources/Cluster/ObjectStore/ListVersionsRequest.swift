@@ -48,7 +48,10 @@ package struct ListedVersion: Hashable, Sendable {
     package let etag: String
     package let size: UInt64
     package let storageClass: StorageClass
+    /// The arrival, which orders the versions of a key.
     package let modified: HybridTime
+    /// The time that clients see.
+    package let lastModified: HybridTime
     package let checksums: [Checksum]
     /// A canonical id; empty for the root user.
     package let owner: String
@@ -63,6 +66,7 @@ package struct ListedVersion: Hashable, Sendable {
         self.size = version.size
         self.storageClass = version.storageClass
         self.modified = version.modified
+        self.lastModified = version.lastModified
         self.checksums = version.shownChecksums
         self.owner = version.access.owner
         self.lock = version.lock

@@ -53,6 +53,7 @@ package struct ObjectSummary: Hashable, Sendable {
     package let etag: String
     package let size: UInt64
     package let storageClass: StorageClass
+    /// See ``Version/lastModified``.
     package let modified: HybridTime
     package let metadata: ObjectMetadata
     package let checksums: [Checksum]

@@ -38,6 +38,8 @@ package struct SnapshotRequest: Sendable {
     /// Whether no access key may delete the snapshot.
     package let isProtected: Bool
     package var token: ClientToken?
+    /// The keys that a rollback freezes at the instant of the snapshot.
+    package var freeze: WriteFreeze?
 
     package init(of bucket: BucketName, name: SnapshotName? = nil, isProtected: Bool = false) {
         self.bucket = bucket

@@ -55,6 +55,8 @@ package struct UploadSummary: Hashable, Sendable {
     package let owner: String
     /// The key that encrypts all its parts; nil for a plain upload.
     package var encryption: WrappedKey?
+    /// When a lifecycle rule aborts it; only its creation and the list of its parts say that.
+    package var abort: LifecycleExpiry?
     /// What its object is going to have.
     package var attributes = ObjectAttributes(metadata: ObjectMetadata())
 

@@ -18,7 +18,7 @@ extension BucketRegistry {
     func deleteBucket(_ name: BucketName) async throws(ClusterError) {
         let begun = try await self.changeActive(name) { active throws(ClusterError) in
             guard active.snapshots.isEmpty else {
-                throw ClusterError(.bucketNotEmpty, "the bucket has snapshots: delete them first")
+                throw ClusterError(.bucketNotEmpty, "\(name) has snapshots: delete them first")
             }
             return .beginDelete(generation: active.generation)
         }
@@ -36,7 +36,7 @@ extension BucketRegistry {
         }
         guard isEmpty else {
             await self.abortDeletion(of: name, deleting)
-            throw ClusterError(.bucketNotEmpty)
+            throw ClusterError(.bucketNotEmpty, bucket: name)
         }
         let finished = try await self.metadata.writer.change(
             .bucket(name),

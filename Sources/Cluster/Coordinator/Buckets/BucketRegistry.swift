@@ -39,6 +39,9 @@ final class BucketRegistry: Sendable {
         of owner: String,
         _ create: () async throws(ClusterError) -> Value
     ) async throws(ClusterError) -> Value {
+        if name.hasDashBesideDot, try await self.existingBucket(name) == nil {
+            throw ClusterError(.invalidBucketName, bucket: name)
+        }
         try await self.checkHidesNoSnapshot(name, of: owner)
         let quota = try await self.metadata.quotas().first { $0.subject == .user(owner) }
         guard let limit = quota?.buckets ?? (owner.isEmpty ? nil : Limit.userBuckets) else {
@@ -47,7 +50,7 @@ final class BucketRegistry: Sendable {
         return try await self.creations.run(for: owner) { () async throws(ClusterError) in
             let buckets = try await self.metadata.listing().readableBuckets().buckets
             guard !buckets.contains(where: { $0.0 == name }) else {
-                throw ClusterError(.bucketAlreadyOwned)
+                throw ClusterError(.bucketAlreadyOwned, bucket: name)
             }
             guard buckets.count(where: { $0.1.settings.access.owner == owner }) < limit else {
                 throw ClusterError(.tooManyBuckets, "the user's quota of buckets is \(limit)")
@@ -65,7 +68,7 @@ final class BucketRegistry: Sendable {
         do throws(ClusterError) { try self.metadata.checkRoom(in: .system) } catch {
             // Many tools create their bucket before each command, also before they delete.
             guard try await self.metadata.read(.bucket(name)).body != nil else { throw error }
-            throw ClusterError(.bucketAlreadyOwned)
+            throw ClusterError(.bucketAlreadyOwned, bucket: name)
         }
         let record = BucketRecord(
             state: .active,
@@ -78,7 +81,9 @@ final class BucketRegistry: Sendable {
             .bucket(name),
             BucketChange.create(record)
         )
-        guard changed.outcome == .created else { throw ClusterError(.bucketAlreadyOwned) }
+        guard changed.outcome == .created else {
+            throw ClusterError(.bucketAlreadyOwned, bucket: name)
+        }
     }
 
     func bucket(_ name: BucketName) async throws(ClusterError) -> BucketSummary {

@@ -11,7 +11,7 @@ struct JobCopy: Sendable {
     let version: Version
     let source: ObjectLocation
     let target: ObjectLocation
-    /// The last 64 bits of the copy's id: see ``JobRecord/mark(of:)``.
+    /// The end of the copy's id: ``JobRecord/mark(of:)`` or ``VersionID/restoredMark``.
     let mark: UInt64
     /// What the target is to look like; at first like the source, and private to the root user.
     var request: CopyRequest
@@ -89,14 +89,16 @@ extension ObjectCopier {
     private func run(_ copy: JobCopy, progress: CopyProgress) async throws(ClusterError) -> Bool {
         let now = self.metadata.ballots.now()
         let id = VersionID(at: now, random: copy.mark)
-        let began = max(copy.earliest, now)
+        // The next write must show a later time, also if the clock that wrote the source was ahead.
+        let began = max(copy.earliest, now, copy.request.keptTime ?? now)
         if copy.version.isMarker {
-            let marker = Version(
+            var marker = Version(
                 marker: id,
                 isNull: false,
                 modified: began,
                 access: copy.request.access
             )
+            marker.keptTime = copy.request.keptTime
             return try await self.versions.withDraft(
                 at: copy.target,
                 admission: copy.admission,

@@ -257,10 +257,11 @@ final class ObjectCopier: Sendable {
             access: request.access,
             lock: request.lock
         )
-        let modified =
-            request.keepsTime ? plan.version.modified : max(plan.began, self.metadata.ballots.now())
+        let modified = max(plan.began, self.metadata.ballots.now())
+        var version = draft.version(of: content, attributes: attributes, modified: modified)
+        version.keptTime = request.keptTime
         return try await draft.commit(
-            draft.version(of: content, attributes: attributes, modified: modified),
+            version,
             if: request.condition,
             request: plan.attempt.map {
                 PutChange.Request(.copy(source: plan.sourceName), $0, began: plan.began)

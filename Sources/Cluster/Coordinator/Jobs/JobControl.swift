@@ -18,6 +18,7 @@ final class JobControl: Sendable {
     private struct State {
         var rights: any JobRights
         var stop: Stop?
+        var hasRenewedTimes = false
         /// The copies in progress that move content.
         var transfers: [CopyProgress] = []
     }
@@ -43,6 +44,12 @@ final class JobControl: Sendable {
     var rights: any JobRights {
         get { self.state.withLock { $0.rights } }
         set { self.state.withLock { $0.rights = newValue } }
+    }
+
+    /// See ``JobRecord/hasRenewedTimes``.
+    var hasRenewedTimes: Bool {
+        get { self.state.withLock { $0.hasRenewedTimes } }
+        set { self.state.withLock { $0.hasRenewedTimes = newValue } }
     }
 
     /// Checks a right of the sender for a key in a batch.

@@ -59,7 +59,7 @@ struct JobPage: Sendable {
         async throws(ClusterError)
     {
         let page = try await lister.changes(since: snapshot, request)
-        for (key, bytes) in page.keys { self.add(key, bytes: bytes) }
+        for (key, difference) in page.keys { self.add(key, bytes: difference.restoredBytes ?? 0) }
         self.next = page.next
     }
 

@@ -52,6 +52,10 @@ package final class JobRegistry: JobStore {
             target = try await self.metadata.bucketRecord(name)
         }
 
+        for case let freeze? in [source.freeze, target.freeze]
+        where freeze.conflicts(with: definition) {
+            throw ClusterError(freeze)
+        }
         var definition = definition
         if source.settings.versioning == .never { definition.includesVersions = false }
         if definition.includesVersions, definition.target != nil, !target.keepsVersions {
@@ -68,13 +72,14 @@ package final class JobRegistry: JobStore {
     /// Creates the record of a job that has been checked, with this node as its runner.
     func create(
         _ definition: JobDefinition,
+        as id: JobID? = nil,
         for sender: JobSender,
         buckets: (source: BucketID, target: BucketID),
         following earlier: JobRecord? = nil
     ) async throws(ClusterError) -> Result<JobRecord, JobRefusal> {
         let now = self.metadata.ballots.now()
         var job = JobRecord(
-            id: JobID(value: self.metadata.environment.random.next()),
+            id: id ?? JobID(value: self.metadata.environment.random.next()),
             definition: definition,
             sender: sender,
             buckets: buckets,

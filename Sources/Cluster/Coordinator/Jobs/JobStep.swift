@@ -55,7 +55,7 @@ struct JobStep: Sendable {
             room?.markStored()
             return try await self.registry.update(job)
         }
-        // If this fails after a fork has ended, the scheduler of snapshots opens its bucket.
+        // If this fails for a fork or a rollback, the scheduler of snapshots opens the bucket.
         guard stored != nil, !job.state.isActive else { return }
         try await job.definition.operation.kind.finish(job, operations: self.registry.operations)
     }
@@ -93,6 +93,7 @@ struct JobStep: Sendable {
                 limit: self.registry.settings.pageEntries
             )
             job.progress.total += page.count
+            job.formats.add(of: page.entries.lazy.map(\.key))
             job.position = page.next
             guard page.next != nil else { return try await self.begin(&job, as: kind) }
             guard self.registry.activity.areClientsActive() else { continue }
@@ -156,6 +157,7 @@ struct JobStep: Sendable {
         )
         job.position = page.next
         job.page = nil
+        if control.hasRenewedTimes { job.hasRenewedTimes = true }
         switch control.reasonToStop {
         case .abandoned?: return false
         case .cancelled?: job.end(as: .cancelled)

@@ -112,6 +112,8 @@ extension JobProblem {
         case .bucketNotFound, .sourceBucketNotFound: self = .noSuchBucket
         case .dataUnavailable: self = .dataUnavailable
         case .locked: self = .locked
+        case .customerKeyBlocked: self = .customerKeyBlocked
+        case .rollbackInProgress: self = .rollbackInProgress
         case .snapshotNotFound: self = .noSuchSnapshot
         // After a conflict the next try reads both keys again.
         case .preconditionFailed, .versionGone, .tooManyVersions, .busy, .quorumUnavailable,
@@ -124,7 +126,10 @@ extension JobProblem {
 
     /// Whether the following keys would fail in the same way.
     fileprivate var endsJob: Bool {
-        [.quotaExceeded, .storageFull, .noSuchBucket, .targetNotVersioned, .noSuchSnapshot]
-            .contains(self)
+        [
+            .quotaExceeded, .storageFull, .noSuchBucket, .targetNotVersioned, .noSuchSnapshot,
+            .rollbackInProgress,
+        ]
+        .contains(self)
     }
 }

@@ -40,6 +40,11 @@ final class PrefixJob: JobKind {
         if definition.includesVersions, definition.target != nil, !target.keepsVersions {
             return .failure(.targetNotVersioned)
         }
+        if [source.freeze, target.freeze].contains(where: {
+            $0?.conflicts(with: definition) == true
+        }) {
+            return .failure(.rollbackInProgress)
+        }
         return try await authority.rights(
             of: job,
             source: BucketSummary(sourceName, source),
@@ -115,6 +120,8 @@ final class PrefixJob: JobKind {
         var previous = record.newest
         let copied = history.entries.lastIndex { $0.mark == previous?.id.low }
         if copied == nil { try await self.checkReplacing(record, at: target, by: history.newest) }
+        // With object lock no stolen access key may change what a restore to a past time finds.
+        let coversHistory = copied == nil && previous != nil && target.bucket.settings.hasObjectLock
 
         for (index, entry) in history.entries.enumerated().dropFirst((copied ?? -1) + 1) {
             guard let version = try await self.version(entry, of: history, at: source) else {
@@ -129,8 +136,13 @@ final class PrefixJob: JobKind {
                 from: source,
                 to: target,
                 after: previous,
-                mark: entry.mark
+                mark: entry.mark,
+                keepsTime: self.definition.keepsTimes && !coversHistory
             )
+            let isEarlier = previous.map { version.lastModified < $0.lastModified } ?? false
+            if self.definition.keepsTimes, coversHistory || isEarlier {
+                self.control.hasRenewedTimes = true
+            }
             guard !isStored || self.definition.includesVersions else { return }
             previous = try await self.metadata.record(target).newest
             guard previous?.id.low == entry.mark else {
@@ -195,7 +207,8 @@ final class PrefixJob: JobKind {
         from source: ObjectLocation,
         to target: ObjectLocation,
         after previous: Version?,
-        mark: UInt64
+        mark: UInt64,
+        keepsTime: Bool
     ) async throws(ClusterError) -> Bool {
         var copy = JobCopy(
             of: version,
@@ -206,6 +219,7 @@ final class PrefixJob: JobKind {
         )
         copy.request.storageClass = self.definition.storageClass ?? version.storageClass
         copy.request.access = self.control.rights.access
+        if keepsTime { copy.request.keptTime = version.lastModified }
         // The copy is not older than the job by any clock, so neither is a write that follows it.
         copy.earliest = self.job.created
         copy.attempt = self.attempt(ofCopy: mark)

@@ -15,7 +15,7 @@ extension ObjectLister {
             limit: request.limit
         )
         return PartPage(
-            upload: UploadSummary(upload),
+            upload: UploadSummary(upload, at: target, day: self.lifecycleDay),
             parts: parts.map { PartSummary($0.number, $0.record) },
             next: next
         )

@@ -11,10 +11,12 @@ import StoreModel
 final class ObjectLister: Sendable {
     let metadata: MetadataClient
     let archive: VersionArchive
+    let lifecycleDay: LifecycleDay
 
-    init(archive: VersionArchive) {
+    init(archive: VersionArchive, lifecycleDay: LifecycleDay) {
         self.metadata = archive.metadata
         self.archive = archive
+        self.lifecycleDay = lifecycleDay
     }
 
     func list(_ request: ListRequest) async throws(ClusterError) -> ListPage {

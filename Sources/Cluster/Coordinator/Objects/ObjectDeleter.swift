@@ -28,6 +28,12 @@ final class ObjectDeleter: Sendable {
         -> DeleteResult
     {
         let (target, promised) = try await self.metadata.prepare(request.name, in: bucket)
+        return try await self.delete(request, at: target, promised: promised)
+    }
+
+    func delete(_ request: DeleteRequest, at target: ObjectLocation, promised: SharedBallot?)
+        async throws(ClusterError) -> DeleteResult
+    {
         let marker = Version(
             marker: self.metadata.newVersion(),
             isNull: false,
@@ -42,22 +48,6 @@ final class ObjectDeleter: Sendable {
             request.condition.encode(into: &$0)
             $0.writeString(request.version?.description ?? "")
         }
-        let room: QuotaReservation?
-        do throws(ClusterError) { room = try await self.admitMarker(of: request, at: target) } catch
-        {
-            let first = try await self.idempotency.firstTry(
-                of: attempt,
-                at: request.name,
-                after: error
-            )
-            self.idempotency.countRepetition(.delete)
-            return try self.result(
-                .repeated(first.request),
-                of: request,
-                in: target.bucket,
-                marker: nil
-            )
-        }
         let terms = WriteTerms(promised: promised)
         let authority = await self.authority(of: request, in: target.bucket)
         func change(in bucket: BucketRecord) -> DeleteChange {
@@ -70,10 +60,21 @@ final class ObjectDeleter: Sendable {
             change.authority = authority
             return change
         }
-        let outcome = try await room.covering { () throws(ClusterError) in
-            let outcome = try await self.propose(at: target, terms: terms, making: change)
-            if case .hidden = outcome { room?.markStored() }
-            return outcome
+        let outcome: DeleteChange.Outcome
+        do throws(ClusterError) {
+            let room = try await self.admitMarker(of: request, at: target)
+            outcome = try await room.covering { () throws(ClusterError) in
+                let outcome = try await self.propose(at: target, terms: terms, making: change)
+                if case .hidden = outcome { room?.markStored() }
+                return outcome
+            }
+        } catch {
+            let first = try await self.idempotency.firstTry(
+                of: attempt,
+                at: request.name,
+                after: error
+            )
+            outcome = .repeated(first.request)
         }
         if case .repeated = outcome { self.idempotency.countRepetition(.delete) }
         return try self.result(outcome, of: request, in: target.bucket, marker: marker.id)

@@ -97,7 +97,7 @@ extension ObjectOpener {
         let readable = ReadablePart(
             etag: part.etag,
             size: part.size,
-            modified: version.modified,
+            modified: version.lastModified,
             checksums: part.checksum.map { [$0] } ?? [],
             reader: { object.read(start + $0.lowerBound..<start + $0.upperBound, key: $1) }
         )

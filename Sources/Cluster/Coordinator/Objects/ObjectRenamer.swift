@@ -105,6 +105,7 @@ final class ObjectRenamer: Sendable {
                 return summary
             }
             try request.accessCheck(plan.version.access, bucket.settings)
+            try await self.metadata.checkFreeze(at: plan.source)
             let renamed = try await self.versions.withDraft(
                 at: plan.target,
                 admission: plan.admission,
@@ -225,6 +226,10 @@ final class ObjectRenamer: Sendable {
             let now = self.metadata.ballots.now()
             let terms = WriteTerms(promised: promised)
             outcome = try await self.metadata.change(plan.source, terms) { bucket in
+                // This change also decides the target, which may have been frozen since the offer.
+                try await self.metadata.checkFreeze(
+                    at: ObjectLocation(name: plan.target.name, bucket: bucket)
+                )
                 var change = CommitRenameChange(
                     plan.version,
                     fence: plan.record.fence,

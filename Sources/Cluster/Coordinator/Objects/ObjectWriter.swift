@@ -97,7 +97,20 @@ final class ObjectWriter: Sendable {
     ) async throws(ClusterError) -> ObjectSummary {
         let now = self.metadata.ballots.now()
         let version = draft.version(of: content, attributes: request.attributes, modified: now)
-        let committed = try await draft.commit(version, if: request.condition, request: repeatable)
+        let committed: CommittedVersion
+        do throws(ClusterError) {
+            committed = try await draft.commit(version, if: request.condition, request: repeatable)
+        } catch {
+            // An earlier try may have taken effect before the rollback began.
+            guard error.code == .rollbackInProgress else { throw error }
+            let first = try await self.idempotency.firstTry(
+                of: repeatable?.attempt,
+                at: request.name,
+                after: error
+            )
+            guard first.version.etag == version.etag else { throw error }
+            committed = CommittedVersion(version: first.version, firstTry: first.request)
+        }
         if committed.firstTry != nil { self.idempotency.countRepetition(.put) }
         return committed.version.summary(asCurrentOf: draft.target, self.lifecycleDay)
     }
@@ -180,10 +193,14 @@ final class ObjectWriter: Sendable {
         let (target, promised) = try await self.metadata.prepare(name)
         var change = EditChange(version, edit, ifStill: expected)
         change.authority = try await self.admit(edit, at: target)
-        let outcome = try await self.metadata.makingRoom(at: target) { () throws(ClusterError) in
-            try await self.manifests.archive.change(target, WriteTerms(promised: promised)) { _ in
-                change
+        let isRestored =
+            switch edit {
+            case .tags, .access: true
+            case .retention, .legalHold, .key: false
             }
+        let terms = WriteTerms(promised: promised, ignoresFreeze: !isRestored)
+        let outcome = try await self.metadata.makingRoom(at: target) { () throws(ClusterError) in
+            try await self.manifests.archive.change(target, terms) { _ in change }
         } refusal: {
             $0 == .full ? .tooManyVersions : nil
         }

@@ -108,7 +108,7 @@ extension ClusterError {
     /// `isNamed`: the request names the version.
     init(found marker: Version, isNamed: Bool) {
         self.init(isNamed ? .versionIsMarker : .objectNotFound)
-        self.marker = FoundMarker(name: marker.name, modified: marker.modified)
+        self.marker = FoundMarker(name: marker.name, modified: marker.lastModified)
     }
 }
 
@@ -121,7 +121,7 @@ extension Version {
             etag: self.etag,
             size: self.size,
             storageClass: self.storageClass,
-            modified: self.modified,
+            modified: self.lastModified,
             metadata: self.metadata,
             checksums: self.shownChecksums,
             parts: self.parts,

@@ -53,24 +53,36 @@ extension BucketRegistry {
         )
     }
 
-    /// Starts the next generation of a bucket that is in a state, and fences the older ones.
+    /// Starts the next generation of a bucket by a step, and fences the older ones.
     ///
     /// - Returns: the new generation; nil if the bucket is in another state.
     @discardableResult
-    func advance(_ name: BucketName, id: BucketID, from state: BucketRecord.State)
+    func advance(_ name: BucketName, id: BucketID, by step: SnapshotChange.Step)
         async throws(ClusterError) -> UInt64?
     {
-        guard let record = try await self.change(.advance(from: state), of: name, id: id) else {
+        guard let record = try await self.change(step, of: name, id: id) else {
             return nil
         }
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.jobBeginsWithoutFence) { return record.generation }
         #endif
-        // No node has cached a fork that was filling.
+        // No node has cached a fork that was filling, and a cached freeze refuses no write.
+        let outlastsCaches = record.freeze != nil
         _ = try await self.withStableLayout { layout throws(ClusterError) in
-            try await self.fence(record, by: layout, outlastingCaches: state == .active)
+            try await self.fence(record, by: layout, outlastingCaches: outlastsCaches)
         }
         return record.generation
+    }
+
+    /// Lets clients write the keys of a rollback again, and fences its runners; it is idempotent.
+    func thaw(_ name: BucketName, after job: JobID) async throws(ClusterError) {
+        for _ in 0..<Self.attemptsMax {
+            let bucket = try await self.metadata.writableBucket(name)
+            guard bucket.freeze?.job == job,
+                try await self.advance(name, id: bucket.id, by: .thaw(job)) == nil
+            else { return }
+        }
+        throw ClusterError(.busy, "the bucket is paused again and again")
     }
 
     // MARK: - Jobs
@@ -93,7 +105,10 @@ extension BucketRegistry {
         {
             return .failure(.noSuchSnapshot)
         }
-        guard let fork = job.definition.target?.bucket else { return .success((source, source)) }
+        guard let fork = job.definition.target?.bucket else {
+            return source.freeze?.job == job.id
+                ? .success((source, source)) : .failure(.interrupted)
+        }
         if job.state == .counting {
             var settings = BucketSettings(access: AccessList(owner: source.settings.access.owner))
             for kind in [BucketDocument.Kind.encryption, .ownershipControls, .publicAccessBlock] {
@@ -128,7 +143,7 @@ extension BucketRegistry {
         {
             try await self.change(.delete(own), of: source, id: job.sourceBucket)
         }
-        try await self.advance(fork, id: job.targetBucket, from: .filling)
+        try await self.advance(fork, id: job.targetBucket, by: .open)
         guard job.failure == .quotaExceeded,
             try await self.existingBucket(fork)?.id == job.targetBucket
         else { return }

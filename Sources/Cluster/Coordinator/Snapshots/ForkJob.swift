@@ -65,7 +65,7 @@ struct ForkJob: SnapshotJob {
         var copy = self.copy(of: version, at: source, to: target, if: .absent)
         // The fork lacks the policy that may have held back the former owner of an object.
         copy.request.access = AccessList(owner: target.bucket.settings.access.owner)
-        copy.request.keepsTime = true
+        copy.request.keptTime = version.lastModified
         do throws(ClusterError) {
             try await self.context.operations.copier.copy(copy, under: self.context.control)
         } catch {

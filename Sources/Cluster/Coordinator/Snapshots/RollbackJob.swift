@@ -4,7 +4,7 @@ import PeerProtocol
 import Runtime
 import StoreModel
 
-/// Restores the keys of a bucket to what a snapshot shows, and spares all later writes.
+/// Restores the keys of a bucket to what a snapshot shows, under a ``WriteFreeze``.
 struct RollbackJob: SnapshotJob {
     let context: JobContext
 
@@ -25,6 +25,10 @@ struct RollbackJob: SnapshotJob {
         return self.snapshot.undone
     }
 
+    static func finish(_ job: JobRecord, operations: ClientOperations) async throws(ClusterError) {
+        try await operations.buckets.thaw(job.definition.source.bucket, after: job.id)
+    }
+
     func nextPage(after position: [UInt8]?, limit: Int) async throws(ClusterError) -> JobPage {
         try await JobPage(of: self.context.job.definition, after: position, limit: limit) {
             page,
@@ -38,22 +42,34 @@ struct RollbackJob: SnapshotJob {
     }
 
     func execute(_ key: ObjectKey) async throws {
-        let target = self.context.source(key)
+        let name = ObjectName(self.context.job.definition.source.bucket, key)
+        let target = ObjectLocation(
+            name: name,
+            bucket: self.context.buckets.target,
+            rollback: self.context.job.id
+        )
         let record = try await self.metadata.record(target)
         let version = record.version(at: self.snapshot.generation)
         await self.metadata.environment.failpoint(.job)
         try self.context.control.check()
         guard record.difference(from: self.snapshot.generation) != nil else { return }
-        let undone = self.undone
-        guard undone.contains(record.since) else {
-            if let version, record.current?.id.low == self.context.job.mark(of: version) { return }
-            throw JobProblem.writtenLater
+        let settings = target.bucket.settings
+        let access = version.map { self.context.authority.restored($0.access, under: settings) }
+        // A restored version may have lost grants that the bucket does not allow any more.
+        if let version, let current = record.current, current.id.low == version.id.restoredMark,
+            current.tags == version.tags, current.access == access
+        {
+            return
         }
+        let condition = try await self.condition(ofReplacing: record, in: name.bucket)
 
-        if let version {
-            var copy = self.copy(of: version, at: target, to: target, if: .changed(in: undone))
-            let settings = target.bucket.settings
-            copy.request.access = self.context.authority.restored(version.access, under: settings)
+        if let version, let access {
+            var copy = self.copy(of: version, at: target, to: target, if: condition)
+            // The times are equal if only the tags or the access list of the version have changed.
+            if record.newest == nil || record.newest?.lastModified == version.lastModified {
+                copy.request.keptTime = version.lastModified
+            }
+            copy.request.access = access
             try await self.context.operations.copier.copy(copy, under: self.context.control)
             return
         }
@@ -64,29 +80,41 @@ struct RollbackJob: SnapshotJob {
             id: target.bucket.id
         )
         var request = DeleteRequest(name: target.name, owner: target.bucket.settings.access.owner)
-        request.condition = .changed(in: undone)
-        _ = try await self.context.operations.deleter.delete(request, in: target.bucket)
+        request.condition = condition
+        _ = try await self.context.operations.deleter.delete(request, at: target, promised: nil)
+    }
+
+    /// The condition under which a write replaces nothing that a client has written after the job.
+    private func condition(ofReplacing record: ObjectRecord, in bucket: BucketName) async throws
+        -> WriteCondition
+    {
+        if self.undone.contains(record.since) { return .changed(in: self.undone) }
+        // If the freeze has lasted beyond the read of the record, only its lock has changed.
+        guard try await self.metadata.bucketRecord(bucket).freeze?.job == self.context.job.id else {
+            throw JobProblem.writtenLater
+        }
+        // A client that keeps changing the lock must not keep the key from being restored.
+        return .newest(record.newest?.id)
     }
 }
 
 extension ObjectLister {
-    /// A page of the keys that a rollback to a snapshot changes, with the sizes that it restores.
+    /// A page of the keys that a rollback to a snapshot changes.
     func changes(since snapshot: JobSnapshot, _ request: ListRequest) async throws(ClusterError)
-        -> (keys: [(key: ObjectKey, bytes: UInt64)], next: [UInt8]?)
+        -> (keys: [(key: ObjectKey, difference: KeyDifference)], next: [UInt8]?)
     {
         let bucket = try await self.metadata.bucketRecord(request.bucket)
         let page = try await self.listing(of: bucket, name: request.bucket) {
-            $0.difference(from: snapshot.generation)
+            $0.difference(from: snapshot.generation)?.encoded
         }
         .entries(
             .changed(bucket.id, snapshot.generation, prefix: request.prefix),
             after: request.after,
             limit: request.limit
         )
-        var keys: [(key: ObjectKey, bytes: UInt64)] = []
-        for case .row(.object(_, let key), let size) in page.entries {
-            var reader = ByteReader(size)
-            keys.append((key, (try? reader.read()) ?? 0))
+        var keys: [(key: ObjectKey, difference: KeyDifference)] = []
+        for case .row(.object(_, let key), let body) in page.entries {
+            keys.append((key, try decoding { try KeyDifference(decoding: body) }))
         }
         return (keys, page.next)
     }

@@ -72,8 +72,12 @@ struct SnapshotBarrier: Sendable {
             request: key
         )
         await self.metadata.environment.failpoint(.snapshot)
-        guard let active = try await self.change(.resume(generation: paused.generation, snapshot))
-        else {
+        let resume = SnapshotChange.Step.resume(
+            generation: paused.generation,
+            snapshot,
+            freeze: request.freeze
+        )
+        guard let active = try await self.change(resume) else {
             throw ClusterError(.snapshotUnavailable, "the nodes were too slow, and writes went on")
         }
         let pause = self.metadata.environment.time.now.elapsed(since: began)

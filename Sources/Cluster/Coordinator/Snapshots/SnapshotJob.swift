@@ -29,7 +29,7 @@ extension SnapshotJob {
         to target: ObjectLocation,
         if condition: WriteCondition
     ) -> JobCopy {
-        let mark = self.context.job.mark(of: version)
+        let mark = version.id.restoredMark
         var copy = JobCopy(of: version, at: source, to: target, mark: mark, if: condition)
         copy.admission = .diskOnly
         copy.request.keepsEncryption = true

@@ -99,6 +99,7 @@ package final class SnapshotRegistry: SnapshotStore {
     private func check(_ request: SnapshotRequest, in bucket: BucketRecord, readsAlias: Bool)
         async throws(ClusterError)
     {
+        if request.freeze != nil { try bucket.checkHasNoRollback() }
         guard
             bucket.snapshots.count(where: { $0.isProtected == request.isProtected })
                 < Limit.snapshots
@@ -149,57 +150,7 @@ package final class SnapshotRegistry: SnapshotStore {
         throw ClusterError(.busy, "jobs keep starting on the snapshot")
     }
 
-    // MARK: - Rollbacks and forks
-
-    /// Starts the job that restores keys to what a snapshot shows; it spares all later writes.
-    ///
-    /// - Parameters:
-    ///   - keys: The bucket, and the prefix of the keys.
-    ///   - isSingleKey: Whether the prefix is a whole key.
-    ///   - label: The name or version of the snapshot.
-    ///   - keepsUndo: Whether a new snapshot keeps the present state; that needs all nodes.
-    /// - Returns: the job, and that snapshot.
-    /// - Throws: `snapshotNotFound`; `snapshotConflict` during another rollback; and as
-    ///   ``create(_:)``.
-    package func rollBack(
-        _ keys: KeyPrefix,
-        isSingleKey: Bool = false,
-        to label: String,
-        keepsUndo: Bool = true
-    ) async throws(ClusterError) -> (job: JobRecord, undo: Snapshot?) {
-        let bucket = try await self.metadata.writableBucket(keys.bucket)
-        let snapshot = try bucket.sealedSnapshot(label)
-        if let other = try await self.jobs.jobs().restoring(bucket.id) {
-            throw ClusterError(.snapshotConflict, "the job \(other.id) still rolls the bucket back")
-        }
-        // On a full disk it would delete what the snapshot lacks, and restore nothing.
-        for partition in PartitionID.all { try self.metadata.checkRoom(in: partition) }
-        var undo: Snapshot?
-        do throws(ClusterError) {
-            if keepsUndo {
-                undo = try await self.create("undo-", of: keys.bucket, isProtected: true)
-            }
-        } catch {
-            guard [.snapshotUnavailable, .snapshotConflict].contains(error.code) else {
-                throw error
-            }
-            throw ClusterError(error.code, "\(error.detail); --no-undo needs no new snapshot")
-        }
-        var through = undo?.generation
-        for _ in 0..<BucketRegistry.attemptsMax where through == nil {
-            _ = try await self.metadata.writableBucket(keys.bucket)
-            through = try await self.buckets.advance(keys.bucket, id: bucket.id, from: .active).map
-            { $0 - 1 }
-        }
-        guard let through else { throw ClusterError(.busy, "the bucket is paused again and again") }
-        var definition = JobDefinition(.rollback, keys)
-        definition.isSingleKey = isSingleKey
-        definition.snapshot = JobSnapshot(snapshot, through: through)
-        return (
-            try await self.start(definition, for: .administrator, buckets: (bucket.id, bucket.id)),
-            undo
-        )
-    }
+    // MARK: - Forks
 
     package func fork(
         _ name: BucketName,
@@ -235,7 +186,7 @@ package final class SnapshotRegistry: SnapshotStore {
                         || sender != .administrator
                             && now < job.updated.seconds + Self.retrySeconds)
             }
-            guard let first else { throw ClusterError(.bucketAlreadyOwned) }
+            guard let first else { throw ClusterError(.bucketAlreadyOwned, bucket: target) }
             return first
         }
         try self.metadata.checkRoom(in: .system)
@@ -268,7 +219,12 @@ package final class SnapshotRegistry: SnapshotStore {
     }
 
     /// Creates the snapshot of a job, and names it after the time.
-    private func create(_ prefix: String, of name: BucketName, isProtected: Bool)
+    func create(
+        _ prefix: String,
+        of name: BucketName,
+        isProtected: Bool,
+        freeze: WriteFreeze? = nil
+    )
         async throws(ClusterError) -> Snapshot
     {
         let number = String(self.metadata.environment.random.next() % 9_000 + 1_000)
@@ -277,17 +233,18 @@ package final class SnapshotRegistry: SnapshotStore {
             at: self.metadata.ballots.now().seconds,
             suffix: "-" + number
         )
-        return try await self.create(
-            SnapshotRequest(of: name, name: label, isProtected: isProtected)
-        ).snapshot
+        var request = SnapshotRequest(of: name, name: label, isProtected: isProtected)
+        request.freeze = freeze
+        return try await self.create(request).snapshot
     }
 
-    private func start(
+    func start(
         _ definition: JobDefinition,
+        as id: JobID? = nil,
         for sender: JobSender,
         buckets: (source: BucketID, target: BucketID)
     ) async throws(ClusterError) -> JobRecord {
-        switch try await self.jobs.create(definition, for: sender, buckets: buckets) {
+        switch try await self.jobs.create(definition, as: id, for: sender, buckets: buckets) {
         case .success(let job): return job
         case .failure(.conflict):
             throw ClusterError(.snapshotConflict, "another job rolls the bucket back")
@@ -345,9 +302,9 @@ package final class SnapshotRegistry: SnapshotStore {
 
 extension BucketRecord {
     /// - Throws: `snapshotNotFound`.
-    fileprivate func sealedSnapshot(_ label: String) throws(ClusterError) -> Snapshot {
+    func sealedSnapshot(_ label: String) throws(ClusterError) -> Snapshot {
         guard let snapshot = self.snapshot(labelled: label) else {
-            throw ClusterError(.snapshotNotFound)
+            throw ClusterError(.snapshotNotFound, facts: ["snapshot": label])
         }
         return snapshot
     }

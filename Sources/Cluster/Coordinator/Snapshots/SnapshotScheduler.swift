@@ -67,7 +67,7 @@ struct SnapshotScheduler: Worker {
     }
 
     private func hasWork(_ bucket: BucketRecord, _ name: BucketName) -> Bool {
-        if bucket.state == .paused || bucket.state == .filling
+        if bucket.state == .paused || bucket.state == .filling || bucket.freeze != nil
             || !self.abandoned(in: bucket).isEmpty
         {
             return true
@@ -112,15 +112,17 @@ struct SnapshotScheduler: Worker {
             }) {
                 try await self.registry.buckets.finish(ended)
             } else {
-                try await self.registry.buckets.advance(name, id: stored.id, from: .filling)
+                try await self.registry.buckets.advance(name, id: stored.id, by: .open)
             }
             return
         }
+        if stored.freeze != nil { try await self.registry.thawIfOver(name) }
         let bucket = try await self.metadata.writableBucket(name)
         for snapshot in self.abandoned(in: bucket) {
             try await self.registry.buckets.change(.delete(snapshot), of: name, id: bucket.id)
         }
-        guard let schedule = bucket.settings.snapshotSchedule else { return }
+        // A snapshot of half a rollback is of no use, and could push a good one out.
+        guard let schedule = bucket.settings.snapshotSchedule, bucket.freeze == nil else { return }
         var snapshots = bucket.snapshots
         if let due = schedule.dueTime(among: snapshots, at: self.metadata.ballots.now()) {
             // A snapshot from the future would push all later ones into its own hour.

@@ -61,6 +61,16 @@ extension UploadSummary {
         self.encryption = upload.isEncrypted ? upload.key : nil
         self.attributes = upload.attributes
     }
+
+    /// The summary with the time at which the rules of the bucket abort the upload.
+    init(_ upload: Upload, at target: ObjectLocation, day: LifecycleDay) {
+        self.init(upload)
+        self.abort = target.bucket.settings.lifecycle?.abort(
+            ofUploadTo: target.name.key,
+            initiated: upload.initiated,
+            day: day
+        )
+    }
 }
 
 extension Keyring {

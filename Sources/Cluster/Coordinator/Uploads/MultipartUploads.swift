@@ -16,13 +16,15 @@ final class MultipartUploads: Sendable {
     private let metadata: MetadataClient
     private let manifests: ManifestStore
     private let idempotency: Idempotency
+    private let lifecycleDay: LifecycleDay
     /// Open uploads of a key, oldest first, among which a retry searches its first try.
     private static let searchedMax = 100
 
-    init(manifests: ManifestStore, idempotency: Idempotency) {
+    init(manifests: ManifestStore, idempotency: Idempotency, lifecycleDay: LifecycleDay) {
         self.metadata = manifests.metadata
         self.manifests = manifests
         self.idempotency = idempotency
+        self.lifecycleDay = lifecycleDay
     }
 
     func createUpload(
@@ -51,7 +53,8 @@ final class MultipartUploads: Sendable {
             if let attempt {
                 // All tries of the request get the id that the first of them has recorded.
                 let change = ChooseUploadChange(drawn, for: attempt)
-                id = try await self.metadata.change(target, change, WriteTerms(promised: promised))
+                let terms = WriteTerms(promised: promised, ignoresFreeze: true)
+                id = try await self.metadata.change(target, change, terms)
             }
             if id != drawn { self.idempotency.countRepetition(.createUpload) }
             let opened = try await self.open(id, for: request, attempt: attempt, at: target)
@@ -86,7 +89,8 @@ final class MultipartUploads: Sendable {
         if !outcome.isApplied {
             self.manifests.discard(ManifestReference(upload, of: target), of: target)
         }
-        return (UploadSummary(outcome.record?.upload ?? upload), outcome.isApplied)
+        let stored = outcome.record?.upload ?? upload
+        return (UploadSummary(stored, at: target, day: self.lifecycleDay), outcome.isApplied)
     }
 
     /// Gives an upload its content key; a plain one gets a key for parts from encrypted sources.

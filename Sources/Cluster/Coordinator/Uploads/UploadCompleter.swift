@@ -105,7 +105,7 @@ final class UploadCompleter: Sendable {
         } catch {
             let first = try await self.idempotency.firstTry(of: attempt, at: name, after: error)
             self.idempotency.countRepetition(.completeUpload)
-            return .completed(first.version.summary(in: first.location.bucket))
+            return .completed(first.version.summary(asCurrentOf: first.location, self.lifecycleDay))
         }
         throw ClusterError(.busy, facts: ["attempts": "\(Self.attemptsMax)"])
     }
@@ -123,7 +123,7 @@ final class UploadCompleter: Sendable {
         plan.manifestChange = manifestChange
         if let layout, !layout.isJoint { plan.stableEpoch = layout.epoch }
         guard let upload = plan.upload else {
-            let object = try Self.completedObject(request, plan: plan)
+            let object = try self.completedObject(request, plan: plan)
             self.idempotency.countRepetition(.completeUpload)
             return .completed(object)
         }
@@ -288,7 +288,7 @@ final class UploadCompleter: Sendable {
     }
 
     /// The object that an earlier attempt of the same completion has created.
-    private static func completedObject(
+    private func completedObject(
         _ request: CompleteUploadRequest,
         plan: Plan
     ) throws(ClusterError) -> ObjectSummary {
@@ -297,7 +297,7 @@ final class UploadCompleter: Sendable {
             $0.upload == request.upload.id && $0.etag == etag
         }
         guard let object else { throw ClusterError(.uploadNotFound) }
-        return object.summary(in: plan.target.bucket)
+        return object.summary(asCurrentOf: plan.target, self.lifecycleDay)
     }
 
     /// Seals the list of parts with a reference for the version, and makes that the newest one.

@@ -60,6 +60,7 @@ extension VersionDraft {
         let outcome = try await self.propose(version) { terms throws(ClusterError) in
             try await self.metadata.change(self.target, as: .put, terms) { bucket in
                 try self.checkStillValid(version, in: bucket)
+                try self.checkEncryption(of: version, in: bucket)
                 var put = PutChange(version, condition: condition, request: request)
                 try await self.metadata.applySettings(of: bucket, to: &put.version)
                 return put
@@ -99,6 +100,7 @@ extension VersionDraft {
         change.base = upload.base
         return try await self.propose(version, entry: entry) { terms throws(ClusterError) in
             try await self.metadata.change(self.target, terms) { bucket in
+                try self.checkEncryption(of: version, in: bucket)
                 var change = change
                 try await self.metadata.applySettings(of: bucket, to: &change.version)
                 return change
@@ -182,6 +184,15 @@ extension VersionDraft {
         }
     }
 
+    /// Refuses SSE-C where it is blocked; rollbacks and forks restore objects as they were.
+    private func checkEncryption(of version: Version, in bucket: BucketRecord) throws(ClusterError)
+    {
+        guard version.encryption?.key.kind == .customer, self.target.rollback == nil,
+            bucket.state != .filling
+        else { return }
+        try bucket.checkAcceptsCustomerKeys()
+    }
+
     /// Throws if the bucket has changed, since the draft began, in a way that voids the version.
     private func checkStillValid(_ version: Version, in bucket: BucketRecord) throws(ClusterError) {
         let before = self.target.bucket
@@ -190,7 +201,9 @@ extension VersionDraft {
             throw ClusterError(.cancelled, "the job of the fork has ended")
         }
         let isPlain = version.encryption == nil && !version.isMarker
-        if isPlain, bucket.settings[.encryption] != nil, before.settings[.encryption] == nil {
+        if isPlain, bucket.settings.encryption?.hasDefault == true,
+            before.settings.encryption?.hasDefault != true
+        {
             // The client sends the content again, and the new default then applies.
             throw ClusterError(.busy, "the bucket has got a default encryption")
         }

@@ -36,7 +36,8 @@ final class VersionWriter: Sendable {
     ///   - promised: A ballot that a majority has promised for the key already.
     ///   - write: Gives the draft its content, and commits it at most once.
     /// - Returns: the result of `write`.
-    /// - Throws: `storageFull`, `quotaExceeded` or `notReady` before `write` runs; or its error.
+    /// - Throws: `rollbackInProgress`, `storageFull`, `quotaExceeded` or `notReady` before `write`
+    ///   runs; or its error.
     func withDraft<Value>(
         at target: ObjectLocation,
         admission: Admission,
@@ -62,10 +63,12 @@ final class VersionWriter: Sendable {
         async throws(ClusterError) -> VersionDraft.Room
     {
         guard case .quota(let bytes, let attempt) = admission else {
+            try await self.metadata.checkFreeze(at: target)
             try self.metadata.checkRoom(in: target.key.partition)
             return VersionDraft.Room()
         }
         do throws(ClusterError) {
+            try await self.metadata.checkFreeze(at: target)
             let reservation = try await self.metadata.admitVersion(of: bytes, at: target)
             return VersionDraft.Room(reservation: reservation)
         } catch {

@@ -269,7 +269,9 @@ struct KeyRotation: MaintenancePart {
         guard new != old else { return }
         let change = EditChange(version.name, .key(new), ifStill: version.id)
         let outcome = try await self.metadata.makingRoom(at: target) { () throws(ClusterError) in
-            try await self.manifests.archive.change(target, WriteTerms()) { _ in change }
+            try await self.manifests.archive.change(target, WriteTerms(ignoresFreeze: true)) { _ in
+                change
+            }
         } refusal: {
             $0 == .full ? .tooManyVersions : nil
         }

@@ -272,6 +272,8 @@ extension LifecycleExpiration {
                 pass.summary.uploads += outcome.uploads
                 if let refusal = outcome.refusal { throw ClusterError(refusal) }
             } catch {
+                // Tomorrow's pass judges what the rollback has made of the key.
+                if error.code == .rollbackInProgress { continue }
                 self.recordFailure("\(error)", of: self.metadata.records.name(of: key), into: &pass)
             }
         }

@@ -29,7 +29,7 @@ extension MetadataClient {
         let state = try await self.read(.bucket(name))
         guard let body = state.body else {
             self.buckets.remember(name, record: nil, since: began)
-            throw ClusterError(.bucketNotFound)
+            throw ClusterError(.bucketNotFound, bucket: name)
         }
         if let record = self.buckets.value(for: name, readFrom: body) {
             self.buckets.remember(name, record: record, body: body, since: began)

@@ -14,19 +14,23 @@ package struct WriteTerms: Sendable {
     /// Longest time in the queue and in attempts; nil stands for
     /// ``MetadataSettings/changeDeadline``.
     package var deadline: Duration?
+    /// Whether the change is allowed during a rollback, since it changes nothing that one restores.
+    var ignoresFreeze: Bool
 
     package init(
         generation: UInt64 = 0,
         promised: SharedBallot? = nil,
         reference: ReferenceGuard? = nil,
         mayYield: Bool = false,
-        deadline: Duration? = nil
+        deadline: Duration? = nil,
+        ignoresFreeze: Bool = false
     ) {
         self.generation = generation
         self.promised = promised
         self.reference = reference
         self.mayYield = mayYield
         self.deadline = deadline
+        self.ignoresFreeze = ignoresFreeze
     }
 }
 

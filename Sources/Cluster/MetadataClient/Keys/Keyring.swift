@@ -69,7 +69,10 @@ package struct Keyring: Sendable {
     package func wrapper(for request: EncryptionRequest) async throws(ClusterError) -> WrappingKey {
         switch request {
         case .managed: return try await self.wrapper(named: KeyVersion.defaultName, as: .managed)
-        case .named(let name): return try await self.wrapper(named: name, as: .named)
+        case .named(let name, let label):
+            var wrapper = try await self.wrapper(named: name, as: .named)
+            wrapper.label = label
+            return wrapper
         case .customer(let key):
             guard self.metadata.clusterFormat >= .second else { throw ClusterError(.olderRelease) }
             return key.wrapper
@@ -94,11 +97,12 @@ package struct Keyring: Sendable {
 
     /// A new content key for an object in a bucket; nil if the object stays plain.
     ///
-    /// - Throws: as ``wrapper(for:)``.
+    /// - Throws: `customerKeyBlocked`, and as ``wrapper(for:)``.
     package func newKey(_ requested: EncryptionRequest?, in bucket: BucketRecord)
         async throws(ClusterError) -> ContentKey?
     {
         guard let request = self.encryption(requested, in: bucket) else { return nil }
+        if case .customer = request { try bucket.checkAcceptsCustomerKeys() }
         return ContentKey(
             wrappedBy: try await self.wrapper(for: request),
             self.metadata.environment.random
@@ -137,7 +141,8 @@ package struct Keyring: Sendable {
         guard try await self.record().current(named: name)?.id != wrapped.keyID else {
             return wrapped
         }
-        let wrapper = try await self.wrapper(named: name, as: wrapped.kind)
+        var wrapper = try await self.wrapper(named: name, as: wrapped.kind)
+        wrapper.label = wrapped.label
         return try self.unwrap(wrapped, with: nil).rewrapped(by: wrapper).wrapped
     }
 
@@ -208,6 +213,15 @@ package struct Keyring: Sendable {
             if $0.known.map({ $0.since <= began }) ?? true { $0.known = (record, began) }
         }
         return record
+    }
+}
+
+extension BucketRecord {
+    /// - Throws: `customerKeyBlocked` if the bucket refuses new objects under SSE-C.
+    package func checkAcceptsCustomerKeys() throws(ClusterError) {
+        if self.settings.encryption?.blocksCustomerKeys == true {
+            throw ClusterError(.customerKeyBlocked)
+        }
     }
 }
 

@@ -110,6 +110,10 @@ extension MetadataClient {
     ) async throws(ClusterError) -> Change.Outcome {
         var retries = ChangeRetries(target, terms, at: self.environment.time.now)
         while true {
+            if !terms.ignoresFreeze, self.refusal(at: target, byFreezeOf: retries.bucket) != nil {
+                let bucket = try await self.thawedBucket(of: target)
+                try retries.fenced(bucket, at: self.environment.time.now)
+            }
             do {
                 let change = try await make(retries.bucket)
                 let mutation = ObjectMutation(change, context: WriteContext(of: retries.bucket))

@@ -7,8 +7,11 @@ package final class ObjectLocation: Sendable {
     package let name: ObjectName
     package let bucket: BucketRecord
     package let key: RegisterKey
+    /// The rollback that writes here; nil for all other operations.
+    package let rollback: JobID?
 
-    package init(name: ObjectName, bucket: BucketRecord) {
+    package init(name: ObjectName, bucket: BucketRecord, rollback: JobID? = nil) {
+        self.rollback = rollback
         self.name = name
         self.bucket = bucket
         self.key = .object(bucket.id, name.key)
@@ -18,6 +21,7 @@ package final class ObjectLocation: Sendable {
         self.name = object.name
         self.bucket = object.bucket
         self.key = key
+        self.rollback = nil
     }
 
     /// The register that stores an upload of the object.

@@ -37,7 +37,7 @@ struct RestoreTests {
         }
     }
 
-    @Test("A rollback spares later writes and other prefixes, and keeps its snapshot meanwhile")
+    @Test("A stale runner spares later writes, and a rollback keeps its snapshot meanwhile")
     func laterWrite() throws {
         try TestCluster.runWithSnapshots { cluster in
             try await cluster.put(["p/a": 1, "q": 2])
@@ -47,10 +47,13 @@ struct RestoreTests {
             failpoints.arm(.job)
             let job = try await cluster.rollBack("p/", to: snapshot, keepsUndo: false).job
             await failpoints.reached(.job)
-            try await cluster[1].put(object("p/a"), content(5))
+
             #expect(await code { try await cluster.delete(snapshot) } == .snapshotConflict)
             let second = await code { _ = try await cluster.rollBack(to: snapshot) }
             #expect(second == .snapshotConflict)
+            _ = try await cluster[1].jobs.cancel(job.id)
+            try await cluster[1].snapshots.thawIfOver(photos)
+            try await cluster[1].put(object("p/a"), content(5))
             failpoints.open(.job)
             #expect(try await cluster.end(of: job).progress.skipped.keys == 1)
             #expect(try await cluster.sizes() == ["p/a": 5, "q": 4])
@@ -181,6 +184,33 @@ struct RestoreTests {
             #expect(restored.lock.retention?.mode == .compliance)
             try await cluster.end(of: Self.startFork(cluster))
             #expect(try await cluster[0].open(object("a", in: Self.fork)).summary.lock.isEmpty)
+        }
+    }
+
+    @Test("A version that differs only by its lock is left alone")
+    func onlyLock() throws {
+        try TestCluster.runWithSnapshots { cluster in
+            try await cluster.enableObjectLock()
+            try await cluster.put(["a": 1])
+            let snapshot = try await cluster.snapshot()
+            let held = try await cluster[0].edit(object("a"), nil, .legalHold(true), ifStill: nil)
+            #expect(
+                try await cluster.end(of: cluster.rollBack(to: snapshot).job).progress.total.keys
+                    == 0
+            )
+            #expect(try await cluster[1].open(object("a")).summary == held)
+
+            // That also holds for what an earlier rollback has restored, but not after new tags.
+            try await cluster.put(["a": 2])
+            try await cluster.end(of: cluster.rollBack(to: snapshot).job)
+            for (edit, keys) in [
+                (VersionEdit.legalHold(true), 0), (.tags([Tag(key: "k", value: "v")]), 1),
+            ] {
+                _ = try await cluster[0].edit(object("a"), nil, edit, ifStill: nil)
+                let job = try await cluster.end(of: cluster.rollBack(to: snapshot).job)
+                #expect(job.progress.total.keys == keys)
+            }
+            #expect(try await cluster[1].open(object("a")).summary.tags.isEmpty)
         }
     }
 

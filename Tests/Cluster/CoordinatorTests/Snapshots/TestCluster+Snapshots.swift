@@ -60,6 +60,11 @@ extension TestCluster {
         }
     }
 
+    func enableObjectLock() async throws {
+        try await self[0].set(.versioning(.enabled), of: photos)
+        try await self[0].set(.document(.objectLock, LockConfiguration(nil).encoded), of: photos)
+    }
+
     /// Gives the root user a quota, and lets all nodes measure its sizes.
     func limitOwner(bytes: UInt64) async throws {
         #expect(try await self[0].metadata.set(Quota(of: .user(""), bytes: bytes)))

@@ -1,0 +1,149 @@
+import Content
+import MetadataClient
+package import ObjectStore
+import Runtime
+package import StoreModel
+
+/// Plans and starts rollbacks, and ends their freezes.
+///
+///     freeze and fence ─► create the job ─► the job ends, or is cancelled ─► thaw and fence
+///
+/// Source: docs/protocol/snapshots.md, "Rollbacks and forks".
+extension SnapshotRegistry {
+    /// Age at which a freeze without a job is ended, in seconds: its coordinator has crashed.
+    private static let joblessSeconds: UInt64 = 30
+
+    /// A page of the keys that a rollback would change now.
+    ///
+    /// `request` has the bucket, the prefix and the position; `label` names the snapshot.
+    ///
+    /// - Throws: `bucketNotFound`, `snapshotNotFound`.
+    package func differences(from label: String, among request: ListRequest)
+        async throws(ClusterError)
+        -> (keys: [(key: ObjectKey, difference: KeyDifference)], next: [UInt8]?)
+    {
+        let snapshot = try await self.metadata.bucketRecord(request.bucket).sealedSnapshot(label)
+        return try await self.jobs.operations.lister.changes(since: JobSnapshot(snapshot), request)
+    }
+
+    /// Starts the job that restores keys to what a snapshot shows, and freezes them until its end.
+    ///
+    /// - Parameters:
+    ///   - keys: The bucket, and the prefix of the keys.
+    ///   - isSingleKey: Whether the prefix is a whole key.
+    ///   - label: The name or version of the snapshot.
+    ///   - keepsUndo: Whether a new snapshot keeps the present state; that needs all nodes.
+    /// - Returns: the job, and that snapshot.
+    /// - Throws: `snapshotNotFound`; `snapshotConflict` during another rollback; and as
+    ///   ``create(_:)``.
+    package func rollBack(
+        _ keys: KeyPrefix,
+        isSingleKey: Bool = false,
+        to label: String,
+        keepsUndo: Bool = true
+    ) async throws(ClusterError) -> (job: JobRecord, undo: Snapshot?) {
+        try await self.thawIfOver(keys.bucket)
+        let bucket = try await self.metadata.writableBucket(keys.bucket)
+        let snapshot = try bucket.sealedSnapshot(label)
+        if let other = try await self.jobs.jobs().restoring(bucket.id) {
+            throw ClusterError(conflictWith: other.id)
+        }
+        try bucket.checkHasNoRollback()
+        // On a full disk it would delete what the snapshot lacks, and restore nothing.
+        for partition in PartitionID.all { try self.metadata.checkRoom(in: partition) }
+
+        let id = JobID(value: self.metadata.environment.random.next())
+        let freeze = WriteFreeze(
+            of: keys,
+            isSingleKey: isSingleKey,
+            for: id,
+            at: self.metadata.ballots.now()
+        )
+        do throws(ClusterError) {
+            let undo = keepsUndo ? try await self.createUndo(beginning: freeze) : nil
+            let through =
+                if let undo { undo.generation } else { try await self.begin(freeze, in: bucket.id) }
+            await self.metadata.environment.failpoint(.snapshot)
+            var definition = JobDefinition(.rollback, keys)
+            definition.isSingleKey = isSingleKey
+            definition.snapshot = JobSnapshot(snapshot, through: through)
+            let job = try await self.start(
+                definition,
+                as: id,
+                for: .administrator,
+                buckets: (bucket.id, bucket.id)
+            )
+            return (job, undo)
+        } catch {
+            // After an unknown outcome the job may run. The scheduler ends a freeze that is left.
+            if error.code != .outcomeUnknown {
+                try? await self.buckets.thaw(keys.bucket, after: id)
+            }
+            throw error
+        }
+    }
+
+    /// Ends the freeze of a bucket if its job has ended, is cancelled, or was never created.
+    package func thawIfOver(_ name: BucketName) async throws(ClusterError) {
+        guard let bucket = try await self.buckets.existingBucket(name), let freeze = bucket.freeze
+        else { return }
+        if let job = try await self.jobs.jobs().first(where: { $0.id == freeze.job }) {
+            guard !job.state.isActive || job.isCancelling else { return }
+        } else {
+            // A job that is created after all finds no freeze, and fails (rule RESTORE-7).
+            let now = self.metadata.ballots.now().seconds
+            let age = max(now, freeze.began.seconds) - min(now, freeze.began.seconds)
+            let isSealing = bucket.snapshots.contains { !$0.isSealed && $0.isProtected }
+            guard age > Self.joblessSeconds, !isSealing else { return }
+        }
+        try await self.buckets.thaw(name, after: freeze.job)
+    }
+
+    private func createUndo(beginning freeze: WriteFreeze) async throws(ClusterError) -> Snapshot {
+        do throws(ClusterError) {
+            return try await self.create(
+                "undo-",
+                of: freeze.keys.bucket,
+                isProtected: true,
+                freeze: freeze
+            )
+        } catch {
+            guard [.snapshotUnavailable, .snapshotConflict].contains(error.code) else {
+                throw error
+            }
+            throw ClusterError(error.code, "\(error.detail); --no-undo needs no new snapshot")
+        }
+    }
+
+    /// Freezes keys without a snapshot, and returns the last generation before the freeze.
+    private func begin(_ freeze: WriteFreeze, in id: BucketID) async throws(ClusterError) -> UInt64
+    {
+        let name = freeze.keys.bucket
+        for _ in 0..<BucketRegistry.attemptsMax {
+            let bucket = try await self.metadata.writableBucket(name)
+            try bucket.checkHasNoRollback()
+            guard let frozen = try await self.buckets.advance(name, id: id, by: .freeze(freeze))
+            else { continue }
+            // A write that only one replica has could surface after the job. Deciding it needs all
+            // nodes, and this rollback must work without them (rule RESTORE-3).
+            try? await SnapshotBarrier(of: bucket, name: name, registry: self.buckets).decideRows(
+                generation: frozen
+            )
+            return frozen - 1
+        }
+        throw ClusterError(.busy, "the bucket is paused again and again")
+    }
+}
+
+extension BucketRecord {
+    /// - Throws: `snapshotConflict` if keys are frozen.
+    func checkHasNoRollback() throws(ClusterError) {
+        if let freeze = self.freeze { throw ClusterError(conflictWith: freeze.job) }
+    }
+}
+
+extension ClusterError {
+    fileprivate init(conflictWith rollback: JobID) {
+        self.init(.snapshotConflict, "the job \(rollback) still rolls the bucket back")
+    }
+}
