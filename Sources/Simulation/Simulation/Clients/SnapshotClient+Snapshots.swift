@@ -1,4 +1,5 @@
 import Coordinator
+import MetadataClient
 import ObjectStore
 import SimulatedRuntime
 import StoreModel
@@ -150,10 +151,24 @@ extension SnapshotClient {
         }
         guard case .success(let started)? = result else { return }
         update { $0.ordered = self.simulator.nanoseconds }
-        if await self.succeeds(started.job, until: end) {
+        if self.simulator.draw({ $0.chance(permille: 250) }) {
+            await self.cancel(started.job)
+        } else if await self.succeeds(started.job, until: end) {
             update { $0.done = self.simulator.nanoseconds }
         }
         if let undo = started.undo { await self.delete(undo) }
+    }
+
+    /// Cancels a rollback and writes its keys at once, while its runner may still be at work.
+    private func cancel(_ job: JobRecord) async {
+        await self.simulator.sleep(
+            nanoseconds: UInt64(self.simulator.draw { $0.number(in: 1...100) }) * 1_000_000
+        )
+        _ = await self.cluster.execute("cancel the rollback") { coordinator throws(ClusterError) in
+            _ = try await coordinator.jobs.cancel(job.id)
+            try await coordinator.snapshots.thawIfOver(self.bucket)
+        }
+        for key in Self.restoredKeys { await self.put(key) }
     }
 
     private func fork(_ taken: Taken, as name: BucketName, until end: UInt64) async {
@@ -184,14 +199,27 @@ extension SnapshotClient {
         }
     }
 
-    /// Whether a job has done all its keys before `end`.
+    /// Whether a job has done all its keys before `end`; reports a write beside a rollback.
     private func succeeds(_ job: JobRecord, until end: UInt64) async -> Bool {
+        var running = self.simulator.nanoseconds...self.simulator.nanoseconds
         while self.simulator.nanoseconds < end {
             await self.simulator.sleep(nanoseconds: 40_000_000)
-            guard let now = await self.jobs()?.first(where: { $0.id == job.id }),
-                !now.state.isActive
-            else { continue }
-            return now.state == .done && now.progress.failed.keys == 0
+            let asked = self.simulator.nanoseconds
+            guard let now = await self.jobs()?.first(where: { $0.id == job.id }) else { continue }
+            guard !now.state.isActive else {
+                running = running.lowerBound...asked
+                continue
+            }
+            guard now.state == .done, now.progress.failed.keys == 0 else { return false }
+            let writes = self.state.withLock { $0.acknowledged }
+            if job.definition.operation == .rollback,
+                writes.contains(where: {
+                    running.contains($0.lowerBound) && running.contains($0.upperBound)
+                })
+            {
+                self.report("a client has written a key during the rollback \(job.id)")
+            }
+            return true
         }
         return false
     }
@@ -212,6 +240,13 @@ extension SnapshotClient {
         }
         for key in Self.restoredKeys + Self.editedKeys {
             await self.expect("\(key) cannot be read") { await self.read(key) }
+        }
+        await self.expect("a freeze has outlived its rollback") {
+            let result = await self.cluster.execute("read the freeze") {
+                coordinator throws(ClusterError) in
+                try await coordinator.metadata.bucketRecord(self.bucket).freeze == nil
+            }
+            return (try? result?.get()) == true
         }
         for index in self.kept {
             await self.expect("a snapshot cannot be read") {
@@ -245,9 +280,9 @@ extension SnapshotClient {
         }
     }
 
-    /// Repeats a step for up to a minute; it may find a layout change, or a job of a crashed node.
+    /// Repeats a step for up to 90 s; it may find a layout change, or a job of a crashed node.
     private func expect(_ problem: String, _ step: () async -> Bool) async {
-        for _ in 0..<60 {
+        for _ in 0..<90 {
             if await step() { return }
             await self.simulator.sleep(nanoseconds: 1_000_000_000)
         }

@@ -33,6 +33,8 @@ final class SnapshotClient: Sendable {
         var forks: [(name: BucketName, view: View)] = []
         var forksStarted = 0
         var bodies = 0
+        /// The windows of all acknowledged writes to ``SnapshotClient/restoredKeys``.
+        var acknowledged: [ClosedRange<UInt64>] = []
     }
 
     /// The bucket with the snapshots, and its forks.
@@ -116,7 +118,7 @@ final class SnapshotClient: Sendable {
 
     /// Writes a body that no other write has; two in three are in a chunk.
     @discardableResult
-    private func put(_ key: ObjectKey) async -> Bool {
+    func put(_ key: ObjectKey) async -> Bool {
         let number = self.state.withLock { state in
             state.bodies += 1
             return state.bodies
@@ -153,16 +155,24 @@ final class SnapshotClient: Sendable {
         _ what: String,
         _ write: @escaping @Sendable (Coordinator) async throws(ClusterError) -> Void
     ) async -> Bool {
+        let start = self.simulator.nanoseconds
         let index = self.state.withLock {
-            $0.writes.begin(.init(value: value, start: self.simulator.nanoseconds), of: key)
+            $0.writes.begin(.init(value: value, start: start), of: key)
         }
+        let isRestored = Self.restoredKeys.contains(key)
         let result = await self.cluster.execute("\(what): \(value ?? "-")", write)
+        if case .failure(let error)? = result, error.code == .rollbackInProgress {
+            if !isRestored { self.report("\(what) is refused, but no rollback covers it") }
+            self.state.withLock { $0.writes.update(index, of: key) { $0.isVoid = true } }
+            return false
+        }
         if case .failure(let error)? = result, self.scenario.expectsNoFailure {
             self.report("\(what) has failed without a fault: \(error)")
         }
         guard case .success? = result else { return false }
         let now = self.simulator.nanoseconds
         self.state.withLock {
+            if isRestored { $0.acknowledged.append(start...now) }
             $0.writes.update(index, of: key) {
                 $0.ordered = now
                 $0.done = now

@@ -38,7 +38,7 @@ extension InjectedBug {
             .jobBypassesGovernance, .editIgnoresRetention, .lockTrustsOwnClock,
             .barrierByMajority, .snapshotNotSealed, .sealTrustsLowerBallot, .dropIgnoresRevisions,
             .pruneIgnoresNewerSnapshots, .moveInNewerGeneration, .snapshotNotCheckedAfterRead,
-            .rollbackReplacesLaterWrite,
+            .rollbackReplacesLaterWrite, .writeIgnoresFreeze,
             .rotationSkipsPages, .parityNotKept, .unreachableIsZero, .stripeTableIgnored,
             .codedBodyPiggybacked, .stripeOnOneDisk, .lostDiskCounted, .partsNotRepaired,
             .undecidedRowsStay, .fullNodeKeepsShare, .downloadWithoutReference, .lossNotReported,

@@ -41,7 +41,7 @@ extension Scenario {
             self.delay(at: .readSnapshot, 300, 300_000...1_500_000)
         case .moveInNewerGeneration, .arrivalInOwnGeneration:
             self.delay(at: .rename, 400, 10_000...200_000)
-        case .rollbackReplacesLaterWrite, .jobBeginsWithoutFence:
+        case .rollbackReplacesLaterWrite, .jobBeginsWithoutFence, .writeIgnoresFreeze:
             self.delay(at: .job, 300, 1_000...200_000)
         default: return false
         }
