@@ -111,17 +111,19 @@ package struct KeyRequest: Hashable, Sendable, Codable, CustomStringConvertible,
 package struct GrantPermissions: Hashable, Sendable, Codable {
     package var read: Bool?
     package var write: Bool?
+    package var backup: Bool?
     package var owner: Bool?
 
-    package init(read: Bool? = nil, write: Bool? = nil, owner: Bool? = nil) {
+    package init(read: Bool? = nil, write: Bool? = nil, backup: Bool? = nil, owner: Bool? = nil) {
         self.read = read
         self.write = write
+        self.backup = backup
         self.owner = owner
     }
 
-    package static let all = GrantPermissions(read: true, write: true, owner: true)
+    package static let all = GrantPermissions(read: true, write: true, backup: true, owner: true)
 
-    package var isEmpty: Bool { ![self.read, self.write, self.owner].contains(true) }
+    package var isEmpty: Bool { ![self.read, self.write, self.backup, self.owner].contains(true) }
 }
 
 /// The granted permissions of a user on a bucket.
@@ -130,6 +132,7 @@ package struct GrantReport: Hashable, Sendable, Codable {
     package var user: KeyReport.User
     package var read: Bool
     package var write: Bool
+    package var backup: Bool
     package var owner: Bool
 
     package init(
@@ -137,12 +140,14 @@ package struct GrantReport: Hashable, Sendable, Codable {
         user: KeyReport.User,
         read: Bool,
         write: Bool,
+        backup: Bool = false,
         owner: Bool
     ) {
         self.bucket = bucket
         self.user = user
         self.read = read
         self.write = write
+        self.backup = backup
         self.owner = owner
     }
 }

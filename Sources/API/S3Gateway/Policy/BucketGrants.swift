@@ -4,16 +4,18 @@ package import StoreModel
 
 /// Grants that administrators give to users: statements of the bucket's own policy.
 ///
-/// There is one statement per permission, identified by its `Sid`, with the canonical ids of all
+/// Each permission has its statements, identified by their `Sid`, with the canonical ids of all
 /// users who have the permission. The rest of the policy is left unchanged. So the bucket's owner
 /// can see and revoke every permission, and there is no second set of rules for requests. Source:
 /// docs/operate/users.md, "What a grant is".
-package struct BucketGrants: Sendable {
+package struct BucketGrants: Equatable, Sendable {
     package enum Permission: String, CaseIterable, Hashable, Sendable, Codable {
-        /// List the bucket, and read objects including versions, tags and attributes.
+        /// List the bucket, and read objects including versions, tags, attributes and locks.
         case read
         /// Write and delete objects, and perform multipart uploads.
         case write
+        /// Read and write, set and extend locks, and delete versions that no lock protects.
+        case backup
         /// All actions, like the bucket's owner.
         case owner
     }
@@ -26,6 +28,15 @@ package struct BucketGrants: Sendable {
         case foreign(sid: String)
         /// The policy would exceed ``BucketPolicy/bytesMax``.
         case tooLong
+    }
+
+    /// A statement of a permission, without its users.
+    fileprivate struct Template {
+        let sid: String
+        let actions: [String]
+        /// Actions that grants of release 0.2.0 lack, until the next change rewrites the statement.
+        var addedActions: [String] = []
+        var condition: JSONValue?
     }
 
     private let resources: JSONValue
@@ -73,16 +84,13 @@ package struct BucketGrants: Sendable {
     /// The permissions that a user has been granted.
     package func permissions(of user: String) -> [Permission] {
         Permission.allCases.filter { permission in
-            guard let place = self.place(of: permission) else { return false }
-            return self.users(of: permission, at: place)?.contains(user) == true
+            permission.templates.contains { self.users(of: $0)?.contains(user) == true }
         }
     }
 
     /// Canonical ids of all users with a grant, sorted.
     package var users: [String] {
-        let all = Permission.allCases.compactMap { permission in
-            self.place(of: permission).flatMap { self.users(of: permission, at: $0) }
-        }
+        let all = Permission.allCases.flatMap(\.templates).compactMap(self.users(of:))
         return Set(all.joined()).sorted()
     }
 
@@ -106,17 +114,13 @@ package struct BucketGrants: Sendable {
         _ permissions: [Permission],
         _ change: (inout Set<String>) -> Void
     ) throws(Refusal) {
-        for permission in permissions {
-            let place = self.place(of: permission)
-            var users: Set<String> = []
-            if let place {
-                guard let known = self.users(of: permission, at: place) else {
-                    throw .foreign(sid: permission.sid)
-                }
-                users = Set(known)
+        for template in permissions.flatMap(\.templates) {
+            guard var users = self.users(of: template).map(Set.init) else {
+                throw .foreign(sid: template.sid)
             }
             change(&users)
-            let statement = self.statement(permission, users: users.sorted())
+            let place = self.place(of: template)
+            let statement = self.statement(template, users: users.sorted())
             switch (place, users.isEmpty) {
             case (let place?, true): self.statements.remove(at: place)
             case (let place?, false): self.statements[place] = statement
@@ -126,60 +130,82 @@ package struct BucketGrants: Sendable {
         }
     }
 
-    private func place(of permission: Permission) -> Int? {
+    private func place(of template: Template) -> Int? {
         self.statements.firstIndex { statement in
             guard case .object(let elements) = statement else { return false }
-            return elements["Sid"] == .text(permission.sid)
+            return elements["Sid"] == .text(template.sid)
         }
     }
 
     /// The users of a grant's statement; nil if the statement has been edited.
-    private func users(of permission: Permission, at place: Int) -> [String]? {
+    private func users(of template: Template) -> [String]? {
+        guard let place = self.place(of: template) else { return [] }
         guard case .object(let elements) = self.statements[place],
             case .object(let principal)? = elements["Principal"],
             case .list(let ids)? = principal["CanonicalUser"]
         else { return nil }
         let users = ids.compactMap { id in if case .text(let text) = id { text } else { nil } }
-        guard self.statement(permission, users: users) == self.statements[place] else { return nil }
-        return users
+        var former = template
+        former.addedActions = []
+        let forms = [template, former].map { self.statement($0, users: users) }
+        return forms.contains(self.statements[place]) ? users : nil
     }
 
-    private func statement(_ permission: Permission, users: [String]) -> JSONValue {
-        .object([
-            "Sid": .text(permission.sid),
+    private func statement(_ template: Template, users: [String]) -> JSONValue {
+        var elements: [String: JSONValue] = [
+            "Sid": .text(template.sid),
             "Effect": .text("Allow"),
             "Principal": .object(["CanonicalUser": .list(users.map(JSONValue.text))]),
-            "Action": .list(permission.actions.map { .text("s3:\($0)") }),
+            "Action": .list((template.actions + template.addedActions).map { .text("s3:\($0)") }),
             "Resource": self.resources,
-        ])
+        ]
+        elements["Condition"] = template.condition
+        return .object(elements)
     }
 }
 
 extension BucketGrants.Permission {
-    fileprivate var sid: String {
+    fileprivate var templates: [BucketGrants.Template] {
         switch self {
-        case .read: "TrioletRead"
-        case .write: "TrioletWrite"
-        case .owner: "TrioletOwner"
+        case .read: [.read]
+        case .write: [.write]
+        case .backup: [.backup, .holds]
+        case .owner: [.owner]
         }
     }
+}
 
-    /// The actions, in policies, that the permission includes.
-    fileprivate var actions: [String] {
-        switch self {
-        case .read:
-            [
-                "GetBucketLocation", "ListBucket", "ListBucketVersions",
-                "ListBucketMultipartUploads", "GetObject", "GetObjectVersion",
-                "GetObjectAttributes", "GetObjectVersionAttributes", "GetObjectTagging",
-                "GetObjectVersionTagging",
-            ]
-        case .write:
-            [
-                "PutObject", "DeleteObject", "PutObjectTagging", "DeleteObjectTagging",
-                "AbortMultipartUpload", "ListMultipartUploadParts",
-            ]
-        case .owner: ["*"]
-        }
-    }
+extension BucketGrants.Template {
+    static let read = Self(
+        sid: "TrioletRead",
+        actions: [
+            "GetBucketLocation", "ListBucket", "ListBucketVersions", "ListBucketMultipartUploads",
+            "GetObject", "GetObjectVersion", "GetObjectAttributes", "GetObjectVersionAttributes",
+            "GetObjectTagging", "GetObjectVersionTagging",
+        ],
+        addedActions: [
+            "GetBucketVersioning", "GetBucketObjectLockConfiguration", "GetObjectRetention",
+            "GetObjectLegalHold",
+        ]
+    )
+    static let write = Self(
+        sid: "TrioletWrite",
+        actions: [
+            "PutObject", "DeleteObject", "PutObjectTagging", "DeleteObjectTagging",
+            "AbortMultipartUpload", "ListMultipartUploadParts",
+        ]
+    )
+    static let backup = Self(
+        sid: "TrioletBackup",
+        actions: Self.read.actions + Self.read.addedActions + Self.write.actions + [
+            "PutObjectRetention", "DeleteObjectVersion",
+        ]
+    )
+    /// Without its condition the action that sets a legal hold would also end one.
+    static let holds = Self(
+        sid: "TrioletBackupHolds",
+        actions: ["PutObjectLegalHold"],
+        condition: .object(["StringEquals": .object(["s3:object-lock-legal-hold": .text("ON")])])
+    )
+    static let owner = Self(sid: "TrioletOwner", actions: ["*"])
 }

@@ -62,7 +62,7 @@ extension NodeAccess {
     {
         let permissions = permissions.list
         guard !permissions.isEmpty else {
-            throw AdminError(.invalid, "no permission given (valid: read, write, owner)")
+            throw AdminError(.invalid, "no permission given (valid: read, write, backup, owner)")
         }
         let name = try Self.bucketName(bucket, kind: .unknown)
         let key = try await self.roster().key(key)
@@ -74,14 +74,14 @@ extension NodeAccess {
             let changed: BucketSetting
             do throws(BucketGrants.Refusal) {
                 var grants = try BucketGrants(policy: policy, of: name)
-                let before = grants.permissions(of: key.user.id)
+                let before = grants
                 if isGrant {
                     try grants.grant(permissions, to: key.user.id)
                 } else {
                     try grants.revoke(permissions, of: key.user.id)
                 }
                 let after = grants.permissions(of: key.user.id)
-                if after == before { return GrantReport(bucket, key.user, after) }
+                if grants == before { return GrantReport(bucket, key.user, after) }
                 changed = .replacement(.policy, of: policy, by: try grants.policy(of: name))
             } catch { throw AdminError(error) }
             // Compare and swap: the next iteration reads whether this change took effect.
@@ -135,6 +135,7 @@ extension GrantReport {
             user: user,
             read: permissions.contains(.read),
             write: permissions.contains(.write),
+            backup: permissions.contains(.backup),
             owner: permissions.contains(.owner)
         )
     }
@@ -145,6 +146,7 @@ extension GrantPermissions {
         var list: [BucketGrants.Permission] = []
         if self.read == true { list.append(.read) }
         if self.write == true { list.append(.write) }
+        if self.backup == true { list.append(.backup) }
         if self.owner == true { list.append(.owner) }
         return list
     }

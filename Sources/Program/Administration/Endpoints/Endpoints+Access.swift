@@ -142,11 +142,12 @@ extension GrantPermissions {
             switch name {
             case "read": self.read = true
             case "write": self.write = true
+            case "backup": self.backup = true
             case "owner": self.owner = true
             default:
                 throw AdminError(
                     .invalid,
-                    "invalid permission \"\(name)\" (valid: read, write, owner)"
+                    "invalid permission \"\(name)\" (valid: read, write, backup, owner)"
                 )
             }
         }

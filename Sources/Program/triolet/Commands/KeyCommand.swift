@@ -151,12 +151,15 @@ struct GrantSubject: ParsableArguments {
     var read = false
     @Flag(help: "Write and delete objects.")
     var write = false
+
+    @Flag(help: "Read and write, set locks but never end them, and delete unlocked versions.")
+    var backup = false
     @Flag(help: "All permissions of the owner: settings, policy and deletion of the bucket.")
     var owner = false
 
     func validate() throws {
-        guard self.read || self.write || self.owner else {
-            throw ValidationError("no permission given (valid: --read, --write, --owner)")
+        guard !self.permissions.isEmpty else {
+            throw ValidationError("no permission given (valid: --read, --write, --backup, --owner)")
         }
     }
 
@@ -164,6 +167,7 @@ struct GrantSubject: ParsableArguments {
         GrantPermissions(
             read: self.read ? true : nil,
             write: self.write ? true : nil,
+            backup: self.backup ? true : nil,
             owner: self.owner ? true : nil
         )
     }
@@ -172,8 +176,11 @@ struct GrantSubject: ParsableArguments {
 extension GrantPermissions {
     /// Names of the permissions that are set.
     var names: [String] {
-        [("read", self.read), ("write", self.write), ("owner", self.owner)]
-            .filter { $0.1 == true }.map(\.0)
+        [
+            ("read", self.read), ("write", self.write), ("backup", self.backup),
+            ("owner", self.owner),
+        ]
+        .filter { $0.1 == true }.map(\.0)
     }
 }
 
@@ -217,8 +224,13 @@ enum KeyText {
 
     /// User, bucket and permissions.
     static func line(_ grant: GrantReport) -> String {
-        let names = GrantPermissions(read: grant.read, write: grant.write, owner: grant.owner)
-            .names
+        let names = GrantPermissions(
+            read: grant.read,
+            write: grant.write,
+            backup: grant.backup,
+            owner: grant.owner
+        )
+        .names
         return "\(grant.user.shown) on \(grant.bucket): "
             + (names.isEmpty ? "nothing granted" : names.joined(separator: ", "))
     }

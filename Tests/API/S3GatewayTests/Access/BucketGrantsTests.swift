@@ -59,6 +59,24 @@ struct BucketGrantsTests {
         }
     }
 
+    @Test(
+        "A read grant of release 0.2.0 is still one, and gets the new actions when it is repeated"
+    )
+    func formerGrant() throws {
+        let policy = """
+            {"Statement": [{"Sid": "TrioletRead", "Effect": "Allow", "Principal": \
+            {"CanonicalUser": ["alice-id"]}, "Action": ["s3:GetBucketLocation", "s3:ListBucket", \
+            "s3:ListBucketVersions", "s3:ListBucketMultipartUploads", "s3:GetObject", \
+            "s3:GetObjectVersion", "s3:GetObjectAttributes", "s3:GetObjectVersionAttributes", \
+            "s3:GetObjectTagging", "s3:GetObjectVersionTagging"], \
+            "Resource": ["arn:aws:s3:::photos", "arn:aws:s3:::photos/*"]}]}
+            """
+        var grants = try self.grants(policy)
+        #expect(grants.permissions(of: "alice-id") == [.read])
+        try grants.grant([.read], to: "alice-id")
+        #expect(try self.text(grants)?.contains("s3:GetObjectRetention") == true)
+    }
+
     @Test("A foreign statement with the Sid of a grant is not changed")
     func foreign() throws {
         let policy = """
@@ -109,13 +127,15 @@ struct BucketGrantsTests {
                 ("GET", "/src/o", [.read]), ("GET", "/src", [.read]),
                 ("GET", "/src/o?tagging", [.read]), ("PUT", "/src/new", [.write]),
                 ("DELETE", "/src/new", [.write]), ("GET", "/src?policy", [.owner]),
-                ("GET", "/src?acl", [.owner]), ("GET", "/src?versioning", [.owner]),
+                ("GET", "/src?acl", [.owner]), ("GET", "/src?versioning", [.read]),
             ]
             for permission in BucketGrants.Permission.allCases {
                 try await grant([permission])
                 for (method, target, needs) in requests {
                     let status = try await alice.send(method, target).status
-                    let may = permission == .owner || needs.contains(permission)
+                    let may =
+                        permission == .owner || needs.contains(permission)
+                        || permission == .backup && needs != [.owner]
                     #expect((status != 403) == may, "\(permission): \(method) \(target): \(status)")
                     #expect(try await server.as("AKIABOB").send(method, target).status == 403)
                 }
