@@ -73,6 +73,7 @@ extension S3Error {
         case requestHeaderSectionTooLarge = "RequestHeaderSectionTooLarge"
         case requestTimeTooSkewed = "RequestTimeTooSkewed"
         case requestTimeout = "RequestTimeout"
+        case rollbackInProgress = "RollbackInProgress"
         case encryptionConfigurationNotFound = "ServerSideEncryptionConfigurationNotFoundError"
         case serviceUnavailable = "ServiceUnavailable"
         case signatureDoesNotMatch = "SignatureDoesNotMatch"
@@ -87,7 +88,7 @@ extension S3Error {
             switch self {
             case .notModified: 304
             case .accessDenied, .accessForbidden, .invalidAccessKeyId, .requestTimeTooSkewed,
-                .signatureDoesNotMatch, .quotaExceeded:
+                .signatureDoesNotMatch, .quotaExceeded, .rollbackInProgress:
                 403
             case .noSuchBucket, .noSuchBucketPolicy, .noSuchCORSConfiguration, .noSuchJob,
                 .noSuchKey,
@@ -117,6 +118,7 @@ extension S3Error {
             case .accessDenied: "Access Denied"
             case .tooManyBuckets: "You have attempted to create more buckets than allowed."
             case .accessForbidden: "Access Forbidden"
+            case .rollbackInProgress: "A rollback is restoring this key."
             case .quotaExceeded: "The quota of the bucket or of its owner is exceeded."
             case .accessControlListNotSupported: "The bucket does not allow ACLs"
             case .authorizationHeaderMalformed:

@@ -76,7 +76,7 @@ struct HeaderBytesTests {
         "A credential has five parts, and a date of eight digits",
         arguments: [
             "", "/20130524/r/s3/aws4_request", "k/2013052/r/s3/aws4_request",
-            "k/2013052x/r/s3/aws4_request", "k/20130524//s3/aws4_request",
+            "k/2013052x/r/s3/aws4_request",
             "k/20130524/r/s3/aws4_request/", "k/20130524/r/s3",
         ]
     )

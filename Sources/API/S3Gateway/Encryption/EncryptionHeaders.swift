@@ -11,16 +11,15 @@ import StoreModel
 enum EncryptionHeaders {
     static let algorithm = "x-amz-server-side-encryption"
     static let keyID = Self.algorithm + "-aws-kms-key-id"
+    static let context = Self.algorithm + "-context"
+    static let bucketKey = Self.algorithm + "-bucket-key-enabled"
     /// Begins the three headers of SSE-C, for the object and for the source of a copy.
     static let customer = Self.algorithm + "-customer-"
     static let customerOfSource = "x-amz-copy-source-server-side-encryption-customer-"
 
     /// All headers that are understood; a context and bucket keys have no effect.
     static let known = Set(
-        [
-            Self.algorithm, Self.keyID, Self.algorithm + "-context",
-            Self.algorithm + "-bucket-key-enabled",
-        ]
+        [Self.algorithm, Self.keyID, Self.context, Self.bucketKey]
             + ["algorithm", "key", "key-md5"].flatMap {
                 [Self.customer + $0, Self.customerOfSource + $0]
             }
@@ -29,13 +28,28 @@ enum EncryptionHeaders {
     /// The encryption that an algorithm and a key id name, in headers or in a bucket's default.
     ///
     /// - Returns: nil for an algorithm that S3 does not have.
-    static func request(algorithm: String, keyID: String?) throws(S3Error) -> EncryptionRequest? {
+    static func request(algorithm: String, keyID: String?, hasBucketKey: Bool = false)
+        throws(S3Error) -> EncryptionRequest?
+    {
         let keyID = keyID?.isEmpty == true ? nil : keyID
         switch algorithm {
         case "AES256":
             guard keyID == nil else { throw Self.needsKMS }
             return .managed
-        case "aws:kms": return .named(keyID.map(Self.keyName) ?? KeyVersion.defaultName)
+        case "aws:kms":
+            // Responses repeat the id in a header.
+            let bytes = (keyID ?? "").utf8
+            guard bytes.count <= KeyLabel.idBytes, bytes.allSatisfy({ (0x21...0x7E).contains($0) })
+            else {
+                throw S3Error(
+                    .invalidArgument,
+                    "A key id has at most \(KeyLabel.idBytes) visible characters of ASCII."
+                )
+            }
+            return .named(
+                keyID.map(Self.keyName) ?? KeyVersion.defaultName,
+                label: KeyLabel(id: keyID, isBucketKeyEnabled: hasBucketKey)
+            )
         case "aws:kms:dsse": throw .notImplemented("Dual-layer encryption (aws:kms:dsse)")
         default: return nil
         }
@@ -45,6 +59,8 @@ enum EncryptionHeaders {
     ///
     /// An alias and an ARN end with the name. Their region and account mean nothing here.
     static func keyName(in keyID: String) -> String {
+        // This is the key that S3 uses if a request names none.
+        if keyID.hasSuffix("alias/aws/s3") { return KeyVersion.defaultName }
         var name: [UInt8] = []
         var isInVariable = false
         for byte in keyID.utf8 {
@@ -82,7 +98,12 @@ extension GatewayRequest {
                 algorithm
             )
         }
-        guard let request = try EncryptionHeaders.request(algorithm: algorithm, keyID: keyID) else {
+        let request = try EncryptionHeaders.request(
+            algorithm: algorithm,
+            keyID: keyID,
+            hasBucketKey: self.headers.first(EncryptionHeaders.bucketKey)?.lowercased() == "true"
+        )
+        guard let request else {
             throw .invalidArgument(
                 "The encryption method specified is not supported",
                 name,
@@ -154,12 +175,7 @@ extension GatewayRequest {
         // Some clients repeat the header of the upload, which is true if that is encrypted.
         if upload.encryption == nil { try self.refuseEncryptionHeader() }
         let key = try self.customerKey(settings)
-        do throws(S3Error) { try key.check(opens: upload.encryption) } catch {
-            throw S3Error(
-                .invalidRequest,
-                "A part must have the encryption parameters with which its upload was created."
-            )
-        }
+        try key.check(continues: upload.encryption)
         return key
     }
 
@@ -179,6 +195,16 @@ extension GatewayRequest {
 }
 
 extension CustomerKey? {
+    /// Throws `InvalidRequest` unless a part or a completion has the key of its upload.
+    func check(continues upload: WrappedKey?) throws(S3Error) {
+        do throws(S3Error) { try self.check(opens: upload) } catch {
+            throw S3Error(
+                .invalidRequest,
+                "The encryption parameters are not those with which the upload was created."
+            )
+        }
+    }
+
     /// Throws unless there is a key exactly if the object is under SSE-C, and it is the right one.
     func check(opens wrapped: WrappedKey?) throws(S3Error) {
         guard let wrapped, wrapped.kind == .customer else {
@@ -213,8 +239,16 @@ extension ResponseHeaders {
         case .managed: self.add(name: EncryptionHeaders.algorithm, value: "AES256")
         case .named:
             self.add(name: EncryptionHeaders.algorithm, value: "aws:kms")
-            if let name = store.keyName(of: wrapped) {
-                self.add(name: EncryptionHeaders.keyID, value: name)
+            if let id = wrapped.label.id ?? store.keyName(of: wrapped) {
+                self.add(name: EncryptionHeaders.keyID, value: id)
+            }
+            if wrapped.label.isBucketKeyEnabled {
+                self.add(name: EncryptionHeaders.bucketKey, value: "true")
+            }
+            if let context = request.headers.first(EncryptionHeaders.context).flatMap({
+                Base64.bytes($0)
+            }) {
+                self.add(name: EncryptionHeaders.context, value: Base64.text(context))
             }
         case .customer:
             self.add(name: EncryptionHeaders.customer + "algorithm", value: "AES256")

@@ -19,7 +19,7 @@ enum PolicyEncryption: Hashable, Sendable {
     init(_ request: EncryptionRequest) {
         switch request {
         case .managed: self = .managed
-        case .named(let name): self = .named(name)
+        case .named(let name, _): self = .named(name)
         case .customer: self = .customer
         }
     }

@@ -26,7 +26,8 @@ extension S3Operation {
         let setting = try BucketEncryption(document: try await request.wholeBody(bytesMax: 4 << 10))
         try await buckets.checkBucket(request)
         try await buckets.withS3Errors(request.subject) { () throws(ClusterError) in
-            try await buckets.store.checkEncryption(EncryptionRequest(setting))
+            guard let standard = EncryptionRequest(setting) else { return }
+            try await buckets.store.checkEncryption(standard)
         }
         try await buckets.setDocument(.encryption, to: setting.encoded, for: request)
         return .empty(.ok)
@@ -45,37 +46,65 @@ extension S3Operation {
 extension BucketEncryption {
     private static let root = "ServerSideEncryptionConfiguration"
     private static let standard = "ApplyServerSideEncryptionByDefault"
+    private static let blocked = "BlockedEncryptionTypes"
 
     /// - Throws: `MalformedXML`, `InvalidArgument`; `NotImplemented` for what would be ignored.
     init(document: [UInt8]) throws(S3Error) {
         let root = try XMLNode(parsing: document)
         guard root.name == Self.root, root.children.count == 1, let rule = root.children.first,
-            rule.name == "Rule", rule.hasDistinctChildren,
-            let standard = rule.children.first(where: { $0.name == Self.standard }),
-            standard.hasDistinctChildren, let algorithm = standard["SSEAlgorithm"],
+            rule.name == "Rule", rule.hasDistinctChildren, !rule.children.isEmpty
+        else { throw S3Error(.malformedXML) }
+        self.init()
+        self.hasDefault = false
+        for node in rule.children {
+            switch node.name {
+            case Self.standard: try self.readDefault(node)
+            case Self.blocked:
+                let types = node.all("EncryptionType").map(\.text)
+                guard types.count == node.children.count, [[], ["NONE"], ["SSE-C"]].contains(types)
+                else { throw S3Error(.malformedXML) }
+                self.blocksCustomerKeys = types.first.map { $0 == "SSE-C" }
+            case "BucketKeyEnabled":
+                guard let isEnabled = Bool(node.text.lowercased()) else {
+                    throw S3Error(.malformedXML)
+                }
+                self.label.isBucketKeyEnabled = isEnabled
+            default: throw .notImplemented("\(node.name) of PutBucketEncryption")
+            }
+        }
+    }
+
+    private mutating func readDefault(_ node: XMLNode) throws(S3Error) {
+        // A misspelled key id must not select the default key.
+        guard node.hasDistinctChildren,
+            node.children.allSatisfy({ ["SSEAlgorithm", "KMSMasterKeyID"].contains($0.name) }),
+            let algorithm = node["SSEAlgorithm"],
             let request = try EncryptionHeaders.request(
                 algorithm: algorithm,
-                keyID: standard["KMSMasterKeyID"]
+                keyID: node["KMSMasterKeyID"]
             )
         else { throw S3Error(.malformedXML) }
-        for node in rule.children
-        where node.name != Self.standard && node.name != "BucketKeyEnabled" {
-            guard node.name == "BlockedEncryptionTypes",
-                node.children.allSatisfy({ $0.text == "NONE" })
-            else { throw .notImplemented("\(node.name) of PutBucketEncryption") }
-        }
-        self.init(isBucketKeyEnabled: rule["BucketKeyEnabled"]?.lowercased() == "true")
-        if case .named(let name) = request { self.keyName = name }
+        self.hasDefault = true
+        guard case .named(let name, let label) = request else { return }
+        self.keyName = name
+        self.label.id = label.id
     }
 
     var document: [UInt8] {
         XMLWriter.document(Self.root) { writer in
             writer.element("Rule") { writer in
-                writer.element(Self.standard) { writer in
-                    writer.element("SSEAlgorithm", self.keyName == nil ? "AES256" : "aws:kms")
-                    writer.element("KMSMasterKeyID", ifPresent: self.keyName)
+                if self.hasDefault {
+                    writer.element(Self.standard) { writer in
+                        writer.element("SSEAlgorithm", self.keyName == nil ? "AES256" : "aws:kms")
+                        let name = self.keyName == KeyVersion.defaultName ? nil : self.keyName
+                        writer.element("KMSMasterKeyID", ifPresent: self.label.id ?? name)
+                    }
                 }
-                writer.element("BucketKeyEnabled", String(self.isBucketKeyEnabled))
+                writer.element("BucketKeyEnabled", String(self.label.isBucketKeyEnabled))
+                guard let blocks = self.blocksCustomerKeys else { return }
+                writer.element(Self.blocked) {
+                    $0.element("EncryptionType", blocks ? "SSE-C" : "NONE")
+                }
             }
         }
     }

@@ -63,6 +63,7 @@ extension JobDefinition {
         self.isSingleKey = kind == "Key"
         self.includesVersions = try choice("Versions", of: Self.flags) ?? false
         self.isDryRun = try choice("DryRun", of: Self.flags) ?? false
+        if operation == .copy { self.keepsTimes = try choice("Preserve", of: Self.flags) ?? false }
         if operation != .delete {
             self.existing = try choice("Existing", of: Self.existingChoices) ?? .replace
             self.storageClass = try fields.removeValue(forKey: "StorageClass").map {
@@ -100,6 +101,7 @@ extension JobDefinition {
                 ifPresent: Self.existingChoices.first { $0.value == self.existing }?.key
             )
             writer.element("StorageClass", ifPresent: self.storageClass?.rawValue)
+            if self.operation == .copy { writer.element("Preserve", String(self.keepsTimes)) }
         }
         writer.element("Versions", String(self.includesVersions))
         writer.element("DryRun", String(self.isDryRun))
@@ -131,6 +133,7 @@ extension JobRecord {
             let seconds = Double((progress.total - progress.processed).keys) / rate
             writer.element("SecondsLeft", String(UInt64(min(seconds, 1e15).rounded(.up))))
         }
+        for warning in self.warnings { writer.element("Warning", warning) }
         if let failure = self.failure { writer.element("Failure") { failure.write(to: &$0) } }
         for entry in progress.report where withReport {
             writer.element("Problem") { writer in
@@ -172,6 +175,9 @@ extension JobProblem {
         case .accessKeyDeleted: ("AccessKeyDeleted", "The access key of the job was deleted.")
         case .writtenLater: ("WrittenLater", "The key was written after the rollback had started.")
         case .noSuchSnapshot: ("NoSuchSnapshot", "The snapshot of the job was deleted.")
+        case .rollbackInProgress: ("RollbackInProgress", "A rollback restores keys of the job.")
+        case .interrupted: ("Interrupted", "The rollback was cancelled, or took too long to start.")
+        case .customerKeyBlocked: ("AccessDenied", "The bucket of the target blocks SSE-C.")
         case .locked: ("ObjectLocked", "A retention or a legal hold protects a version.")
         case .targetNotVersioned:
             ("TargetNotVersioned", "Old versions need a target with versioning enabled.")

@@ -75,7 +75,10 @@ final class JobOperations: StoreClient {
             context: PolicyContext(of: sender, at: request.received)
         )
 
-        let subject = ErrorSubject(bucket: definition.target?.bucket.text)
+        let subject = ErrorSubject(
+            bucket: definition.target?.bucket.text,
+            sourceBucket: request.bucket.text
+        )
         let jobs = try self.jobStore()
         let earlier = request.target[Self.subresource] == "" ? nil : try await self.job(request)
         let started = try await self.withS3Errors(subject) { () throws(ClusterError) in

@@ -1,3 +1,4 @@
+import Encryption
 import HTTPServer
 import ObjectStore
 import Runtime
@@ -12,12 +13,16 @@ extension MultipartOperations {
         let condition = try TargetCondition(request.headers)
         let upload = try request.upload()
         let expected = try CompletionChecks(request.headers)
+        // A completion needs no key of SSE-C, but one that it names must be the upload's.
+        let namesKey = request.headers.first(EncryptionHeaders.customer + "key") != nil
+        let key = namesKey ? try request.customerKey(self.settings) : nil
         let list = try await self.completedParts(request)
         var complete = Self.completion(
             of: upload,
             list: list,
             condition: condition,
-            expected: expected
+            expected: expected,
+            key: key
         )
         complete.token = request.invocationID
         complete.accessCheck = AccessControl.checkInherited
@@ -32,7 +37,12 @@ extension MultipartOperations {
             switch outcome {
             case .refused(let refusal):
                 throw S3Error(refusal, upload: upload.id, size: expected.size)
-            case .completed(let summary): return self.content(summary, request: request)
+            case .completed(let summary):
+                // A repeated completion finds no upload any more.
+                if key != nil, summary.encryption != nil {
+                    try key.check(continues: summary.encryption)
+                }
+                return self.content(summary, request: request)
             }
         }
     }
@@ -54,7 +64,8 @@ extension MultipartOperations {
         of upload: UploadName,
         list: CompletedParts,
         condition: TargetCondition,
-        expected: CompletionChecks
+        expected: CompletionChecks,
+        key: CustomerKey?
     ) -> CompleteUploadRequest {
         let claims = list.parts.map { PartClaim($0.number, etag: $0.etag, checksums: $0.checksums) }
         return CompleteUploadRequest(
@@ -64,6 +75,7 @@ extension MultipartOperations {
             size: expected.size,
             checksums: { summary, parts throws(ClusterError) in
                 do throws(S3Error) {
+                    if key != nil { try key.check(continues: summary.encryption) }
                     return try expected.compose(summary.checksum, parts, claims)
                 } catch {
                     throw ClusterError(.preconditionFailed, cause: error)
@@ -79,9 +91,9 @@ extension MultipartOperations {
         var headers = ResponseHeaders()
         headers.addNewVersion(summary.name)
         headers.addExpiry(summary.expiry)
-        headers.addEncryption(summary.encryption, in: self.store, for: request)
-        let checksums =
-            request.maySeeChecksums(of: summary.encryption, self.settings) ? summary.checksums : []
+        let isOpened = request.maySeeChecksums(of: summary.encryption, self.settings)
+        if isOpened { headers.addEncryption(summary.encryption, in: self.store, for: request) }
+        let checksums = isOpened ? summary.checksums : []
         return KeepAliveResponse.Content(
             headers: headers,
             write: { writer in

@@ -85,7 +85,9 @@ extension MultipartOperations {
                 }
             }
         }
-        return .xml(document)
+        var headers = ResponseHeaders()
+        headers.addAbort(page.upload.abort)
+        return .xml(document, headers: headers)
     }
 }
 

@@ -39,6 +39,7 @@ final class MultipartOperations: StoreClient {
             try await self.store.createUpload(create)
         }
         var responseHeaders: ResponseHeaders = [:]
+        responseHeaders.addAbort(upload.abort)
         responseHeaders.addEncryption(upload.encryption, in: self.store, for: request)
         if let checksum = upload.checksum {
             responseHeaders.add(name: "x-amz-checksum-algorithm", value: checksum.algorithm.name)

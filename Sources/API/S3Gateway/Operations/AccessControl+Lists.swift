@@ -14,7 +14,11 @@ extension AccessControl {
             list = try await self.bucket(request).settings.access
         } else {
             let summary = try await self.openedObject(request, permission: .readAccess).summary
-            list = request.authorization.list(of: summary)
+            // The authorization of the root user knows nothing of the bucket's ownership.
+            let settings = try await self.bucket(request).settings
+            list =
+                ObjectOwnership(of: settings) == .enforced
+                ? AccessList(owner: settings.access.owner) : summary.access
         }
         return .xml(Self.document(list, users: await self.credentials.users()))
     }

@@ -22,7 +22,7 @@ struct CopyDirectives {
     /// Whether a copy of an object onto itself changes something.
     ///
     /// The presence of the headers counts, not their values.
-    let changesSomething: Bool
+    var changesSomething: Bool
 
     init(_ headers: [HeaderField]) throws(S3Error) {
         self.source = try CopySource(headers)

@@ -6,10 +6,11 @@ import StoreModel
 extension CopyOperations {
     func renameObject(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
         let target = request.object
-        let key = try RenameSource(
+        let named = try RenameSource(
             parsing: request.headers.first(RenameSource.header),
             in: target.bucket
-        ).key
+        )
+        let key = named.key
         guard key.bytes.last != 0x2F, target.key.bytes.last != 0x2F else {
             throw S3Error(.invalidRequest, "Keys that end with a slash cannot be renamed.")
         }
@@ -35,9 +36,20 @@ extension CopyOperations {
         rename.token = request.renameToken
         rename.accessCheck = AccessControl.checkInherited
         subject.condition = RenameConditions.first(of: request.headers)
-        _ = try await self.withS3Errors(subject, redactedFor: authorization.reading) {
-            () throws(ClusterError) in
-            try await self.store.rename(rename)
+        do throws(S3Error) {
+            _ = try await self.withS3Errors(subject, redactedFor: authorization.reading) {
+                () throws(ClusterError) in
+                try await self.store.rename(rename)
+            }
+        } catch {
+            guard error.code == .noSuchKey, named.isAmbiguous else { throw error }
+            throw S3Error(
+                .noSuchKey,
+                "The specified key does not exist. A source without a leading slash is a key as it"
+                    + " stands. To name the bucket, too, send"
+                    + " /\(XMLWriter.printable(key.description)).",
+                error.elements
+            )
         }
         return .empty(.ok)
     }

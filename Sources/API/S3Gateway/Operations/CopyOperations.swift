@@ -22,8 +22,8 @@ final class CopyOperations: StoreClient {
         identity: ResponseIdentity
     ) async throws(S3Error) -> GatewayResponse {
         try RefusedCopyHeaders.checkObject(request.headers)
-        let directives = try CopyDirectives(request.headers)
-        request.record.update {
+        var directives = try CopyDirectives(request.headers)
+        request.record.update { [directives] in
             $0.source = "\(directives.source.bucket)/\(directives.source.key)"
         }
         var subject = request.subject
@@ -35,6 +35,14 @@ final class CopyOperations: StoreClient {
             request,
             self.accessControl
         )
+        if authorization.name == request.object, !directives.changesSomething {
+            // This is how existing objects get a default encryption that was set later.
+            let standard = PolicyEncryption(
+                defaultOf: try await self.bucket(request),
+                encryptsAll: self.settings.encryptsAll
+            )
+            directives.changesSomething = standard != nil
+        }
         var copy = try self.copyRequest(directives, request: request, authorization: authorization)
         copy.access = try await self.accessControl.newObjectAccess(request)
         copy.lock = try request.newLock()

@@ -59,6 +59,12 @@ enum RefusedHeaders {
             // S3 ignores these headers on parts and completions; its clients may repeat them there.
             return takesAttributes ? nil : "Object lock in \(operation.name)"
         }
+        // MinIO takes 200 to mean that the archive is unpacked; after 501 it sends single objects.
+        if name == "x-amz-meta-snowball-auto-extract", header.value.lowercased() == "true",
+            operation.route.variant != .copy
+        {
+            return "Unpacking an archive"
+        }
         if name == "x-amz-write-offset-bytes" { return "Appending to an object" }
         return nil
     }

@@ -11,6 +11,8 @@ struct ErrorSubject {
     var version: String?
     var method: String?
     var source: CopySource?
+    /// The bucket of the source of a job.
+    var sourceBucket: String?
     /// The header with the condition on the target.
     var condition: String?
     /// The id of a multipart upload, as the client wrote it.
@@ -47,7 +49,7 @@ extension S3Error {
     /// The errors whose details are meant for clients.
     private static let explained: [ClusterError.Code] = [
         .quotaExceeded, .tooManyBuckets, .tooManyVersions, .bucketNotEmpty, .snapshotConflict,
-        .snapshotUnavailable,
+        .snapshotUnavailable, .rollbackInProgress,
     ]
 
     /// Headers that identify the delete marker that an operation found.
@@ -69,6 +71,7 @@ extension S3Error {
         case .bucketNotFound, .sourceBucketNotFound: (.noSuchBucket, nil)
         case .bucketAlreadyOwned: (.bucketAlreadyOwnedByYou, nil)
         case .bucketNotEmpty: (.bucketNotEmpty, nil)
+        case .invalidBucketName: (.invalidBucketName, "A bucket name has no dash beside a dot.")
         case .objectNotFound, .sourceNotFound: (.noSuchKey, nil)
         case .versionNotFound: (.noSuchVersion, nil)
         case .versionIsMarker: (.methodNotAllowed, nil)
@@ -116,11 +119,14 @@ extension S3Error {
             )
         case .wrongCustomerKey:
             (.accessDenied, "The provided encryption key is not the one that the object has.")
+        case .customerKeyBlocked:
+            (.accessDenied, "This bucket blocks encryption with customer-provided keys (SSE-C).")
         case .snapshotNotFound: (.noSuchBucket, "The specified snapshot does not exist.")
         case .snapshotConflict: (.invalidBucketState, nil)
         case .snapshotProtected: (.accessDenied, "Only an administrator can delete this snapshot.")
         case .snapshotUnavailable: (.serviceUnavailable, nil)
         case .forkInProgress: (.slowDown, "This fork is still being filled. Please try again.")
+        case .rollbackInProgress: (.rollbackInProgress, nil)
         case .olderRelease:
             (.serviceUnavailable, "This works once all nodes have run release 0.3.0 or later.")
         case .tokenReused: (.idempotencyParameterMismatch, nil)
@@ -171,10 +177,10 @@ extension S3Error {
 
     private static func elements(_ code: ClusterError.Code, subject: ErrorSubject) -> [Element] {
         switch code {
-        case .bucketNotFound, .bucketAlreadyOwned, .bucketNotEmpty:
+        case .bucketNotFound, .bucketAlreadyOwned, .bucketNotEmpty, .invalidBucketName:
             subject.bucket.map { [Element("BucketName", $0)] } ?? []
         case .sourceBucketNotFound:
-            subject.source.map { [Element("BucketName", $0.bucket.text)] } ?? []
+            Self.elements(("BucketName", subject.source?.bucket.text ?? subject.sourceBucket))
         case .objectNotFound: subject.key.map { [Element("Key", $0)] } ?? []
         case .sourceNotFound: subject.source.map { [Element("Key", $0.key.description)] } ?? []
         case .versionNotFound:

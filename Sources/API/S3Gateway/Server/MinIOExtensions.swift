@@ -1,3 +1,4 @@
+import HTTPServer
 import NIOHTTP1
 import S3Protocol
 import StoreModel
@@ -20,6 +21,10 @@ enum MinIOExtensions {
     static func check(_ method: HTTPMethod, target: RequestTarget, headers: [HeaderField])
         throws(S3Error)
     {
+        if let version = target["versionId"] {
+            try Self.checkReplication(method, of: version, headers: headers)
+        }
+        guard !method.isHead else { return }
         // With a region it is a request for an object of the bucket `minio`.
         if target.path.starts(with: "/minio/admin/".utf8),
             headers.first("authorization")?.contains("//s3/aws4_request") == true
@@ -44,6 +49,25 @@ enum MinIOExtensions {
         {
             throw .ofMinIO("forced deletion", instead: "`triolet rm --recursive --versions`")
         }
+    }
+
+    /// Refuses the writes with which MinIO replicates a version under its own id.
+    ///
+    /// If the id were ignored, old versions would become current, and deletions would be lost.
+    private static func checkReplication(
+        _ method: HTTPMethod,
+        of version: String,
+        headers: [HeaderField]
+    ) throws(S3Error) {
+        guard headers.contains(where: { $0.name.hasPrefix("x-minio-source-") }) else { return }
+        guard method.isRead else {
+            throw .ofMinIO(
+                "replication of versions",
+                instead: "`mc mirror`, `rclone sync`, or a batch job whose target has the type s3"
+            )
+        }
+        // MinIO asks for the version first, and only after a 404 does it get to the message above.
+        if VersionName(version) == nil { throw S3Error(.noSuchVersion) }
     }
 }
 

@@ -171,7 +171,11 @@ package final class S3Service: HTTPResponder {
         do throws(S3Error) {
             try await self.perform(request, identity: identity)
         } catch {
-            let headers = await self.buckets.corsHeaders(request)
+            var headers = await self.buckets.corsHeaders(request)
+            if error.code == .accessDenied, case .bucket = request.resource {
+                // SDKs find the region of a bucket by a request without a signature.
+                headers.add(name: "x-amz-bucket-region", value: self.settings.region)
+            }
             await self.refuse(
                 request.exchange,
                 error: error,
@@ -228,9 +232,7 @@ package final class S3Service: HTTPResponder {
             )
         }
         let target = try RequestTarget(parsing: head.uri)
-        if !head.method.isHead {
-            try MinIOExtensions.check(head.method, target: target, headers: headers)
-        }
+        try MinIOExtensions.check(head.method, target: target, headers: headers)
         let received = self.now
         // Browsers send OPTIONS without credentials.
         let (sender, receivedBody): (Principal, ReceivedBody?) =

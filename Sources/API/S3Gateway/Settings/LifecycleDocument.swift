@@ -405,6 +405,17 @@ extension LifecycleRule.Noncurrent {
 }
 
 extension ResponseHeaders {
+    /// Adds when an upload is aborted, and by which rule.
+    mutating func addAbort(_ abort: LifecycleExpiry?) {
+        guard let abort, let time = CalendarTime(shown: abort.time) else { return }
+        self.add(name: "x-amz-abort-date", value: time.httpDate)
+        let isPlain = abort.rule.utf8.allSatisfy { (0x20...0x7E).contains($0) }
+        self.add(
+            name: "x-amz-abort-rule-id",
+            value: isPlain ? abort.rule : PercentEncoding.encode(abort.rule.utf8)
+        )
+    }
+
     /// Adds `x-amz-expiration`: when the object expires, and by which rule.
     mutating func addExpiry(_ expiry: LifecycleExpiry?) {
         guard let expiry, let time = CalendarTime(shown: expiry.time) else { return }

@@ -11,7 +11,7 @@ extension S3Operation {
             .listObjectsV2, .listObjects, .listObjectVersions, .listBuckets, .createBucket,
             .headBucket, .deleteBucket, .getBucketLocation, .getBucketVersioning,
             .putBucketVersioning, .getBucketAcl, .putBucketAcl,
-        ] + S3Operation.ofFixedSettings + S3Operation.ofEncryption
+        ] + S3Operation.ofFixedSettings + S3Operation.ofAbsentSettings + S3Operation.ofEncryption
 
     static let listObjectsV2 = S3Operation(
         "ListObjectsV2", route: .bucket(.GET, as: .listV2),

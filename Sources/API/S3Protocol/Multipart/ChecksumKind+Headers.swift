@@ -9,7 +9,12 @@ extension ChecksumKind {
     /// Nil if the request has none.
     package init?(_ headers: [HeaderField]) throws(S3Error) {
         let type = try ChecksumType(headers)
-        guard let text = headers.first("x-amz-checksum-algorithm") else {
+        var named = try headers.first("x-amz-checksum-algorithm").map { text throws(S3Error) in
+            try BodyChecks.algorithm(text)
+        }
+        // MinIO sends the checksum of the object that it replicates in place of the algorithm.
+        if named == nil, type != nil { named = try ExpectedChecksum(headers)?.checksum.algorithm }
+        guard let algorithm = named else {
             guard type == nil else {
                 throw S3Error(
                     .invalidRequest,
@@ -19,7 +24,6 @@ extension ChecksumKind {
             }
             return nil
         }
-        let algorithm = try BodyChecks.algorithm(text)
         let chosen = type ?? (algorithm == .crc64nvme ? .fullObject : .composite)
         self.init(algorithm, isComposite: chosen == .composite)
         guard self.isPossible else {

@@ -9,16 +9,23 @@ package enum MetadataHeaders {
     /// Values that would break a response's headers are rejected.
     package static func read(_ headers: [HeaderField]) throws(S3Error) -> ObjectMetadata {
         var metadata = ObjectMetadata()
-        func value(_ name: String) throws(S3Error) -> String? {
-            guard let value = headers.first(name), !value.isEmpty else { return nil }
+        func value(_ name: String, isList: Bool = false) throws(S3Error) -> String? {
+            guard var value = headers.first(name) else { return nil }
+            if isList, headers.count(named: name) > 1 {
+                // Source: RFC 9110, section 5.3.
+                value = headers.filter { $0.name == name }.map(\.value).joined(separator: ",")
+            }
+            guard !value.isEmpty else { return nil }
             return try Self.checked(name, value, max: ObjectMetadata.headerBytes)
         }
         metadata.contentType = try value("content-type")
-        metadata.cacheControl = try value("cache-control")
+        metadata.cacheControl = try value("cache-control", isList: true)
         metadata.contentDisposition = try value("content-disposition")
-        metadata.contentLanguage = try value("content-language")
+        metadata.contentLanguage = try value("content-language", isList: true)
         metadata.expires = try value("expires")
-        metadata.contentEncoding = try value("content-encoding").flatMap(Self.withoutChunking)
+        metadata.contentEncoding = try value("content-encoding", isList: true).flatMap(
+            Self.withoutChunking
+        )
         metadata.websiteRedirect = try Self.websiteRedirect(headers)
         metadata.user = try Self.user(headers)
         guard metadata.userBytes <= Limit.userMetadataBytes else {

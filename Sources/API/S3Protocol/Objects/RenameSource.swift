@@ -7,8 +7,10 @@ package struct RenameSource: Hashable, Sendable {
     package static let header = "x-amz-rename-source"
 
     package let key: ObjectKey
+    /// Whether the key begins with the bucket's name, so that the client may have meant another.
+    package let isAmbiguous: Bool
 
-    /// Parses `/bucket/key`, `bucket/key`, or `key`, since the bucket is that of the request.
+    /// Parses `/bucket/key`, or else a literal key, even if that begins with the bucket's name.
     ///
     /// Decoded once; a plus is not a space.
     ///
@@ -35,11 +37,12 @@ package struct RenameSource: Hashable, Sendable {
                 "The source and the destination of a rename must be in the same bucket."
             )
         }
-        let name = Array(isInBucket ? path.dropFirst(bucket.text.utf8.count + 1) : path)
+        let name = Array(isAbsolute ? path.dropFirst(bucket.text.utf8.count + 1) : path)
         guard let key = ObjectKey(name) else {
             throw Self.invalid("Invalid rename source object key", text)
         }
         self.key = key
+        self.isAmbiguous = isInBucket && !isAbsolute
     }
 
     private static func invalid(_ message: String, _ text: String) -> S3Error {

@@ -57,7 +57,7 @@ struct CredentialField {
         let service = rest.removePrefix(before: "/")
         guard
             !accessKey.isEmpty, date.count == 8,
-            !date.contains(where: { !(0x30...0x39).contains($0) }), !region.isEmpty,
+            !date.contains(where: { !(0x30...0x39).contains($0) }),
             rest.equals("aws4_request")
         else { return nil }
         self.accessKey = accessKey.string

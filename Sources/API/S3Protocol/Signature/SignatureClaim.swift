@@ -264,6 +264,7 @@ package final class SignatureClaim: Sendable {
         let headers = request.headers
         for index in headers.indices
         where self.needsSignature(headers[index]) && !self.covers(headers[index].name) {
+            if self.leavesToHolder(headers[index].name, of: request) { continue }
             bare.append(headers[index].name)
         }
         if !self.covers("host") { bare.insert("host", at: 0) }
@@ -273,6 +274,20 @@ package final class SignatureClaim: Sendable {
             "There were headers present in the request which were not signed",
             [.init("HeadersNotSigned", bare.joined(separator: ", "))]
         )
+    }
+
+    /// Whether the holder of a presigned URL adds the header: a key of SSE-C, or its MD5.
+    ///
+    /// The URL has to sign the algorithm. Source: S3 User Guide, "Presigned URLs and SSE-C".
+    private func leavesToHolder(_ name: String, of request: SignableRequest) -> Bool {
+        self.isPresigned
+            && ["x-amz-", "x-amz-copy-source-"].contains { side in
+                let prefix = side + "server-side-encryption-customer-"
+                let algorithm = prefix + "algorithm"
+                return [prefix + "key", prefix + "key-md5"].contains(name)
+                    && (self.covers(algorithm)
+                        || request.target.query.contains { $0.name.lowercased() == algorithm })
+            }
     }
 
     /// Whether the signature covers a header, or need not.

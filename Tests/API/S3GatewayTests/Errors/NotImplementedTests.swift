@@ -10,7 +10,7 @@ struct NotImplementedTests {
         "An operation that is not implemented returns 501 and its name",
         arguments: [
             ("PUT", "/src?replication", "PutBucketReplication"),
-            ("PUT", "/src?notification", "PutBucketNotificationConfiguration"),
+            ("PUT", "/src?replication", "PutBucketReplication"),
             ("PUT", "/src?website", "PutBucketWebsite"),
             ("GET", "/src?inventory&id=1", "GetBucketInventoryConfiguration"),
             ("POST", "/src?metadataTable", "CreateBucketMetadataTableConfiguration"),

@@ -22,7 +22,7 @@ struct RenameTests {
 
     @Test(
         "A renamed object keeps its content and metadata; the source may include the bucket",
-        arguments: ["/src/o", "src/o", "o", "/src%2Fo", "%6f"]
+        arguments: ["/src/o", "o", "/src%2Fo", "%6f"]
     )
     func renamed(source: String) async throws {
         try await TestServer.run { server in
