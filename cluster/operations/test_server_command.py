@@ -1,5 +1,6 @@
 """`triolet server`: the start, the CORS default and signature version 2 follow MinIO."""
 
+import base64
 import contextlib
 import os
 import subprocess
@@ -162,3 +163,18 @@ def test_parameters_of_a_link_cannot_be_merged_or_cut_out_of_a_value(endpoint):
     merged = link.replace("versionId=null&", "").replace("a%26b", "a%26b%26versionId%3Dnull")
     cut = s3.generate_presigned_url("get_object", OBJECT | {"ResponseCacheControl": "a&tagging"}).replace("%26", "&")
     assert [send("GET", url).status for url in (link, merged, cut)] == [200, 403, 403]
+
+
+def test_a_static_key_encrypts_and_is_a_line_of_a_key_file(tmp_path):
+    key = "my-key:" + base64.b64encode(bytes(range(32))).decode()
+    with server(tmp_path, MINIO_KMS_SECRET_KEY=key, MINIO_KMS_AUTO_ENCRYPTION="on") as endpoint:
+        s3 = client(endpoint)
+        wait_until(lambda: code(s3.put_object, **OBJECT, Body=b"content") is None, "the key becomes active")
+        assert s3.head_object(**OBJECT)["ServerSideEncryption"] == "AES256"
+        s3.put_object(
+            Bucket="files", Key="named", Body=b"named", ServerSideEncryption="aws:kms", SSEKMSKeyId="arn:aws:kms:my-key"
+        )
+    (tmp_path / "keys").touch(0o600)
+    (tmp_path / "keys").write_text(key + "\n")
+    subprocess.run([BINARY, "salvage", "data", "--key-file", "keys", "--to", "out"], cwd=tmp_path, check=True)
+    assert {b"content", b"named"} <= {file.read_bytes() for file in (tmp_path / "out").rglob("*") if file.is_file()}

@@ -188,6 +188,8 @@ package struct MinIOOptions: Hashable, Sendable {
         "MINIO_REGION": "s3.region", "MINIO_REGION_NAME": "s3.region",
         "MINIO_SITE_REGION": "s3.region", "MINIO_DOMAIN": "s3.domains",
         "MINIO_API_CORS_ALLOW_ORIGIN": "s3.cors_origins", "MINIO_SERVER_URL": "console.s3_url",
+        "MINIO_KMS_SECRET_KEY": "encryption.static_key",
+        "MINIO_KMS_AUTO_ENCRYPTION": "encryption.all",
     ]
 
     /// Prefixes of variables that change how data is stored.
@@ -228,13 +230,18 @@ package struct MinIOOptions: Hashable, Sendable {
                     return self.errors.append("\(name): cannot read \(path): \(error)")
                 }
             }
+            if setting == "encryption.all" {
+                text = ["on": "true", "off": "false"][text.lowercased()] ?? text
+            }
             self.environment.merge([Setting.variable(of: setting): text]) { own, _ in own }
             self.aliases.append(Alias(name: name, setting: setting))
         } else if Self.dataVariables.contains(where: name.hasPrefix),
             !["off", "false", "ec:0"].contains(value.lowercased())
         {
             self.errors.append(
-                "\(name) is not supported: remove it if data may be stored without it"
+                name.hasPrefix("MINIO_KMS_")
+                    ? "\(name) is not supported: use MINIO_KMS_SECRET_KEY or encryption.key_file"
+                    : "\(name) is not supported: remove it if data may be stored without it"
             )
         } else if !["MINIO_ADDRESS", "MINIO_CONSOLE_ADDRESS", "MINIO_VOLUMES", "MINIO_BROWSER"]
             .contains(name)

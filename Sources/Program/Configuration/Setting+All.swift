@@ -299,6 +299,13 @@ extension Setting {
                 + "again while the node runs. Without it encrypted objects are lost."
         ),
         Setting(
+            "encryption.static_key",
+            .secret,
+            "[none]",
+            "One key instead of encryption.key_file, as NAME:BASE64 of 32 bytes, like "
+                + "MINIO_KMS_SECRET_KEY. A rotation needs the file."
+        ),
+        Setting(
             "encryption.all",
             .choice(["false", "true"]),
             "false",

@@ -77,7 +77,7 @@ struct MinIOOptionsTests {
 
     @Test(
         "Options that change what happens to data are errors that name them",
-        arguments: ["MINIO_KMS_SECRET_KEY", "MINIO_STORAGE_CLASS_STANDARD"]
+        arguments: ["MINIO_KMS_KES_ENDPOINT", "MINIO_STORAGE_CLASS_STANDARD"]
     )
     func refusedVariables(name: String) {
         let options = self.options([self.directory.path], [name: "EC:2"])
