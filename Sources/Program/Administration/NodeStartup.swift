@@ -90,7 +90,9 @@ package final class NodeStartup: Sendable {
                     try await self.startup.node.coordinator.createBucket(bucket)
                     self.startup.logger.info("bucket created", metadata: ["bucket": "\(bucket)"])
                 } catch {
-                    guard error.code == .bucketAlreadyOwned else { throw error }
+                    if error.code == .bucketAlreadyOwned { continue }
+                    guard error.code == .invalidBucketName else { throw error }
+                    self.startup.logger.error("bucket not created", metadata: ["error": "\(error)"])
                 }
             }
             self.startup.hasBuckets.store(true, ordering: .relaxed)

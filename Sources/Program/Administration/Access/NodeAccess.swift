@@ -76,17 +76,22 @@ struct NodeAccess: Sendable {
 
 extension AdminError {
     init(_ error: ClusterError) {
+        let name = (error.facts["bucket"] ?? error.facts["snapshot"]).map { " \($0)" } ?? ""
         switch error.code {
         case .bucketNotFound:
-            self.init(.unknown, "no such bucket (list all with: triolet bucket list)")
+            self.init(.unknown, "no such bucket\(name) (list all with: triolet bucket list)")
         case .objectNotFound, .versionNotFound, .versionIsMarker:
             self.init(.unknown, "no such object or version")
-        case .bucketAlreadyOwned: self.init(.conflict, "the bucket already exists")
+        case .bucketAlreadyOwned: self.init(.conflict, "the bucket\(name) already exists")
+        case .invalidBucketName: self.init(.invalid, "the bucket\(name) has a dash beside a dot")
         case .lockNeedsVersioning: self.init(.conflict, "\(error)")
         case .noClusterKeys: self.init(.conflict, "set encryption.key_file on all nodes first")
         case .storageFull: self.init(.unavailable, "too few nodes have free disk space")
         case .snapshotNotFound:
-            self.init(.unknown, "no such snapshot (list all with: triolet snapshot list)")
+            self.init(
+                .unknown,
+                "no such snapshot\(name) (list all with: triolet snapshot list BUCKET)"
+            )
         case .snapshotUnavailable:
             self.init(.unavailable, "\(error.detail) (check with: triolet status)")
         case .snapshotConflict, .quotaExceeded, .tooManyBuckets: self.init(.conflict, error.detail)
@@ -94,7 +99,8 @@ extension AdminError {
         case .bucketNotEmpty:
             self.init(
                 .conflict,
-                "the bucket is not empty: delete its objects, versions and multipart uploads first"
+                "the bucket\(name) is not empty: delete its objects, versions and multipart"
+                    + " uploads first"
             )
         case .outcomeUnknown:
             self.init(

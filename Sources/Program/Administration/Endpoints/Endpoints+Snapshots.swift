@@ -6,7 +6,8 @@ import NIOHTTP1
 extension Endpoints {
     static let ofSnapshots: [any AnyEndpoint] = [
         Self.snapshots, Self.createSnapshot, Self.deleteSnapshot, Self.setSchedule,
-        Self.deleteSchedule, Self.rollBack, Self.fork, Self.restoreJob, Self.cancelRestore,
+        Self.deleteSchedule, Self.planRollback, Self.rollBack, Self.fork, Self.restoreJob,
+        Self.cancelRestore,
     ]
 
     package static let snapshots = Endpoint<EmptyBody, SnapshotList>(
@@ -42,6 +43,11 @@ extension Endpoints {
         try await admin.access.set(nil, of: call.names[0])
         return EmptyBody()
     }
+
+    package static let planRollback = Endpoint<RollbackRequest, RollbackPlan>(
+        .POST, "/v1/buckets/{bucket}/rollback-plan", access: .token,
+        .init("planRollback", "Count a page of the keys that a rollback would change.")
+    ) { admin, call in try await admin.access.plan(call.body, of: call.names[0]) }
 
     package static let rollBack = Endpoint<RollbackRequest, RestoreReport>(
         .POST, "/v1/buckets/{bucket}/rollback", access: .token,

@@ -67,17 +67,8 @@ extension NodeAccess {
     }
 
     func rollBack(_ bucket: String, by request: RollbackRequest) async throws -> RestoreReport {
-        let name = try Self.bucketName(bucket, kind: .unknown)
-        guard request.key == nil || request.prefix == nil, request.key != "",
-            let keys = KeyPrefix(request.key ?? request.prefix ?? "", in: name)
-        else {
-            throw AdminError(
-                .invalid,
-                "expected a key or a prefix of at most 1,024 bytes, not both"
-            )
-        }
         let (job, undo) = try await self.store.snapshots.rollBack(
-            keys,
+            try request.keys(of: bucket),
             isSingleKey: request.key != nil,
             to: request.snapshot,
             keepsUndo: request.undo ?? true
@@ -107,9 +98,11 @@ extension NodeAccess {
                     && ($0.definition.target ?? $0.definition.source).bucket == name
             })
         else {
-            throw AdminError(.unknown, "the bucket has had no rollback or fork lately")
+            throw AdminError(.unknown, "\(name) has had no rollback or fork lately")
         }
         var report = RestoreReport(cancels ? try await self.store.jobs.cancel(job.id) ?? job : job)
+        // Clients may write as soon as this answer says that a rollback is over.
+        if cancels || !job.state.isActive { try await self.store.snapshots.thawIfOver(name) }
         if job.state == .done, (try? await self.store.bucket(name))?.isFilling == true {
             report.state = "running"
         }

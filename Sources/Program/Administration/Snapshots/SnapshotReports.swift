@@ -55,15 +55,17 @@ package struct ScheduleReport: Hashable, Sendable, Codable {
     }
 }
 
-/// Body of `POST /v1/buckets/NAME/rollback`.
+/// Body of `POST /v1/buckets/NAME/rollback`, and of the request for its plan.
 package struct RollbackRequest: Hashable, Sendable, Codable {
     /// The name or version of the snapshot.
     package var snapshot: String
-    /// Only keys with this prefix, or only this key; by default all.
+    /// Only the keys of this folder (a missing slash is added), or only this key; by default all.
     package var prefix: String?
     package var key: String?
     /// False keeps no snapshot of the present state, which needs all nodes.
     package var undo: Bool?
+    /// For a plan: the `next` of the page before.
+    package var after: String?
 
     package init(snapshot: String) { self.snapshot = snapshot }
 }
@@ -95,7 +97,7 @@ package struct RestoreReport: Hashable, Sendable, Codable {
     package var state: String
     package var totalKeys: UInt64
     package var doneKeys: UInt64
-    /// Keys that clients have written after the start, which stay as they are.
+    /// Keys that clients have written after a cancellation, which stay as they are.
     package var skippedKeys: UInt64
     package var failedKeys: UInt64
     package var seconds: Double
@@ -103,6 +105,8 @@ package struct RestoreReport: Hashable, Sendable, Codable {
     package var failure: String?
     /// The first keys that were skipped or have failed.
     package var problems: [Problem]
+    /// About formats with absolute paths or an outside catalog among the keys.
+    package var warnings: [String]
     /// The snapshot of the state before a rollback; only in the response to its start.
     package var undo: String?
 
@@ -118,6 +122,7 @@ package struct RestoreReport: Hashable, Sendable, Codable {
         self.seconds =
             Double(job.updated.milliseconds - min(job.updated, job.created).milliseconds) / 1e3
         self.failure = job.failure?.text.message
+        self.warnings = job.warnings
         self.problems = progress.report.map {
             Problem(key: "\($0.key)", message: $0.problem.text.message)
         }
