@@ -44,6 +44,8 @@ package struct S3Failure: Error, Hashable, Sendable, CustomStringConvertible {
     package let requestID: String
     /// The `Retry-After` header, in seconds; nil if there is none.
     package var retryAfter: Int?
+    /// The bucket that the error names, if any.
+    package private(set) var bucket: String?
 
     init(status: Int, code: String = "", message: String = "", requestID: String = "") {
         self.status = status
@@ -70,6 +72,7 @@ package struct S3Failure: Error, Hashable, Sendable, CustomStringConvertible {
             message: error["Message"] ?? "",
             requestID: error["RequestId"] ?? ""
         )
+        self.bucket = error["BucketName"]
     }
 
     package var description: String {

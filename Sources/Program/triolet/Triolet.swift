@@ -26,26 +26,52 @@ struct Triolet: AsyncParsableCommand {
         commandName: "triolet",
         abstract: "An S3-compatible, replicated object store with server-side copies.",
         version: "triolet \(ProductVersion.text)",
-        subcommands: [
-            ServeCommand.self,
-            ServerCommand.self,
-            ClusterCommand.self,
-            DemoCommand.self,
-            EnvCommand.self,
-            BenchCommand.self,
-            StatusCommand.self, HealthCommand.self, MayStopCommand.self, RolloutCommand.self,
-            KeyCommand.self,
-            BucketCommand.self, SnapshotCommand.self, ForkCommand.self, QuotaCommand.self,
-            SecretCommand.self, SettingsCommand.self,
-            EncryptionCommand.self, RecoverCommand.self, SalvageCommand.self,
-            CopyCommand.self, MoveCommand.self, RemoveCommand.self, JobCommand.self,
-            RepairCommand.self,
-            ScrubCommand.self,
-            LayoutCommand.self, DiskCommand.self, CodeCommand.self,
-            ConfigCommand.self,
-            DevCertCommand.self,
-            VersionCommand.self,
-        ] + Endpoints.reports.map { $0.commandType }
+        groupedSubcommands: [
+            CommandGroup(
+                name: "Starter",
+                subcommands: [
+                    DemoCommand.self, ClusterCommand.self, EnvCommand.self, BenchCommand.self,
+                    VersionCommand.self,
+                ]
+            ),
+            CommandGroup(
+                name: "Object",
+                subcommands: [
+                    ListCommand.self, CopyCommand.self, MoveCommand.self, RemoveCommand.self,
+                    JobCommand.self,
+                ]
+            ),
+            CommandGroup(
+                name: "Bucket",
+                subcommands: [
+                    BucketCommand.self, SnapshotCommand.self, ForkCommand.self, QuotaCommand.self,
+                ]
+            ),
+            CommandGroup(
+                name: "Security",
+                subcommands: [
+                    KeyCommand.self, SecretCommand.self, EncryptionCommand.self,
+                    DevCertCommand.self,
+                ]
+            ),
+            CommandGroup(
+                name: "Node",
+                subcommands: [
+                    ServeCommand.self, ServerCommand.self, ConfigCommand.self, LayoutCommand.self,
+                    DiskCommand.self, CodeCommand.self, MayStopCommand.self, RolloutCommand.self,
+                ]
+            ),
+            CommandGroup(
+                name: "Health",
+                subcommands: [
+                    StatusCommand.self, HealthCommand.self, RepairCommand.self, ScrubCommand.self,
+                ] + Endpoints.reports.map { $0.commandType }
+            ),
+            CommandGroup(
+                name: "Recovery",
+                subcommands: [SettingsCommand.self, RecoverCommand.self, SalvageCommand.self]
+            ),
+        ]
     )
 
     /// Runs the command of the process's arguments.

@@ -6,11 +6,14 @@ struct ReferencePageTests {
     func commands() throws {
         let page = try SourceFile("docs/reference/cli.md").text
         var names: Set<String> = []
-        for file in try SourceFile.all(in: "Sources/Program/triolet/Commands") {
+        for file in try SourceFile.all(in: "Sources/Program/triolet") {
             names.formUnion(file.text.matches(of: /commandName: "([a-z-]+)"/).map { String($0.1) })
         }
         #expect(names.count > 10)
-        for name in names { #expect(page.contains("`triolet \(name)`"), "\(name)") }
+        // The program itself and the hidden command of the chart have no entry.
+        for name in names.subtracting(["triolet", "rollout"]) {
+            #expect(page.contains(try Regex("`triolet ([a-z]+ )?\(name)`")), "\(name)")
+        }
     }
 
     @Test("Every section that a comment cites is in its page")

@@ -84,6 +84,7 @@ struct ClientSettings: Sendable {
         case "aws":
             return """
                 \(keys)
+                export AWS_REGION=\(self.region)
                 export AWS_DEFAULT_REGION=\(self.region)
                 export AWS_ENDPOINT_URL=\(self.origin)
                 """

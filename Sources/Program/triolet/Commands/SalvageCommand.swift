@@ -17,7 +17,7 @@ struct SalvageCommand: AsyncParsableCommand {
         discussion: """
             The directories are those of stopped nodes, or copies of them: any number, of any \
             times, damaged or not. None is changed. For s3:// the key is that of AWS_ACCESS_KEY_ID \
-            and AWS_SECRET_ACCESS_KEY.
+            and AWS_SECRET_ACCESS_KEY, or of a profile.
             """
     )
 
@@ -32,8 +32,7 @@ struct SalvageCommand: AsyncParsableCommand {
     )
     var to: String?
 
-    @Option(help: "The URL of the server of s3://. Default: AWS_ENDPOINT_URL.")
-    var endpoint: String?
+    @OptionGroup var s3: S3Options
 
     @Option(help: "BUCKET/NAME: take that bucket from its snapshot. May be repeated.")
     var snapshot: [String] = []
@@ -84,7 +83,7 @@ struct SalvageCommand: AsyncParsableCommand {
         }
 
         return BucketTarget(
-            client: try S3Client(endpoint: self.endpoint),
+            client: try S3Client(endpoint: self.s3.endpoint, profile: self.s3.profile),
             bucket: String(bucket),
             prefix: path.dropFirst().map { $0 + "/" }.joined(),
             partBytes: min(

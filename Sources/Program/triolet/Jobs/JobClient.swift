@@ -3,7 +3,6 @@ import ArgumentParser
 import Configuration
 import Cryptography
 import NIOCore
-import NIOSSL
 import S3Client
 import S3Protocol
 
@@ -13,11 +12,13 @@ struct JobClient: ParsableArguments {
     private static let outageMax = Duration.seconds(60)
     private static let subresource = "triolet-job"
 
-    @Option(help: "The URL of the S3 port. Default: AWS_ENDPOINT_URL.")
-    var endpoint: String?
+    @OptionGroup var s3: S3Options
 
     /// Starts a job on a bucket; `elements` are those of the document `Job`.
-    func start(in bucket: String, elements: [(name: String, text: String)]) async throws
+    ///
+    /// An error names the `subject`.
+    func start(in bucket: String, elements: [(name: String, text: String)], about subject: String)
+        async throws
         -> JobStatus
     {
         let body = XMLWriter.document("Job") { writer in
@@ -26,12 +27,26 @@ struct JobClient: ParsableArguments {
         var request = S3Request("POST", bucket)
         request.body = ByteBuffer(bytes: body)
         request.bodyHash = Digest.sha256(of: body)
-        return try Self.job(try await self.send(request, job: ""))
+        request.query = [(Self.subresource, "")]
+        let doubt = "; `triolet job list` shows whether the job runs"
+        return try Self.job(try await self.s3.send(request, about: subject, doubt: doubt))
+    }
+
+    /// Waits a few seconds at most until a job has counted its first keys, or knows it has none.
+    func counted(_ started: JobStatus) async throws -> JobStatus {
+        var job = started
+        for _ in 0..<100 where job.total.keys == 0 && !job.hasEnded {
+            try await Task.sleep(for: .milliseconds(20))
+            // The job runs, so its id must be printed whatever happens to this request.
+            guard let node = try? await self.send(S3Request("GET", ""), job: job.id) else { break }
+            job = try Self.job(node)
+        }
+        return job
     }
 
     func jobs() async throws -> [JobStatus] {
         let list = try await self.send(S3Request("GET", ""), job: "")
-        guard list.name == "ListJobsResult" else { throw Self.otherServer }
+        guard list.name == "ListJobsResult" else { throw S3Options.otherServer }
         return try list.children.map(Self.job)
     }
 
@@ -60,10 +75,16 @@ struct JobClient: ParsableArguments {
         var pause = Duration.milliseconds(20)
         var answered = ContinuousClock.now
         var hasWarned = false
+        var shownWarnings = 0
         while true {
             do {
                 let job = try Self.job(try await self.send(S3Request("GET", ""), job: id))
                 answered = .now
+                for warning in job.warnings.dropFirst(shownWarnings) {
+                    line.clear()
+                    Terminal.warn(warning)
+                    shownWarnings += 1
+                }
                 line.show("\(id.prefix(8)) \(job.progress)")
                 if job.hasEnded {
                     line.clear()
@@ -86,51 +107,14 @@ struct JobClient: ParsableArguments {
         }
     }
 
-    private static let otherServer = Failure(
-        "unexpected response: is the endpoint one of Triolet 0.3.0 or later?"
-    )
-
     private static func job(_ node: XMLNode) throws(Failure) -> JobStatus {
-        guard let job = JobStatus(node) else { throw Self.otherServer }
+        guard let job = JobStatus(node) else { throw S3Options.otherServer }
         return job
     }
 
     private func send(_ request: S3Request, job id: String) async throws(Failure) -> XMLNode {
-        var client = try S3Client(endpoint: self.endpoint)
-        client.idleTimeout = .seconds(30)
         var request = request
         request.query = [(Self.subresource, id)]
-        // A request to start a job may take effect without an answer.
-        let doubt =
-            request.method == "POST" ? "; `triolet job list` shows whether the job runs" : ""
-        let text: String
-        do {
-            text = try await client.send(request).text
-        } catch let failure as S3Failure {
-            let kind: Failure.Kind =
-                switch failure.status {
-                case 404: .notFound
-                case 400, 403: .usage
-                case 500, 502...504: .degraded
-                default: .failed
-                }
-            throw Failure("\(failure)\(failure.status == 500 ? doubt : "")", kind)
-        } catch HTTPClientError.notConnected(let origin, let reason) {
-            throw Failure("cannot connect to \(origin): \(reason)", .degraded)
-        } catch NIOSSLError.handshakeFailed {
-            throw Failure(
-                "no TLS connection to \(client.origin); for a private authority set AWS_CA_BUNDLE",
-                .usage
-            )
-        } catch {
-            throw Failure(
-                "no response from \(client.origin): \(PlainError.text(error))\(doubt)",
-                .degraded
-            )
-        }
-        guard let node = try? XMLNode(parsing: Array(text.utf8), limits: .none) else {
-            throw Self.otherServer
-        }
-        return node
+        return try await self.s3.send(request)
     }
 }

@@ -40,6 +40,7 @@ struct JobStatus: Encodable {
     let secondsLeft: UInt64?
     let failure: Problem?
     let problems: [Problem]
+    let warnings: [String]
 
     /// Reads the element `Job`; nil if it is another one.
     init?(_ node: XMLNode) {
@@ -70,6 +71,7 @@ struct JobStatus: Encodable {
         self.keysPerSecond = number("KeysPerSecond")
         self.secondsLeft = node["SecondsLeft"].flatMap { UInt64($0) }
         self.failure = node.children.first { $0.name == "Failure" }.map(Problem.init)
+        self.warnings = node.all("Warning").map(\.text)
         self.problems = node.children.filter { $0.name == "Problem" }.map(Problem.init)
     }
 

@@ -5,20 +5,36 @@ import NIOSSL
 import S3Client
 
 extension S3Client {
-    /// A client with the key and the endpoint in the variables of AWS's tools.
+    /// A client with the key and the endpoint that the AWS CLI would use.
     ///
-    /// `endpoint` takes precedence over `AWS_ENDPOINT_URL_S3` and `AWS_ENDPOINT_URL`. With HTTPS
-    /// the certificates of `AWS_CA_BUNDLE` are trusted, or else those of the system.
-    init(endpoint: String?, environment: [String: String] = ProcessInfo.processInfo.environment)
+    /// Options take precedence over variables, and those over the profile; only the key of a
+    /// `profile` that is given here precedes that of the variables. With HTTPS the certificates of
+    /// `AWS_CA_BUNDLE` are trusted, or else those of the system.
+    init(
+        endpoint: String?,
+        profile given: String?,
+        environment: [String: String] = ProcessInfo.processInfo.environment
+    )
         throws(Failure)
     {
         func variable(_ names: String...) -> String? {
             names.compactMap { environment[$0] }.first { !$0.isEmpty }
         }
-        let cure = "for a local cluster: eval \"$(triolet env)\""
-        guard let text = endpoint ?? variable("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL") else {
+        let profileName = given ?? variable("AWS_PROFILE", "AWS_DEFAULT_PROFILE")
+        let profile = AWSProfile(named: profileName ?? "default", environment: environment)
+        if let profileName, profile == nil {
             throw Failure(
-                "no S3 endpoint: set AWS_ENDPOINT_URL or pass --endpoint (\(cure))",
+                "no profile \(profileName) in ~/.aws/config or ~/.aws/credentials",
+                .usage
+            )
+        }
+        let cure = "for a local cluster: eval \"$(triolet env)\""
+        guard
+            let text = endpoint ?? variable("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL")
+                ?? profile?["endpoint_url"]
+        else {
+            throw Failure(
+                "no S3 endpoint: set AWS_ENDPOINT_URL or pass --endpoint-url (\(cure))",
                 .usage
             )
         }
@@ -35,20 +51,30 @@ extension S3Client {
                 .usage
             )
         }
-        guard let accessKey = variable("AWS_ACCESS_KEY_ID"),
-            let secret = variable("AWS_SECRET_ACCESS_KEY")
+        let usesProfile = given != nil || variable("AWS_ACCESS_KEY_ID") == nil
+        func key(_ name: String) -> String? {
+            usesProfile ? profile?[name.lowercased()] : variable(name)
+        }
+        guard let accessKey = key("AWS_ACCESS_KEY_ID"), let secret = key("AWS_SECRET_ACCESS_KEY")
         else {
+            if usesProfile, let profileName {
+                throw Failure(
+                    "the profile \(profileName) lacks aws_access_key_id or aws_secret_access_key",
+                    .usage
+                )
+            }
             throw Failure("missing AWS_ACCESS_KEY_ID or AWS_SECRET_ACCESS_KEY (\(cure))", .usage)
         }
         self.init(
             address,
             .init(accessKey: accessKey, secretKey: Secret(secret)),
-            region: variable("AWS_REGION", "AWS_DEFAULT_REGION") ?? ClientSettings.defaultRegion
+            region: variable("AWS_REGION", "AWS_DEFAULT_REGION") ?? profile?["region"]
+                ?? ClientSettings.defaultRegion
         )
         guard isSecure else { return }
 
         var configuration = TLSConfiguration.makeClientConfiguration()
-        let bundle = variable("AWS_CA_BUNDLE")
+        let bundle = variable("AWS_CA_BUNDLE") ?? profile?["ca_bundle"]
         if let bundle { configuration.trustRoots = .file(bundle) }
         guard let context = try? NIOSSLContext(configuration: configuration) else {
             throw Failure("cannot read the certificates of \(bundle ?? "the system")", .usage)

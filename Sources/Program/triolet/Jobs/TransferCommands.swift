@@ -3,7 +3,7 @@ import Configuration
 import StoreModel
 
 /// An address `s3://bucket/key`.
-struct S3Address {
+struct S3Address: CustomStringConvertible {
     let bucket: String
     /// Empty for the whole bucket.
     let key: String
@@ -28,8 +28,10 @@ struct S3Address {
     /// Whether the address names a bucket, or ends with a slash.
     var isFolder: Bool { self.key.isEmpty || self.key.utf8.last == 0x2F }
 
-    /// The prefix of the folder of this name: `a` is `a/`, so that `ab` is no part of it.
-    var prefix: String { self.isFolder ? self.key : self.key + "/" }
+    /// The prefix of the folder of this name.
+    var prefix: String { KeyPrefix.folder(self.key) }
+
+    var description: String { "s3://\(self.bucket)/\(self.key)" }
 
     /// The part of the key after its last slash.
     var name: String {
@@ -60,31 +62,38 @@ struct JobOptions: ParsableArguments {
     func run(
         _ operation: String,
         on source: S3Address,
+        to target: S3Address? = nil,
         elements: [(name: String, text: String)] = []
     ) async throws {
         guard self.recursive || !source.isFolder else {
-            throw Failure(
-                "s3://\(source.bucket)/\(source.key) is a folder: add --recursive",
-                .usage
-            )
+            throw Failure("\(source) is a folder: add --recursive", .usage)
         }
         let own = [
             ("Operation", operation),
             self.recursive ? ("Prefix", source.prefix) : ("Key", source.key),
             ("Versions", String(self.versions)), ("DryRun", String(self.dryRun)),
         ]
-        let started = try await self.client.start(in: source.bucket, elements: own + elements)
-        guard !self.detach else {
-            return Terminal.print(self.json ? try AdminOption.encode(started) : started.id)
+        let started = try await self.client.start(
+            in: source.bucket,
+            elements: own + elements,
+            about: "\(source)" + (target.map { " to \($0)" } ?? "")
+        )
+        let job: JobStatus
+        if self.detach {
+            job = try await self.client.counted(started)
+            job.warnings.forEach(Terminal.warn)
+            Terminal.print(self.json ? try AdminOption.encode(job) : job.id)
+        } else {
+            job = try await self.client.watch(started.id, asJSON: self.json)
+            guard job.isSuccess else { throw ExitCode(Failure.Kind.failed.rawValue) }
         }
-
-        let job = try await self.client.watch(started.id, asJSON: self.json)
-        guard job.isSuccess else { throw ExitCode(Failure.Kind.failed.rawValue) }
-        guard job.total.keys == 0, job.done.keys == 0 else { return }
-        guard self.recursive else {
-            throw Failure("no such object: \(job.source) (for a folder add --recursive)", .notFound)
-        }
-        Terminal.printError("triolet: no key begins with \(job.source)")
+        guard job.isSuccess, job.total.keys == 0, job.done.keys == 0 else { return }
+        throw Failure(
+            self.recursive
+                ? "no key begins with \(job.source)"
+                : "no such object: \(job.source) (for a folder add --recursive)",
+            .notFound
+        )
     }
 }
 
@@ -109,7 +118,7 @@ struct TransferOptions: ParsableArguments {
 
     @OptionGroup var job: JobOptions
 
-    func run(_ operation: String) async throws {
+    func run(_ operation: String, preserves: Bool = false) async throws {
         let source = try S3Address(self.source)
         let target = try S3Address(self.target)
         let existing =
@@ -125,14 +134,15 @@ struct TransferOptions: ParsableArguments {
             ("Existing", existing),
         ]
         if let storageClass { elements.append(("StorageClass", storageClass)) }
-        try await self.job.run(operation, on: source, elements: elements)
+        if preserves { elements.append(("Preserve", "true")) }
+        try await self.job.run(operation, on: source, to: target, elements: elements)
     }
 }
 
 private let jobDiscussion = """
     The cluster does the work as a job, which goes on if this command is interrupted. Needs \
-    AWS_ENDPOINT_URL, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Exit code 1 if a key is left \
-    undone.
+    AWS_ENDPOINT_URL, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or a profile. Exit code 1 if \
+    a key is left undone, 4 if the source has none.
     """
 
 struct CopyCommand: AsyncParsableCommand {
@@ -144,7 +154,10 @@ struct CopyCommand: AsyncParsableCommand {
 
     @OptionGroup var options: TransferOptions
 
-    func run() async throws { try await self.options.run("Copy") }
+    @Flag(help: "Keep Last-Modified, as mv does.")
+    var preserve = false
+
+    func run() async throws { try await self.options.run("Copy", preserves: self.preserve) }
 }
 
 struct MoveCommand: AsyncParsableCommand {

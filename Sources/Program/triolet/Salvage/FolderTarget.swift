@@ -135,7 +135,7 @@ final class FolderTarget: SalvageTarget {
             file: file,
             size: version.size,
             etag: version.etag,
-            modified: KeyText.time(Double(version.modified.seconds)),
+            modified: KeyText.time(Double(version.lastModified.seconds)),
             headers: headers,
             tags: Dictionary(version.tags.map { ($0.key, $0.value) }) { first, _ in first }
         )

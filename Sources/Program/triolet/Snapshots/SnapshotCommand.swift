@@ -9,7 +9,7 @@ struct SnapshotCommand: AsyncParsableCommand {
         abstract: "Keep a whole bucket as it is now, and roll it back.",
         discussion: "Any S3 client reads a snapshot as the bucket BUCKET--NAME.",
         subcommands: [
-            Create.self, List.self, Delete.self, Schedule.self, Rollback.self, Cancel.self,
+            Create.self, List.self, Delete.self, Schedule.self, RollbackCommand.self, Cancel.self,
         ]
     )
 
@@ -140,46 +140,6 @@ struct SnapshotCommand: AsyncParsableCommand {
         }
     }
 
-    struct Rollback: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(
-            abstract: "Restore keys to what a snapshot has; keys that it lacks are deleted.",
-            discussion: "Writes that follow the start stay. The job goes on if this command ends."
-        )
-
-        @Argument(help: "The bucket.")
-        var bucket: String
-        @Argument(help: "The name or version of the snapshot.")
-        var snapshot: String
-        @Option(help: "Only the keys with this prefix.")
-        var prefix: String?
-        @Option(help: "Only this key.")
-        var key: String?
-        @Flag(help: "Keep no snapshot of the present state; this works while a node is down.")
-        var noUndo = false
-        @Flag(help: "Confirm the rollback.")
-        var yes = false
-        @OptionGroup var port: AdminOption
-
-        func run() async throws {
-            guard self.yes else {
-                throw Failure(
-                    "this replaces and deletes objects of \(self.bucket) (add --yes to confirm)",
-                    .usage
-                )
-            }
-            var request = RollbackRequest(snapshot: self.snapshot)
-            request.prefix = self.prefix
-            request.key = self.key
-            request.undo = !self.noUndo
-            let job = try await self.port.send(request, to: Endpoints.rollBack, of: self.bucket)
-                .response
-            if let undo = job.undo, !self.port.json {
-                Terminal.print("the state before is the snapshot \(undo)")
-            }
-            try await self.port.watch(job, writingTo: self.bucket)
-        }
-    }
-
     struct Cancel: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Stop the rollback or the fork that writes to a bucket; what is done stays."
@@ -247,7 +207,7 @@ extension AdminOption {
     /// Shows the progress of a job until it ends, and then its result.
     ///
     /// - Throws: ``Failure`` unless it has done all its keys.
-    fileprivate func watch(_ started: RestoreReport, writingTo bucket: String) async throws {
+    func watch(_ started: RestoreReport, writingTo bucket: String) async throws {
         let line = ProgressLine()
         defer { line.clear() }
         var job = started
@@ -278,6 +238,8 @@ extension AdminOption {
         }
         line.clear()
         job.undo = started.undo
+        // The plan of a rollback has shown its warnings.
+        if job.operation == "fork" { job.warnings.forEach(Terminal.warn) }
         var result =
             "\(job.operation == "fork" ? "copied" : "restored or deleted") \(job.doneKeys) keys"
         result += " in \(DurationText.text(.seconds(job.seconds)))"
@@ -286,7 +248,7 @@ extension AdminOption {
             job,
             job.problems.map { "\(LogRecord.printable($0.key)): \($0.message)" } + [result]
         )
-        guard job.state == "done", job.failedKeys == 0 else {
+        guard job.state == "done", job.failedKeys == 0, job.skippedKeys == 0 else {
             let cause =
                 job.failure
                 ?? (job.failedKeys > 0

@@ -1,0 +1,67 @@
+import FoundationEssentials
+import Platform
+
+/// A profile in the files `~/.aws/config` and `~/.aws/credentials`.
+///
+/// Source: AWS SDKs and Tools Reference Guide, "Shared config and credentials files".
+struct AWSProfile {
+    /// The settings of a section; one that is indented below `s3 =` has the name `s3.NAME`.
+    private typealias Section = [String: String]
+
+    private var values: Section
+
+    /// - Returns: nil if neither text has the profile.
+    init?(named name: String, config: String, credentials: String) {
+        let sections = Self.sections(of: config)
+        let own = sections["profile \(name)"] ?? (name == "default" ? sections[name] : nil)
+        let keys = Self.sections(of: credentials)[name]
+        guard own != nil || keys != nil else { return nil }
+        self.values = (own ?? [:]).merging(keys ?? [:]) { _, ofCredentials in ofCredentials }
+        let services = self["services"].flatMap { sections["services \($0)"] }
+        self.values["endpoint_url"] =
+            services?["s3.endpoint_url"] ?? self["endpoint_url"] ?? self["s3.endpoint_url"]
+    }
+
+    /// Reads the files that the environment names; a missing file is an empty one.
+    init?(named name: String, environment: [String: String]) {
+        func text(of file: String, variable: String) -> String {
+            let path = environment[variable] ?? environment["HOME"].map { "\($0)/.aws/\(file)" }
+            return path.flatMap { try? String(contentsOfFile: $0, encoding: .utf8) } ?? ""
+        }
+        self.init(
+            named: name,
+            config: text(of: "config", variable: "AWS_CONFIG_FILE"),
+            credentials: text(of: "credentials", variable: "AWS_SHARED_CREDENTIALS_FILE")
+        )
+    }
+
+    subscript(_ name: String) -> String? { self.values[name] }
+
+    private static func sections(of text: String) -> [String: Section] {
+        var sections: [String: Section] = [:]
+        var title = ""
+        var parent: (name: String, indent: Int)?
+        for line in text.split(whereSeparator: \.isNewline) {
+            let content = line.drop(while: \.isWhitespace)
+            let indent = line.count - content.count
+            if content.hasPrefix("[") {
+                let words = content.dropFirst().prefix { $0 != "]" }.filter { !"\"'".contains($0) }
+                title = words.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+                sections[title] = sections[title] ?? [:]
+                parent = nil
+            }
+            guard content.first?.isLetter == true, let equals = content.firstIndex(of: "=") else {
+                continue
+            }
+            let name = String(content[..<equals]).trimmed().lowercased()
+            let value = String(content[equals...].dropFirst()).trimmed()
+            if let parent, indent > parent.indent {
+                sections[title]?["\(parent.name).\(name)"] = value
+            } else {
+                parent = value.isEmpty ? (name, indent) : nil
+                sections[title]?[name] = value.isEmpty ? nil : value
+            }
+        }
+        return sections
+    }
+}
