@@ -343,6 +343,8 @@ def test_a_snapshot_is_created_browsed_restored_forked_and_deleted(admin, cluste
     s3.delete_objects(Bucket="album", Delete={"Objects": [{"Key": "trip/one"}, {"Key": "two"}]})
     admin.page.get_by_role("link", name="monday").click()
     admin.click("Restore trip/")
+    admin.sees("The newest write to these objects")
+    admin.sees("Stop the clients")
     admin.click("Restore")
     admin.sees(r"Restored: 1\sobject")
     assert [entry["Key"] for entry in s3.list_objects_v2(Bucket="album")["Contents"]] == ["trip/one"]

@@ -27,6 +27,7 @@ export function clientSettings(accessKey, secret = "YOUR_SECRET_KEY") {
             [
                 `export AWS_ACCESS_KEY_ID=${accessKey}`,
                 `export AWS_SECRET_ACCESS_KEY=${secret}`,
+                `export AWS_REGION=${region}`,
                 `export AWS_DEFAULT_REGION=${region}`,
                 `aws --endpoint-url ${endpoint} s3 ls`,
             ].join("\n"),

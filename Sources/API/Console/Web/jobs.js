@@ -40,6 +40,7 @@ function parse(element) {
         skippedKeys: +value("SkippedKeys"),
         failedKeys: +value("FailedKeys"),
         failure: element.querySelector("Failure > Message")?.textContent,
+        warnings: children(element, "Warning").map((warning) => warning.textContent),
         problems: children(element, "Problem").map((problem) => [text(problem, "SourceKey"), text(problem, "Message")]),
     };
 }

@@ -78,30 +78,36 @@ async function encryption(page, bucket) {
         await s3Document("GET", bucket.name, "", { encryption: "" }).catch((error) => {
             if (error.code !== "ServerSideEncryptionConfigurationNotFoundError") throw error;
         });
+    const isOn = Boolean(root && root.querySelector("SSEAlgorithm"));
+    const blocked = root && root.querySelector("EncryptionType")?.textContent;
     async function toggle() {
-        const rule = [["ApplyServerSideEncryptionByDefault", [["SSEAlgorithm", "AES256"]]]];
-        const body = root ? undefined : xml([["ServerSideEncryptionConfiguration", [["Rule", rule]]]]);
-        const submit = () => s3(root ? "DELETE" : "PUT", bucket.name, "", { encryption: "" }, { body });
-        const effect = root
+        const rule = [
+            !isOn && ["ApplyServerSideEncryptionByDefault", [["SSEAlgorithm", "AES256"]]],
+            blocked && ["BlockedEncryptionTypes", [["EncryptionType", blocked]]],
+        ].filter(Boolean);
+        const body = rule.length ? xml([["ServerSideEncryptionConfiguration", [["Rule", rule]]]]) : undefined;
+        const submit = () => s3(body ? "PUT" : "DELETE", bucket.name, "", { encryption: "" }, { body });
+        const effect = isOn
             ? "Objects that are encrypted stay so."
             : "Objects that exist stay plain. Without the cluster's key file encrypted objects are lost.";
         if (
             await dialog("Encryption", h("p", null, effect), {
-                action: root ? "Turn off" : "Turn on",
+                action: isOn ? "Turn off" : "Turn on",
                 submit,
-                isDangerous: !!root,
+                isDangerous: isOn,
             })
         ) page.reload();
     }
     const key = root && (root.querySelector("KMSMasterKeyID")?.textContent ?? "default");
     return card(
-        ["Encryption", button(root ? "Turn off" : "Turn on", toggle)],
+        ["Encryption", button(isOn ? "Turn off" : "Turn on", toggle)],
         h(
             "p",
             null,
-            root
+            isOn
                 ? `New objects are encrypted with the key ${key}.`
                 : "Off: new objects are plain, unless a client or the setting encryption.all asks for encryption.",
+            blocked === "SSE-C" && " Keys of clients (SSE-C) are refused.",
         ),
     );
 }

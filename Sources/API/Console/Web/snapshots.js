@@ -13,15 +13,17 @@ import {
     href,
     muted,
     name,
+    notice,
     row,
     show,
     stack,
     table,
 } from "./dom.js";
-import { bytes, count, duration, time } from "./format.js";
+import { bytes, count, duration, number, time } from "./format.js";
 import { download } from "./object.js";
 
 const PAGE_KEYS = 200;
+const PLAN_FOLDERS = 20;
 const at = (bucket, rest) => `/v1/buckets/${encodeURIComponent(bucket)}/${rest}`;
 
 /** Waits for the job that writes to a bucket, and throws unless it has done all its keys. */
@@ -30,20 +32,56 @@ async function finished(bucket, job) {
         await new Promise((resolve) => setTimeout(resolve, pause));
         job = await call("GET", at(bucket, "job"));
     }
-    if (job.state !== "done" || job.failed_keys > 0) {
+    if (job.state !== "done" || job.failed_keys + job.skipped_keys > 0) {
         throw new Error(job.failure ?? "Not all objects were copied. The page Jobs has the details.");
     }
     return job;
 }
 
+const warnings = (texts) => [...texts].map((text) => notice("warn", text));
+
+/** Adds up the pages of a rollback's plan while `goesOn` returns true, and resolves to its elements. */
+async function planOf(bucket, request, goesOn) {
+    const [folders, texts] = [new Map(), new Set()];
+    let [newest, after] = [0, undefined];
+    do {
+        const page = await call("POST", at(bucket, "rollback-plan"), { ...request, after });
+        for (const folder of page.folders) {
+            const [restored, deleted] = folders.get(folder.name) ?? [0, 0];
+            folders.set(folder.name, [restored + folder.restored_keys, deleted + folder.deleted_keys]);
+        }
+        page.warnings.forEach((text) => texts.add(text));
+        newest = Math.max(newest, page.newest_write ?? 0);
+        after = page.next;
+    } while (after && goesOn());
+    if (!folders.size) return notice("plain", "No object differs from the snapshot.");
+
+    const lines = [...folders].slice(0, PLAN_FOLDERS).map((
+        [folder, keys],
+    ) => [name(folder || "(no folder)"), ...keys.map(number)]);
+    const sum = (column) => number([...folders.values()].reduce((sum, keys) => sum + keys[column], 0));
+    if (folders.size > 1) lines.push([h("strong", null, `All ${number(folders.size)} folders`), sum(0), sum(1)]);
+    return [
+        table(["Folder|name", "To restore|number fit", "To delete|number fit"], lines),
+        h("p", null, `The newest write to these objects is from ${time(newest)}.`),
+        warnings(texts),
+    ];
+}
+
 /** Rolls back the keys of `scope`, which is empty, or has a prefix or a key. */
 async function restore(page, bucket, snapshot, scope) {
     const what = scope.key ?? (scope.prefix ? `the folder ${scope.prefix}` : `all of ${bucket}`);
+    const plan = stack(notice("plain", "Counting…"));
+    // A damaged record ends the plan, but the job reports that key and restores the others.
+    const ready = planOf(bucket, { snapshot, ...scope }, () => plan.isConnected)
+        .catch((error) => notice("bad", `There is no plan. ${error.message}`))
+        .then((parts) => show(plan, parts));
     const fields = [
-        h(
-            "p",
-            null,
-            "Objects get the state of the snapshot, and those that it lacks are deleted. Writes from now on stay.",
+        h("p", null, "Objects get the state of the snapshot, and those that it lacks are deleted."),
+        plan,
+        notice(
+            "warn",
+            "Stop the clients of these objects first, and start them anew afterwards. Their writes are refused meanwhile.",
         ),
         checkbox("Keep the present state as a snapshot (needs all nodes)", { name: "undo", checked: true }),
     ];
@@ -53,10 +91,10 @@ async function restore(page, bucket, snapshot, scope) {
             bucket,
             await call("POST", at(bucket, "rollback"), { snapshot, ...scope, undo: Boolean(undo) }),
         );
-    if (!await dialog(`Restore ${what}?`, fields, { action: "Restore", submit, isDangerous: true })) return;
+    if (!await dialog(`Restore ${what}?`, fields, { action: "Restore", submit, ready, isDangerous: true })) return;
     await dialog(
         "Restored",
-        h("p", null, `Restored: ${count(job.done_keys, "object")}. Written meanwhile, and kept: ${job.skipped_keys}.`),
+        h("p", null, `Restored: ${count(job.done_keys, "object")}.`),
     );
     page.reload();
 }
@@ -67,12 +105,16 @@ function fork(bucket, snapshot) {
         field("New bucket", {
             name: "name",
             required: true,
-            hint: "It shares the content, and is independent afterwards.",
+            hint: "It shares the content, and its objects are independent afterwards.",
         }),
         {
             action: "Fork",
             async submit(values) {
-                await finished(values.name, await call("POST", at(bucket, "forks"), { name: values.name, snapshot }));
+                const job = await finished(
+                    values.name,
+                    await call("POST", at(bucket, "forks"), { name: values.name, snapshot }),
+                );
+                if (job.warnings.length) await dialog("Forked", warnings(job.warnings));
                 location.hash = href("browse", { bucket: values.name });
             },
         },

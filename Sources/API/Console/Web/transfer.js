@@ -97,6 +97,7 @@ async function confirmPlan(operation, bucket, entries, target, explanation, incl
     let isOpen = true;
     const counted = (async () => {
         let [keys, size] = [0, 0];
+        const warnings = new Set();
         for (const entry of entries) {
             if (!isOpen) return;
             let plan = { totalKeys: 1, totalBytes: entry.size };
@@ -108,11 +109,16 @@ async function confirmPlan(operation, bucket, entries, target, explanation, incl
                 plan = await finished(started, () => isOpen);
                 if (!isOpen) return plan.isActive && cancelJob(plan);
                 if (plan.failure) throw new Error(plan.failure);
+                plan.warnings.forEach((text) => warnings.add(text));
             }
             keys += plan.totalKeys;
             size += plan.totalBytes;
         }
-        show(total, notice("plain", h("strong", null, `${count(keys, "object")}, ${bytes(size)}`)));
+        show(
+            total,
+            notice("plain", h("strong", null, `${count(keys, "object")}, ${bytes(size)}`)),
+            [...warnings].map((text) => notice("warn", text)),
+        );
     })();
     counted.catch((error) => show(total, failure(error)));
     const lines = entries.slice(0, 5).map((entry) =>
