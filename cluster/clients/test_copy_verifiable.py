@@ -136,7 +136,7 @@ def test_a_copy_has_the_parts_of_its_source(s3, options):
 def test_parts_stay_when_a_manifest_is_full_and_when_a_copy_is_renamed(s3):
     for number in range(230):
         s3.copy_object(**name(f"many-{number}"), CopySource=name("SHA256"))
-    s3.rename_object(**name("renamed"), RenameSource="copies/many-229")
+    s3.rename_object(**name("renamed"), RenameSource="/copies/many-229")
     verify(s3, "renamed", 3)
 
 

@@ -24,7 +24,7 @@ def customer(key, prefix=""):
 MODES = {
     "plain": ({}, {}, {}, None),
     "s3": ({"ServerSideEncryption": "AES256"}, {}, {}, "AES256"),
-    "kms": ({"ServerSideEncryption": "aws:kms", "SSEKMSKeyId": "billing"}, {}, {}, "billing"),
+    "kms": ({"ServerSideEncryption": "aws:kms", "SSEKMSKeyId": "alias/billing"}, {}, {}, "alias/billing"),
     "c": (customer("c"), customer("c"), customer("c", "CopySource"), "customer"),
     "d": (customer("d"), customer("d"), customer("d", "CopySource"), "customer"),
 }
@@ -302,6 +302,7 @@ def test_a_rotation_covers_archived_versions_uploads_and_secrets(own_cluster):
         s3.put_object(**names, Body=content(number, 200 * number))["VersionId"]: content(number, 200 * number)
         for number in range(40)
     }
+    s3.put_object(Bucket="plain", Key="named", ServerSideEncryption="aws:kms", SSEKMSKeyId="alias/default")
     upload = names | {"UploadId": s3.create_multipart_upload(**names)["UploadId"]}
     part = {"PartNumber": 1, "ETag": s3.upload_part(**upload, PartNumber=1, Body=b"part")["ETag"]}
     user, _ = cluster.user("rotated")
@@ -318,6 +319,7 @@ def test_a_rotation_covers_archived_versions_uploads_and_secrets(own_cluster):
     assert all(read(s3, "secret", "o", VersionId=version) == body for version, body in versions.items())
     s3.complete_multipart_upload(**upload, MultipartUpload={"Parts": [part]})
     assert read(s3, "secret", "o") == b"part"
+    assert reported(s3.head_object(Bucket="plain", Key="named")) == "alias/default"
     user.list_buckets()
 
     cluster.key_file.write_text(first)

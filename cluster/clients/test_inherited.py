@@ -97,7 +97,7 @@ def test_a_copy_or_rename_is_judged_as_the_put_of_the_same_object(
     s3.meta.events.register("before-sign.s3", add_headers)
     try:
         call, name = (s3.copy_object, "CopySource") if operation == "copy" else (s3.rename_object, "RenameSource")
-        answer = code(call, Bucket=bucket, Key="target", **{name: f"{bucket}/source"})
+        answer = code(call, Bucket=bucket, Key="target", **{name: f"/{bucket}/source"})
     finally:
         s3.meta.events.unregister("before-sign.s3", add_headers)
     assert (answer, code(root.head_object, Bucket=bucket, Key="target")) == (

@@ -5,6 +5,7 @@ import os
 import re
 import subprocess
 import threading
+import time
 
 import pytest
 from lib.cluster import BINARY, code, content, started, wait_until
@@ -291,3 +292,94 @@ def test_the_commands_use_tls(tmp_path):
         endpoint = {"AWS_ENDPOINT_URL": f"https://{cluster.host(1)}"}
         assert Commands(cluster, **endpoint, AWS_CA_BUNDLE=str(tmp_path / "ca.pem"))("job list") == "no jobs\n"
         assert "AWS_CA_BUNDLE" in Commands(cluster, **endpoint)("job list", exits=2)
+
+
+def test_a_kept_time_is_shown_and_compared_but_ages_nothing(cluster, bucket):
+    s3, run = cluster.s3(2), Commands(cluster)
+    s3.put_object(Bucket=bucket, Key="old/key", Body=b"content")
+    kept = s3.head_object(Bucket=bucket, Key="old/key")["LastModified"]
+    wait_until(lambda: time.time() > kept.timestamp() + 3, "time passes")
+    vault = f"{bucket}-vault"
+    s3.create_bucket(Bucket=vault, ObjectLockEnabledForBucket=True)
+    lock = {"ObjectLockEnabled": "Enabled", "Rule": {"DefaultRetention": {"Mode": "GOVERNANCE", "Days": 1}}}
+    s3.put_object_lock_configuration(Bucket=vault, ObjectLockConfiguration=lock)
+    for command, folder in ("cp", "copied"), ("cp --preserve", "preserved"), ("mv", "moved"):
+        assert "warning" not in run(f"{command} -r s3://{bucket}/old s3://{vault}/{folder}")
+    s3.copy_object(Bucket=vault, Key="single", CopySource=f"{vault}/moved/key")
+    for listed in s3.list_objects_v2(Bucket=vault)["Contents"], s3.list_object_versions(Bucket=vault)["Versions"]:
+        assert [entry["Key"] for entry in listed if entry["LastModified"] == kept] == ["moved/key", "preserved/key"]
+
+    name = {"Bucket": vault, "Key": "moved/key"}
+    assert code(s3.get_object, **name, IfModifiedSince=kept) == "304"
+    assert (s3.head_object(**name)["ObjectLockRetainUntilDate"] - kept).total_seconds() >= 86_402
+    s3.delete_object(**name, IfMatchLastModifiedTime=kept)
+    assert "a new Last-Modified" in run(f"mv -r s3://{vault}/preserved s3://{vault}/moved")
+
+
+@pytest.mark.parametrize(
+    "key, format",
+    [
+        ("metadata/00001-1f.metadata.json", "Iceberg"),
+        ("main/t/ducklake-019b.parquet", "DuckLake"),
+        ("__group/__17_17_ab_2", "TileDB"),
+        ("juicefs_uuid", "JuiceFS"),
+        ("_delta_log/metadata.json", None),
+    ],
+)
+def test_formats_with_absolute_paths_get_a_warning(cluster, key, format):
+    s3, run, bucket = cluster.s3(1), Commands(cluster), f"format-{format}".lower()
+    s3.create_bucket(Bucket=bucket)
+    s3.put_object(Bucket=bucket, Key=f"a/{key}")
+    for line in "cp -r --detach --dry-run", "mv -r":
+        assert re.findall("look like an? (\\w+)", run(f"{line} s3://{bucket}/a s3://{bucket}/b")) == [format] * bool(
+            format
+        )
+    assert "warning" not in run(f"rm -r s3://{bucket}/b")
+
+
+def test_ls_lists_folders_and_errors_name_their_subject(cluster, bucket):
+    run = Commands(cluster)
+    for key in "sales", "sales/a +%\x1b", "sales/b/c", "sales_eu/d":
+        cluster.s3(1).put_object(Bucket=bucket, Key=key, Body=b"12345")
+
+    def names(line):
+        return [json.loads(entry)["name"] for entry in run(f"ls --json {line}").splitlines()]
+
+    assert bucket in names("")
+    assert names(f"s3://{bucket}") == ["sales", "sales/", "sales_eu/"]
+    assert names(f"s3://{bucket}/sales") == ["sales", "sales/a +%\x1b", "sales/b/"]
+    assert names(f"-r s3://{bucket}/sales/") == ["sales/a +%\x1b", "sales/b/c"]
+    assert re.fullmatch(r"\S+Z +5  sales/a [^\x1b]*\n +sales/b/\n", run(f"ls s3://{bucket}/sales/"))
+    for command in "ls", "rm", "rm -r", "rm -r --dry-run":
+        assert f"s3://{bucket}/sale" in run(f"{command} s3://{bucket}/sale", exits=4)
+    for line in "ls s3://absent", f"cp -r s3://{bucket} s3://absent", f"mv -r s3://absent s3://{bucket}":
+        assert run(line, exits=4).startswith("triolet: s3://absent: 404 NoSuchBucket")
+    assert "no such bucket absent" in cluster.command("snapshot", "list", "absent", check=False).stderr
+
+
+def test_the_commands_read_profiles_as_the_aws_cli_does(cluster, bucket, tmp_path):
+    keys, run = cluster.keys(), Commands(cluster)
+    (tmp_path / ".aws").mkdir()
+    (tmp_path / ".aws/credentials").write_text(
+        "[lab]\n" + "".join(f"{name.lower()} = {keys[name]}\n" for name in keys if "KEY" in name)
+    )
+    (tmp_path / ".aws/config").write_text(f"""
+[profile lab] # A comment.
+endpoint_url = http://127.0.0.1:1
+services = own
+[services own]
+s3 =
+  endpoint_url = {cluster.endpoint(2)}
+sqs =
+  endpoint_url = http://127.0.0.1:1
+""")
+    run.keys = {"HOME": str(tmp_path), "AWS_PROFILE": "lab"}
+    assert bucket in run("ls")
+    run.keys |= {
+        "AWS_ACCESS_KEY_ID": "other",
+        "AWS_SECRET_ACCESS_KEY": "other",
+        "AWS_ENDPOINT_URL": "http://127.0.0.1:1",
+    }
+    assert "InvalidAccessKeyId" in run(f"ls --endpoint-url {cluster.endpoint(1)}", exits=2)
+    run(f"job list --profile lab --endpoint-url {cluster.endpoint(1)}")
+    assert "no profile absent" in run("ls --profile absent", exits=2)

@@ -70,7 +70,7 @@ def test_renames_through_all_nodes(quick):
     )
     third.put_object(Bucket=BUCKET, Key="old", Body=b"old")
     etag = third.head_object(Bucket=BUCKET, Key="new")["ETag"]
-    taken = {"Bucket": BUCKET, "Key": "new", "RenameSource": f"{BUCKET}/old"}
+    taken = {"Bucket": BUCKET, "Key": "new", "RenameSource": f"/{BUCKET}/old"}
     for condition in (
         {"DestinationIfNoneMatch": "*"},
         {"DestinationIfMatch": '"other"'},

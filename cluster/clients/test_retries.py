@@ -67,7 +67,7 @@ WRITES = {
     ),
     "RenameObject": (
         lambda s3, bucket: s3.rename_object(
-            Bucket=bucket, Key="new", RenameSource=f"{bucket}/old", DestinationIfNoneMatch="*"
+            Bucket=bucket, Key="new", RenameSource=f"/{bucket}/old", DestinationIfNoneMatch="*"
         ),
         (None, b"old"),
     ),
@@ -116,7 +116,7 @@ def test_lost_answers_leave_one_version_for_each_write_and_no_open_upload(cluste
 @pytest.mark.quick
 def test_a_client_token_names_one_rename(cluster, s3, bucket):
     s3.put_object(Bucket=bucket, Key="old", Body=b"old")
-    rename = {"Bucket": bucket, "Key": "new", "RenameSource": f"{bucket}/old", "ClientToken": "token"}
+    rename = {"Bucket": bucket, "Key": "new", "RenameSource": f"/{bucket}/old", "ClientToken": "token"}
     s3.rename_object(**rename)
     cluster.s3(2).rename_object(**rename)
     for other in ({"Key": "other"}, {"DestinationIfNoneMatch": "*"}):

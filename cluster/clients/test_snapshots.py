@@ -12,6 +12,8 @@ import pytest
 import tigris_boto3_ext as tigris
 import urllib3
 from lib.cluster import BINARY, REPOSITORY, code, content, new_key, started, wait_until
+from lib.fast import FastClient
+from ways import begin_upload
 
 
 @pytest.fixture(scope="module")
@@ -338,7 +340,7 @@ def test_salvage_takes_a_snapshot_from_copies_of_different_times(tmp_path):
             "the cluster has its format",
         )
         for node in (1, 2, 3):
-            cluster.s3(node).rename_object(Bucket="moving", Key=str(node), RenameSource=f"moving/{node - 1}")
+            cluster.s3(node).rename_object(Bucket="moving", Key=str(node), RenameSource=f"/moving/{node - 1}")
             cluster.kill(node)
             shutil.copytree(cluster.data(node), tmp_path / f"copy{node}")
             cluster.restart(node)
@@ -365,3 +367,46 @@ def test_salvage_takes_a_snapshot_from_copies_of_different_times(tmp_path):
             "--accept-data-loss",
         )
         assert objects(cluster.s3(2), "moving") == {"0": body}
+
+
+def test_a_rollback_shows_its_plan_and_refuses_writers_until_another_node_has_ended_it(cluster, bucket):
+    s3, name = cluster.s3(2, attempts=5), {"Bucket": bucket, "Key": "sales/kept"}
+    put(s3, bucket, {"sales/kept": b"old", "sales/t/1.metadata.json": b""})
+    create_snapshot(cluster, bucket, "before")
+    put(s3, bucket, {"sales/kept": b"new", "sales_eu/key": b"new"})
+    fast = FastClient(cluster.host(1), cluster.keys())
+    for number in range(1_200):
+        fast.request("PUT", f"/{bucket}/sales/t/{number}")
+    complete = begin_upload(s3, {"Bucket": bucket, "Key": "sales/upload"}, {})
+
+    command = ["snapshot", "rollback", bucket, "before", "--prefix"]
+    plan = cluster.command(*command, "sales", check=False)
+    assert plan.returncode == 2 and "Iceberg" in plan.stderr
+    assert re.search(
+        r"\nsales/ +1 +0\nsales/t/ +0 +1200\n.all. +1 +1200\n.* is from 20.*\nStop the clients", plan.stdout
+    )
+    assert cluster.command(*command, "sales/", "--dry-run", "--yes").stdout == plan.stdout
+    assert cluster.command(*command, "sale", "--yes", check=False).returncode == 4
+
+    def admin(node, method, path, **options):
+        port = int(cluster.host(node).split(":")[1]) + 1
+        return urllib3.request(method, f"http://127.0.0.1:{port}/v1/buckets/{bucket}/{path}", **options).json()
+
+    # Without its runner the job stands still until the takeover.
+    job = admin(1, "POST", "rollback", json={"snapshot": "before", "prefix": "sales", "undo": False})
+    cluster.kill(1)
+    try:
+        for write in complete, lambda: s3.put_object(**name), lambda: s3.put_object_acl(**name, ACL="private"):
+            with pytest.raises(s3.exceptions.ClientError, match=f"RollbackInProgress.*{job['id']}") as refused:
+                write()
+            assert refused.value.response["ResponseMetadata"]["RetryAttempts"] == 0
+        deleted = s3.delete_objects(Bucket=bucket, Delete={"Objects": [{"Key": "sales/kept"}, {"Key": "other"}]})
+        assert [(error["Key"], error["Code"]) for error in deleted["Errors"]] == [("sales/kept", "RollbackInProgress")]
+        s3.head_object(**name)
+        wait_until(lambda: admin(3, "GET", "job").get("state") == "done", "another node ends the job")
+        complete()
+    finally:
+        cluster.restart(1)
+    found = objects(s3, bucket)
+    assert sorted(found) == ["sales/kept", "sales/t/1.metadata.json", "sales/upload", "sales_eu/key"]
+    assert found["sales/kept"] == b"old"

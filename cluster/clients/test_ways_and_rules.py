@@ -68,6 +68,11 @@ def encrypt_by_default(scene):
     scene.root.put_bucket_encryption(Bucket=scene.bucket, ServerSideEncryptionConfiguration={"Rules": [rule]})
 
 
+def block_customer_keys(scene):
+    rule = {"BlockedEncryptionTypes": {"EncryptionType": ["SSE-C"]}}
+    scene.root.put_bucket_encryption(Bucket=scene.bucket, ServerSideEncryptionConfiguration={"Rules": [rule]})
+
+
 def retain_by_default(scene):
     scene.root.put_bucket_versioning(Bucket=scene.bucket, VersioningConfiguration={"Status": "Enabled"})
     lock = {"ObjectLockEnabled": "Enabled", "Rule": {"DefaultRetention": {"Mode": "COMPLIANCE", "Days": 1}}}
@@ -241,6 +246,13 @@ WRITE_RULES = [
         ],
         observe=header("ServerSideEncryption", "plain"),
         documents=("encryption",),
+    ),
+    Rule(
+        "blocked SSE-C",
+        [block_customer_keys],
+        {DENIED: f"{REQUESTS} completion job"},
+        [("rename rollback fork", OK, "the object is older than the rule, and stays as it was")],
+        properties=CUSTOMER,
     ),
     Rule(
         "lock",

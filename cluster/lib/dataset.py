@@ -205,7 +205,7 @@ def write_objects(writer):
     for algorithm in ("CRC32", "CRC32C", "CRC64NVME", "SHA1", "SHA256"):
         writer.copy(bucket, "noise-30000", algorithm, ChecksumAlgorithm=algorithm)
     writer.put(bucket, "old-name", noise(3, 30_000))
-    writer.s3.rename_object(Bucket=bucket, Key="new-name", RenameSource=f"{bucket}/old-name")
+    writer.s3.rename_object(Bucket=bucket, Key="new-name", RenameSource=f"/{bucket}/old-name")
     writer.written["objects/new-name", "null"] = writer.written.pop(("objects/old-name", "null"))
 
 

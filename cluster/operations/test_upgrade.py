@@ -66,7 +66,7 @@ def change(clients):
     first.delete_object(Bucket="copies", Key="source")
     copy(second, "copies", "survivor", "copy-000", StorageClass="REDUCED_REDUNDANCY")
     copy(third, "uploads", "many-parts", "source")
-    second.rename_object(Bucket="objects", Key="noise-200", RenameSource="objects/text")
+    second.rename_object(Bucket="objects", Key="noise-200", RenameSource="/objects/text")
     copy(third, "versions", "key", "hidden")
     return {
         "copies/new-copy": "copies/source",

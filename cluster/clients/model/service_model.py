@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Compares the S3 operations and parameters of botocore's service model with docs/reference/operations.md.
 
-    cluster/clients/service_model.py WHEEL      prints what the page is missing of a release of botocore
+    cluster/clients/model/service_model.py WHEEL      prints what the page is missing of a release of botocore
 
 `test_operations.py` compares the page with the release that is installed.
 """
@@ -14,7 +14,7 @@ import zipfile
 from pathlib import Path
 from typing import NamedTuple
 
-PAGE = Path(__file__).resolve().parents[2] / "docs/reference/operations.md"
+PAGE = Path(__file__).resolve().parents[3] / "docs/reference/operations.md"
 # Prefix of many names.
 MORE = "…"
 
@@ -57,6 +57,20 @@ class ServiceModel:
     def all_parameters(self):
         return {name for operation in self.operations for name in self.parameters(operation).values()}
 
+    def outputs(self, operation):
+        """The paths of all members of an operation's response, such as ListObjects.Contents.Owner.ID."""
+
+        def paths(path, name):
+            shape = self.shapes[name]
+            if shape["type"] == "list":
+                yield from paths(path, shape["member"]["shape"])
+            for member, definition in shape.get("members", {}).items():
+                yield f"{path}.{member}"
+                yield from paths(f"{path}.{member}", definition["shape"])
+
+        output = self.operations[operation].get("output")
+        return set(paths(operation, output["shape"])) if output else set()
+
     def subresource(self, operation):
         """The query parameter that selects the operation; None if there is none."""
         query = self.operations[operation]["http"]["requestUri"].partition("?")[2]
@@ -64,7 +78,7 @@ class ServiceModel:
 
 
 class Row(NamedTuple):
-    """Names by support: "same", "differs" or "501"."""
+    """Names by support: "same", "differs", "501", or "absent" for a part of a response."""
 
     names: list
     answer: str
@@ -80,8 +94,8 @@ def read_table(title, page=PAGE):
     rows = []
     for line in section.splitlines():
         cells = [cell.strip() for cell in line.strip("|").split("|")]
-        if len(cells) == 3 and cells[1] in ("same", "differs", "501"):
-            rows.append(Row(re.findall(rf"[\w-]+{MORE}?", cells[0]), *cells[1:]))
+        if len(cells) == 3 and cells[1] in ("same", "differs", "501", "absent"):
+            rows.append(Row(re.findall(rf"[\w.-]+{MORE}?", cells[0]), *cells[1:]))
     return rows
 
 

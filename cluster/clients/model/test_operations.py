@@ -59,7 +59,7 @@ VALUES = (
         ),
         "PublicAccessBlockConfiguration": {"BlockPublicAcls": False},
         "Range": "bytes=0-4",
-        "RenameSource": lambda request: request.source,
+        "RenameSource": lambda request: f"/{request.source}",
         "UploadId": lambda request: request.upload_id(),
         "VersionId": "null",
         "VersionIdMarker": "null",
