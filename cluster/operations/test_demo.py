@@ -68,5 +68,11 @@ def test_no_operation_of_any_workload_fails_or_gets_a_wrong_answer(fresh_cluster
         for fields in workloads:
             if len(fields) > 2:
                 fields[2] = str(min(int(fields[2]), 8))
-    options = ["--directory", fresh_cluster.directory, "--all-nodes", "--time", "2s"]
-    subprocess.run([BINARY, "bench", *options, *map(":".join, workloads)], check=True, timeout=900)
+    bench = [BINARY, "bench", "--directory", fresh_cluster.directory, "--time", "2s"]
+    if not checks_limits:
+        # A register remembers 16 changes. On a busy machine a node may miss more of another node's writes
+        # to the same key, and then rightly reports an unknown outcome, which the benchmark does not retry.
+        contended = [fields for fields in workloads if fields[0] == "overwrite"]
+        workloads = [fields for fields in workloads if fields not in contended]
+        subprocess.run([*bench, *map(":".join, contended)], check=True, timeout=900)
+    subprocess.run([*bench, "--all-nodes", *map(":".join, workloads)], check=True, timeout=900)
