@@ -13,15 +13,16 @@ from importlib import import_module
 from importlib.metadata import version
 from pathlib import Path
 
-import deltalake
-import duckdb
-import lance
 import pyarrow
 import pytest
 from lib.cluster import BINARY, REPOSITORY, started, wait_until
-from pyiceberg.catalog.sql import SqlCatalog
-from pyiceberg.table import StaticTable
 from store import Program, Store
+
+deltalake = pytest.importorskip("deltalake")
+duckdb = pytest.importorskip("duckdb")
+lance = pytest.importorskip("lance")
+SqlCatalog = pytest.importorskip("pyiceberg.catalog.sql").SqlCatalog
+StaticTable = pytest.importorskip("pyiceberg.table").StaticTable
 
 
 @pytest.fixture(scope="module")
