@@ -27,8 +27,10 @@ enum PolicyEncryption: Hashable, Sendable {
     /// What headers ask for, or nil; invalid ones fail the write after its authorization.
     init?(askedBy headers: [HeaderField]) {
         guard let algorithm = headers.first(EncryptionHeaders.algorithm) else {
-            guard headers.first(EncryptionHeaders.customer + "algorithm") != nil else { return nil }
-            self = .customer
+            guard let cipher = headers.first(EncryptionHeaders.customer + "algorithm") else {
+                return nil
+            }
+            self = cipher == "AES256" ? .customer : .plain
             return
         }
         let keyID = headers.first(EncryptionHeaders.keyID)
