@@ -89,9 +89,9 @@ def test_three_nodes_in_one_container(run):
 @pytest.mark.parametrize("command", [["minio", "server", "/data"], ["server", "/data"]])
 def test_wrong_options_of_minio_are_named(command):
     done = subprocess.run(
-        ["podman", "run", "--rm", "--env", "MINIO_KMS_SECRET_KEY=key:secret", IMAGE, *command],
+        ["podman", "run", "--rm", "--env", "MINIO_KMS_KES_KEY_NAME=key", IMAGE, *command],
         capture_output=True,
         text=True,
         timeout=120,
     )
-    assert done.returncode == 2 and "MINIO_KMS_SECRET_KEY is not supported" in done.stderr
+    assert done.returncode == 2 and "MINIO_KMS_KES_KEY_NAME is not supported" in done.stderr
