@@ -329,6 +329,12 @@ class SeaweedFS(Peer):
         return f"SeaweedFS {SEAWEEDFS_VERSION}"
 
 
+def minio_variables(access_key, secret_key):
+    # MINIO_CI_CD permits folders of the root file system as drives.
+    switches = {"MINIO_CI_CD": "1", "MINIO_BROWSER": "off", "MINIO_UPDATE": "off"}
+    return {"MINIO_ROOT_USER": access_key, "MINIO_ROOT_PASSWORD": secret_key, **switches}
+
+
 class MinIO(Peer):
     """Three servers with one drive each: two data shards and one of parity, which also survive the loss of one node."""
 
@@ -350,7 +356,6 @@ class MinIO(Peer):
         for port in ports:
             for drive in range(self.drives):
                 (self.directory / f"{port}-{drive}").mkdir()
-            # MINIO_CI_CD permits folders of the root file system as drives.
             self.launch(
                 f"n{port}",
                 *self.outside_container(minio),
@@ -361,11 +366,7 @@ class MinIO(Peer):
                 "--address",
                 f"127.0.0.1:{port}",
                 *drives,
-                MINIO_ROOT_USER=ACCESS_KEY,
-                MINIO_ROOT_PASSWORD=SECRET_KEY,
-                MINIO_CI_CD="1",
-                MINIO_BROWSER="off",
-                MINIO_UPDATE="off",
+                **minio_variables(*self.keys()),
                 MINIO_STORAGE_CLASS_STANDARD=f"EC:{self.drives}",
             )
         subprocess.run(
@@ -397,6 +398,30 @@ class MinIO(Peer):
         return f"MinIO {MINIO_VERSION[:10].replace('.', '-')}"
 
 
+def garage_settings(folder, rpc, s3, secret):
+    """The configuration file of a node that listens at these two addresses."""
+    return (
+        f'metadata_dir = "{folder}/meta"\ndata_dir = "{folder}/data"\n'
+        f'db_engine = "lmdb"\nreplication_factor = 3\n'
+        f'rpc_bind_addr = "{rpc}"\nrpc_public_addr = "{rpc}"\nrpc_secret = "{secret}"\n'
+        f'[s3_api]\ns3_region = "{REGION}"\napi_bind_addr = "{s3}"\n'
+    )
+
+
+def form_garage(run, nodes, keys):
+    """Joins running nodes to a cluster with one key; `run(node, *words)` executes a command of Garage."""
+    first, ids = nodes[0], [run(node, "node", "id", "-q") for node in nodes]
+    for other in ids[1:]:
+        run(first, "node", "connect", other)
+    time.sleep(1)
+    for node, name in enumerate(ids):
+        run(first, "layout", "assign", "-z", f"z{node}", "-c", "100G", name[:16])
+    run(first, "layout", "apply", "--version", "1")
+    time.sleep(2)
+    run(first, "key", "import", "--yes", "-n", "bench", *keys)
+    run(first, "key", "allow", "--create-bucket", keys[0])
+
+
 class Garage(Peer):
     """Three nodes with three copies, LMDB and zstd. By default it syncs neither metadata nor data. It has no TLS."""
 
@@ -415,23 +440,11 @@ class Garage(Peer):
         for node in range(3):
             rpc = f"127.0.0.1:{self.base_port + 3 + node}"
             (self.directory / f"{node}.toml").write_text(
-                f'metadata_dir = "{self.directory}/{node}/meta"\ndata_dir = "{self.directory}/{node}/data"\n'
-                f'db_engine = "lmdb"\nreplication_factor = 3\n'
-                f'rpc_bind_addr = "{rpc}"\nrpc_public_addr = "{rpc}"\nrpc_secret = "{secret}"\n'
-                f'[s3_api]\ns3_region = "{REGION}"\napi_bind_addr = "127.0.0.1:{self.base_port + node}"\n'
+                garage_settings(self.directory / str(node), rpc, f"127.0.0.1:{self.base_port + node}", secret)
             )
             self.launch(f"n{node}", garage, "-c", self.directory / f"{node}.toml", "server", RUST_LOG="warn")
             self.wait(self.base_port + node)
-        ids = [run(node, "node", "id", "-q") for node in range(3)]
-        for other in ids[1:]:
-            run(0, "node", "connect", other)
-        time.sleep(1)
-        for node, name in enumerate(ids):
-            run(0, "layout", "assign", "-z", f"z{node}", "-c", "100G", name[:16])
-        run(0, "layout", "apply", "--version", "1")
-        time.sleep(2)
-        run(0, "key", "import", "--yes", "-n", "bench", *self.keys())
-        run(0, "key", "allow", "--create-bucket", self.keys()[0])
+        form_garage(run, range(3), self.keys())
 
     def keys(self):
         # Garage requires this form.

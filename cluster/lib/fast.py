@@ -31,7 +31,7 @@ class FastClient:
         self.region = keys["AWS_DEFAULT_REGION"]
         self.timeout = timeout
         self.day = self.signing_key = None
-        self.socket = self.reader = self.version = None
+        self.socket = self.reader = self.version = self.etag = None
 
     def close(self):
         if self.socket is not None:
@@ -72,7 +72,10 @@ class FastClient:
         if self.socket is None:
             self.connect()
         try:
-            self.socket.sendall(self.head(method, path, query, body, headers or {}) + body)
+            head = self.head(method, path, query, body, headers or {})
+            # Joining a large body with its head would copy it.
+            for piece in [head + body] if len(body) < 1 << 20 else [head, body]:
+                self.socket.sendall(piece)
             return self.answer(has_body=method != "HEAD")
         except OSError:
             self.close()
@@ -80,7 +83,7 @@ class FastClient:
 
     def head(self, method, path, query, body, more):
         now = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
-        digest = hashlib.sha256(body).hexdigest() if body else EMPTY
+        digest = more.get("x-amz-content-sha256") or (hashlib.sha256(body).hexdigest() if body else EMPTY)
         named = {
             "host": self.host,
             "x-amz-content-sha256": digest,
@@ -118,6 +121,8 @@ class FastClient:
                 length = int(value)
             elif name.lower() == b"x-amz-version-id":
                 self.version = value.strip().decode()
+            elif name.lower() == b"etag":
+                self.etag = value.strip().decode()
             elif name.lower() == b"transfer-encoding":
                 is_chunked = b"chunked" in value
         body = b"" if not has_body else self.chunks() if is_chunked else self.exactly(length)
