@@ -70,6 +70,17 @@ package final class MemoryLimiter: Sendable {
         return isTaken
     }
 
+    /// Takes `bytes` if that needs no wait, and if at least `spare` bytes are free afterwards.
+    ///
+    /// - Returns: false if nothing was taken.
+    package func tryTake(_ bytes: Int, leaving spare: Int = 0) -> Bool {
+        self.state.withLock { state in
+            guard state.waiters.isEmpty, state.left - bytes >= spare else { return false }
+            state.left -= bytes
+            return true
+        }
+    }
+
     /// Calls `wait` with the waiter's number if it has to wait.
     private func take(_ bytes: Int, wait: (UInt64) -> Void) async -> Bool {
         precondition((0...self.total).contains(bytes), "Never free: \(bytes) of \(self.total).")

@@ -17,6 +17,10 @@ package struct PeerMessage: Sendable {
     package var epoch: UInt64
     package var head: ByteBuffer
     package var body: ByteBuffer
+    /// The most bytes that the reply to this request is expected to have; 0 if that is unknown.
+    ///
+    /// The request then brings the credit for its reply. The receiver's handler does not see this.
+    package var expectedReplyBytes = 0
 
     package init(kind: UInt8, epoch: UInt64, head: ByteBuffer, body: ByteBuffer = ByteBuffer()) {
         self.kind = kind

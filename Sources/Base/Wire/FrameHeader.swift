@@ -18,23 +18,29 @@ package enum FrameKind: UInt8, Hashable, Sendable, CaseIterable {
     /// The listener is shutting down: it finishes the open requests and takes no more.
     case goAway = 8
     /// A request after the id (u64) of the S3 request that it belongs to.
-    ///
-
     case requestWithID = 9
+    /// A request after such an id, which is 0 if there is none, and the credit (u32) for its reply.
+    case requestWithCredit = 10
+    /// The listener grants this many bytes of standing credit, or the dialer returns them.
+    case standingCredit = 11
 
-    /// Bytes of a request id.
-    package static let requestIDBytes = 8
+    /// Bytes that precede the prefix in the first frame of a message.
+    package var leadingBytes: Int {
+        switch self {
+        case .requestWithID: 8
+        case .requestWithCredit: 12
+        default: 0
+        }
+    }
 
     /// Lengths that the payload may have.
     var payloadBytes: ClosedRange<Int> {
         switch self {
-        case .request, .reply:
-            MessagePrefix.byteCount...(MessagePrefix.byteCount + FrameLimit.windowBytes)
-        case .requestWithID:
-            (Self.requestIDBytes + MessagePrefix.byteCount)...(Self.requestIDBytes
+        case .request, .requestWithID, .requestWithCredit, .reply:
+            (self.leadingBytes + MessagePrefix.byteCount)...(self.leadingBytes
                 + MessagePrefix.byteCount + FrameLimit.windowBytes)
         case .data: 1...FrameLimit.payloadBytes
-        case .credit: 4...4
+        case .credit, .standingCredit: 4...4
         case .cancel, .ping, .pong, .goAway: 0...0
         }
     }
@@ -42,8 +48,8 @@ package enum FrameKind: UInt8, Hashable, Sendable, CaseIterable {
     /// Whether frames of this kind belong to a stream; the others have the number 0.
     var hasStream: Bool {
         switch self {
-        case .request, .requestWithID, .reply, .data, .credit, .cancel: true
-        case .ping, .pong, .goAway: false
+        case .request, .requestWithID, .requestWithCredit, .reply, .data, .credit, .cancel: true
+        case .ping, .pong, .goAway, .standingCredit: false
         }
     }
 }

@@ -36,6 +36,9 @@ package struct IncomingMessage: Sendable {
 
     package var isComplete: Bool { self.received == self.prefix.contentBytes }
 
+    /// Bytes that have arrived on standing credit, and that the message's own does not cover yet.
+    package var advancedBytes: Int { max(0, self.received - self.allowed) }
+
     /// Allocates memory for all of the content; the caller sends ``MessagePrefix/creditBytes`` of
     /// credit.
     ///
@@ -48,8 +51,11 @@ package struct IncomingMessage: Sendable {
     }
 
     /// Appends the next bytes of the content: head, then body.
-    package mutating func receive(_ piece: ByteBuffer) throws(FrameError) {
-        guard piece.readableBytes <= self.allowed - self.received else {
+    ///
+    /// `standingCredit` is what is left of that of the connection, in bytes.
+    package mutating func receive(_ piece: ByteBuffer, standingCredit: Int = 0) throws(FrameError) {
+        let end = min(self.prefix.contentBytes, max(self.allowed, self.received) + standingCredit)
+        guard piece.readableBytes <= end - self.received else {
             throw .tooMuchData(stream: self.stream)
         }
         self.received += piece.readableBytes
@@ -59,7 +65,7 @@ package struct IncomingMessage: Sendable {
             self.head.writeImmutableBuffer(part)
         }
         if self.body.readableBytes == 0, piece.readableBytes > 0 {
-            let bodyBytes = self.allowed - self.prefix.headBytes
+            let bodyBytes = max(0, self.allowed - self.prefix.headBytes)
             self.body.reserveCapacity(min(self.prefix.bodyBytes, bodyBytes))
         }
         self.body.writeImmutableBuffer(piece)

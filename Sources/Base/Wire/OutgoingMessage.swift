@@ -12,17 +12,23 @@ package struct OutgoingMessage: Sendable {
     /// Of the S3 request that a request belongs to; nil if there is none, or if the receiver does
     /// not support such frames.
     private let requestID: UInt64?
+    /// The longest reply, in bytes, that needs no credit frame; 0 if the request brings no credit.
+    private let replyCredit: Int
     private var head: ByteBuffer
     private var body: ByteBuffer
     private var isStarted = false
     /// Content that may still be sent.
-    private var credit = FrameLimit.windowBytes
+    private var credit: Int
 
+    /// `advance` is the credit, in bytes, that the message has from the start beside its window.
+    ///
     /// - Precondition: `kind` is request or reply, and head and body keep their limits.
     package init(
         _ kind: FrameKind,
         stream: UInt64,
         requestID: UInt64? = nil,
+        replyCredit: Int = 0,
+        advance: Int = 0,
         message: UInt8,
         epoch: UInt64,
         head: ByteBuffer,
@@ -30,7 +36,10 @@ package struct OutgoingMessage: Sendable {
     ) {
         precondition(kind == .request || kind == .reply, "Only these open a message.")
         precondition(kind == .request || requestID == nil, "Replies have no request id.")
-        self.kind = requestID == nil ? kind : .requestWithID
+        precondition(kind == .request || replyCredit == 0, "Replies bring no credit.")
+        self.kind = replyCredit > 0 ? .requestWithCredit : requestID == nil ? kind : .requestWithID
+        self.replyCredit = replyCredit
+        self.credit = FrameLimit.windowBytes + advance
         self.requestID = requestID
         self.stream = stream
         self.prefix = MessagePrefix(
@@ -91,8 +100,9 @@ package struct OutgoingMessage: Sendable {
         self.isStarted = true
         let part = Self.take(self.prefix.firstPartBytes, from: &self.head)
         self.credit -= part.readableBytes
-        let idBytes = self.requestID == nil ? 0 : FrameKind.requestIDBytes
-        let bytes = FrameHeader.byteCount + idBytes + MessagePrefix.byteCount + part.readableBytes
+        let bytes =
+            FrameHeader.byteCount + self.kind.leadingBytes + MessagePrefix.byteCount
+            + part.readableBytes
         var frame = ByteBufferAllocator().buffer(capacity: bytes)
         self.writeFirstFrame(with: part, into: &frame)
         return frame
@@ -101,7 +111,8 @@ package struct OutgoingMessage: Sendable {
     private func writeFirstFrame(with part: ByteBuffer, into frames: inout ByteBuffer) {
         let start = frames.writerIndex
         frames.writeRepeatingByte(0, count: FrameHeader.byteCount)
-        if let requestID = self.requestID { frames.writeInteger(requestID) }
+        if self.kind.leadingBytes > 0 { frames.writeInteger(self.requestID ?? 0) }
+        if self.replyCredit > 0 { frames.writeInteger(UInt32(self.replyCredit)) }
         self.prefix.encode(into: &frames)
         frames.setBuffer(part, at: frames.writerIndex)
         frames.moveWriterIndex(forwardBy: part.readableBytes)

@@ -22,9 +22,13 @@ struct IncomingStream {
         self.message.prefix.creditBytes > 0 ? self.message.prefix.contentBytes : 0
     }
 
+    /// Whether all of the message has arrived, and its memory is reserved.
+    var isReady: Bool { self.message.isComplete && self.reservedBytes == self.bytesToReserve }
+
     /// Takes over a reservation of ``bytesToReserve``.
     ///
     /// - Returns: the credit to send.
+    @discardableResult
     mutating func grant(at now: NIODeadline) -> Int {
         self.reservedBytes = self.bytesToReserve
         self.grantedAt = now
@@ -32,8 +36,8 @@ struct IncomingStream {
         return self.message.prefix.creditBytes
     }
 
-    mutating func receive(_ piece: ByteBuffer) throws(FrameError) {
-        try self.message.receive(piece)
+    mutating func receive(_ piece: ByteBuffer, standingCredit: Int = 0) throws(FrameError) {
+        try self.message.receive(piece, standingCredit: standingCredit)
     }
 }
 
@@ -50,11 +54,23 @@ extension IncomingMessage {
 }
 
 extension MemoryLimiter {
+    /// Takes `bytes` for content that has not been announced yet, if there is plenty of memory.
+    ///
+    /// A silent peer may hold such credit for seconds. So at most this `percent` of the memory may
+    /// be in use afterwards, and there must be room left for the longest message.
+    func takeAhead(_ bytes: Int, upToPercent percent: Int) -> Bool {
+        let spare = max(self.total - self.total * percent / 100, PeeringSettings.messageBytesMax)
+        return self.tryTake(bytes, leaving: spare)
+    }
+
     /// Takes `bytes` in their turn, then calls `then` on the loop.
     ///
-    /// In a task of its own, since the connection goes on meanwhile. `then` releases the bytes if
-    /// they are not needed any more.
+    /// A task of its own waits for them, since the connection goes on meanwhile. `then` releases
+    /// the bytes if they are not needed any more.
+    ///
+    /// - Precondition: the caller is on the loop.
     func take(_ bytes: Int, on loop: any EventLoop, then: @escaping @Sendable () -> Void) {
+        if self.tryTake(bytes) { return then() }
         Task {
             await self.take(bytes)
             loop.execute(then)

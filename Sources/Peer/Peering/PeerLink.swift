@@ -185,6 +185,7 @@ final class PeerLink: ClientConnection.Owner, @unchecked Sendable {
     private func install(_ peer: AuthenticatedPeer, on channel: any Channel) throws {
         let client = ClientConnection(
             owner: self,
+            peer: peer,
             settings: self.dialer.settings,
             budget: self.dialer.budget,
             instruments: self.dialer.instruments

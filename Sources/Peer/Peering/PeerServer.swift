@@ -211,7 +211,7 @@ package final class PeerServer: Sendable {
         var logger = self.logger
         logger[metadataKey: "peer"] = "\(peer.node.short)"
         let server = ServerConnection(
-            node: peer.node,
+            peer: peer,
             handler: self.handler,
             settings: self.settings,
             budget: self.budget,

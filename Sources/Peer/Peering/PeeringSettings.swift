@@ -64,6 +64,10 @@ package struct PeeringSettings: Sendable {
     package var requestBytes = 64 << 20
     /// Bytes of long replies that are received at once.
     package var replyBytes = 64 << 20
+    /// Standing credit of a connection with long requests, in bytes: 17 ms of 1 Gbit/s.
+    package var standingCreditBytes = 2 << 20
+    /// The dialer returns its standing credit if it has begun no long request for this time.
+    package var standingCreditIdle: Duration = .seconds(30)
 
     package init(secret: ClusterSecret, own: NodeID, listen: PeerAddress) {
         self.secrets = SecretRing(secret)

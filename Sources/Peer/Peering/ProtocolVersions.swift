@@ -8,7 +8,7 @@ import StoreModel
 /// Source: docs/protocol/frames.md, "Versions".
 struct ProtocolVersions: Hashable, Sendable, CustomStringConvertible {
     /// What this release supports; versions below 4 were those of development builds.
-    static let supported = ProtocolVersions(4...4)
+    static let supported = ProtocolVersions(4...5)
 
     let range: ClosedRange<UInt8>
 
@@ -32,4 +32,7 @@ struct AuthenticatedPeer: Hashable, Sendable {
     /// The version of the protocol on this connection: the highest that both ends support.
     let version: UInt8
     var isEncrypted = false
+
+    /// Whether requests may bring the credit for their replies, and may use standing credit.
+    var hasEarlyCredit: Bool { self.version >= 5 }
 }

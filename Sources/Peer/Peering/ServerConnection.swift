@@ -19,7 +19,7 @@ final class ServerConnection: ConnectionEnd {
     }
 
     /// The authenticated node at the other end.
-    let node: NodeID
+    private let peer: AuthenticatedPeer
     private let handler: any PeerHandler
     private let settings: PeeringSettings
     private let budget: MemoryLimiter
@@ -34,11 +34,15 @@ final class ServerConnection: ConnectionEnd {
     /// Tasks that have not returned, those of cancelled streams included.
     private var runningTasks = 0
     private var unsentReplyBytes = 0
+    /// The credit that requests have brought for replies that have not begun, by stream.
+    private var replyCredits: [UInt64: Int] = [:]
+    /// The standing credit of the dialer, and the bytes of requests that nothing else covers yet.
+    private var standing = (granted: 0, used: 0)
     private var isReading = true
     private var isDraining = false
 
     init(
-        node: NodeID,
+        peer: AuthenticatedPeer,
         handler: any PeerHandler,
         settings: PeeringSettings,
         budget: MemoryLimiter,
@@ -46,7 +50,7 @@ final class ServerConnection: ConnectionEnd {
         logger: Logger,
         didEnd: @escaping (ServerConnection) -> Void
     ) {
-        self.node = node
+        self.peer = peer
         self.handler = handler
         self.settings = settings
         self.budget = budget
@@ -66,6 +70,16 @@ final class ServerConnection: ConnectionEnd {
         case .frame(.requestWithID, let stream, var payload):
             let context = payload.readInteger(as: UInt64.self).map { RequestContext(id: $0) }
             try self.open(stream, payload: payload, of: context, on: connection)
+        case .frame(.requestWithCredit, let stream, var payload) where self.peer.hasEarlyCredit:
+            let (id, credit) = payload.readMultipleIntegers(as: (UInt64, UInt32).self) ?? (0, 0)
+            let context = id == 0 ? nil : RequestContext(id: id)
+            self.replyCredits[stream] = Int(credit)
+            try self.open(stream, payload: payload, of: context, on: connection)
+        case .frame(.standingCredit, _, var payload) where self.standing.granted > 0:
+            let bytes = Int(payload.readInteger(as: UInt32.self) ?? 0)
+            guard self.standing == (bytes, 0) else { throw .unexpectedKind(.standingCredit) }
+            self.budget.release(bytes)
+            self.standing.granted = 0
         case .frame(.credit, let stream, var payload):
             let bytes = Int(payload.readInteger(as: UInt32.self) ?? 0)
             guard connection.grant(bytes, stream: stream) else {
@@ -99,18 +113,38 @@ final class ServerConnection: ConnectionEnd {
         }
         self.streams[stream] = .receiving(incoming)
         guard incoming.bytesToReserve > 0 else { return }
+        self.grantStandingCredit(on: connection)
         let bound = NIOLoopBound((self, connection), eventLoop: connection.loop)
         let budget = self.budget
         let bytes = incoming.bytesToReserve
         budget.take(bytes, on: connection.loop) {
             let (server, connection) = bound.value
-            guard case .receiving(var incoming)? = server.streams.removeValue(forKey: stream) else {
-                return budget.release(bytes)
-            }
-            let credit = incoming.grant(at: .now())
-            server.streams[stream] = .receiving(incoming)
-            connection.send(.credit(stream: stream, bytes: credit))
+            if !server.grant(stream, on: connection) { budget.release(bytes) }
         }
+    }
+
+    /// Gives a request its reserved memory and its credit; returns false if its stream is closed.
+    private func grant(_ stream: UInt64, on connection: FrameConnection) -> Bool {
+        guard case .receiving(var incoming)? = self.streams.removeValue(forKey: stream) else {
+            return false
+        }
+        self.standing.used -= incoming.message.advancedBytes
+        let credit = incoming.grant(at: .now())
+        self.streams[stream] = .receiving(incoming)
+        // Sending may close the connection, and with it the stream.
+        connection.send(.credit(stream: stream, bytes: credit))
+        if incoming.isReady, self.streams[stream] != nil { self.received(incoming, on: connection) }
+        return true
+    }
+
+    /// Lets the next long requests begin without a round trip, if there is memory to spare.
+    private func grantStandingCredit(on connection: FrameConnection) {
+        let bytes = self.settings.standingCreditBytes
+        guard self.peer.hasEarlyCredit, self.standing.granted < bytes,
+            self.budget.takeAhead(bytes, upToPercent: 25)
+        else { return }
+        self.standing.granted = bytes
+        connection.send(.standingCredit(bytes: bytes))
     }
 
     private func receive(
@@ -122,11 +156,14 @@ final class ServerConnection: ConnectionEnd {
         guard case .receiving(var incoming)? = self.streams.removeValue(forKey: stream) else {
             throw .unknownStream(kind: .data, stream: stream)
         }
-        do throws(FrameError) { try incoming.receive(piece) } catch {
+        let advanced = incoming.message.advancedBytes
+        let left = self.standing.granted - self.standing.used
+        do throws(FrameError) { try incoming.receive(piece, standingCredit: left) } catch {
             self.budget.release(incoming.reservedBytes)
             throw error
         }
-        if incoming.message.isComplete {
+        self.standing.used += incoming.message.advancedBytes - advanced
+        if incoming.isReady {
             self.received(incoming, on: connection)
         } else {
             self.streams[stream] = .receiving(incoming)
@@ -155,7 +192,7 @@ final class ServerConnection: ConnectionEnd {
             guard case .waiting(let request, let context, let bytes)? = self.streams[stream] else {
                 continue
             }
-            if let reply = self.handler.tryHandle(request, from: self.node) {
+            if let reply = self.handler.tryHandle(request, from: self.peer.node) {
                 self.budget.release(bytes)
                 self.send(reply, of: stream, on: connection)
                 continue
@@ -163,7 +200,7 @@ final class ServerConnection: ConnectionEnd {
             self.runningTasks += 1
             let bound = NIOLoopBound((self, connection), eventLoop: connection.loop)
             let handler = self.handler
-            let node = self.node
+            let node = self.peer.node
             let loop = connection.loop
             // Unstructured: the request outlives this event, and a cancel frame can cancel it.
             let task = Task(executorPreference: connection.executor) {
@@ -198,10 +235,12 @@ final class ServerConnection: ConnectionEnd {
             )
             return connection.close(because: "a reply broke the limits")
         }
+        let credit = self.replyCredits.removeValue(forKey: stream) ?? 0
         let isQueued = connection.send(
             OutgoingMessage(
                 .reply,
                 stream: stream,
+                advance: head + body <= credit ? credit : 0,
                 message: reply.kind,
                 epoch: reply.epoch,
                 head: reply.head,
@@ -229,6 +268,7 @@ final class ServerConnection: ConnectionEnd {
     private func cancel(_ stream: UInt64, on connection: FrameConnection) {
         // Unknown if the reply has been sent meanwhile.
         guard let state = self.streams.removeValue(forKey: stream) else { return }
+        self.replyCredits[stream] = nil
         self.discard(state)
         connection.drop(stream)
         self.beginRequests(on: connection)
@@ -237,7 +277,9 @@ final class ServerConnection: ConnectionEnd {
 
     private func discard(_ state: Stream) {
         switch state {
-        case .receiving(let incoming): self.budget.release(incoming.reservedBytes)
+        case .receiving(let incoming):
+            self.budget.release(incoming.reservedBytes)
+            self.standing.used -= incoming.message.advancedBytes
         case .waiting(_, _, let bytes): self.budget.release(bytes)
         case .running(let task, let bytes):
             task.cancel()
@@ -286,6 +328,8 @@ final class ServerConnection: ConnectionEnd {
 
     func didClose(_ connection: FrameConnection) {
         for state in self.streams.values { self.discard(state) }
+        self.budget.release(self.standing.granted)
+        self.standing = (0, 0)
         self.streams = [:]
         self.waiting = CircularBuffer()
         self.didEnd(self)

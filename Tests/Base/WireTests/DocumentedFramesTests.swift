@@ -49,6 +49,20 @@ struct DocumentedFramesTests {
             body: ByteBuffer()
         )
         #expect(self.whole(traced) == [try page.buffer("describe request with an id")])
+        let credited = OutgoingMessage(
+            .request,
+            stream: 1,
+            replyCredit: 1 << 20,
+            message: MessageKind.describe.rawValue,
+            epoch: 3,
+            head: ByteBuffer(),
+            body: ByteBuffer()
+        )
+        #expect(self.whole(credited) == [try page.buffer("request with credit")])
+        #expect(
+            ControlFrame.standingCredit(bytes: 2 << 20).encoded
+                == (try page.buffer("standing credit"))
+        )
         let reply = OutgoingMessage(
             .reply,
             stream: 7,

@@ -132,7 +132,7 @@ struct FrameDecoderTests {
             (header(magic: 0x4745_5420), .badMagic(found: 0x4745_5420)),
             (header(version: 2), .unsupportedVersion(found: 2)),
             (header(kind: 0), .unknownKind(0)),
-            (header(kind: 10), .unknownKind(10)),
+            (header(kind: 12), .unknownKind(12)),
             (header(flags: 1), .unknownFlags(1)),
             (header(stream: 0), .badStream(kind: .request, stream: 0)),
             (header(kind: 6, bytes: 0), .badStream(kind: .ping, stream: 1)),

@@ -46,10 +46,10 @@ struct HandshakeTests {
         let proof = try self.step(&dialer, try page.bytes("listener hello"))
         #expect(proof == .send(try page.bytes("dialer proof")))
         let last = try self.step(&listener, try page.bytes("dialer proof"))
-        let first = AuthenticatedPeer(node: Self.dialer, version: 4)
+        let first = AuthenticatedPeer(node: Self.dialer, version: 5)
         #expect(last == .finished(first, last: try page.bytes("listener proof")))
         let end = try self.step(&dialer, try page.bytes("listener proof"))
-        #expect(end == .finished(AuthenticatedPeer(node: Self.listener, version: 4), last: []))
+        #expect(end == .finished(AuthenticatedPeer(node: Self.listener, version: 5), last: []))
     }
 
     /// Remembers one mark of every node, and has the marks up to a sequence number itself.
@@ -172,7 +172,7 @@ struct HandshakeTests {
         let dialer = try self.end(.dialer)
         let channel = EmbeddedChannel()
         let handler = HandshakeHandler(dialer, timeout: .seconds(1)) { result, _ in
-            #expect(result == .success(AuthenticatedPeer(node: Self.listener, version: 4)))
+            #expect(result == .success(AuthenticatedPeer(node: Self.listener, version: 5)))
         }
         try channel.pipeline.syncOperations.addHandler(handler)
         channel.pipeline.fireChannelActive()

@@ -44,7 +44,7 @@ struct PeerCallTests {
             let other = try await pair.call(PeerMessage(kind: 2, epoch: 1, head: head))
             #expect(other.kind == 65 && other.head == head)
         }
-        #expect(pair.server.budget.left == pair.server.budget.total)
+        #expect(pair.holdsOnlyStandingCredit)
         await pair.shutdown()
     }
 
@@ -88,7 +88,7 @@ struct PeerCallTests {
         #expect(reply.kind == 4)
         #expect(reply.head == head)
         #expect(reply.body == body)
-        #expect(pair.server.budget.left == pair.server.budget.total)
+        #expect(pair.holdsOnlyStandingCredit)
         #expect(pair.network.budget.left == pair.network.budget.total)
         await pair.shutdown()
     }
@@ -118,7 +118,7 @@ struct PeerCallTests {
             return await group.reduce(0) { $0 + ($1 ? 1 : 0) }
         }
         #expect(wrong == 0)
-        #expect(pair.server.budget.left == pair.server.budget.total)
+        #expect(pair.holdsOnlyStandingCredit)
         #expect(pair.network.budget.left == pair.network.budget.total)
         #expect(pair.log.lines == [])
         await pair.shutdown()

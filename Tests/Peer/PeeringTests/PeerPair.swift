@@ -124,6 +124,12 @@ struct PeerPair {
         try await self.network.call(Self.serverNode, request, within: timeout)
     }
 
+    /// Whether the server has released all memory but the standing credit of some connections.
+    var holdsOnlyStandingCredit: Bool {
+        let held = self.server.budget.total - self.server.budget.left
+        return (0...self.server.channels.count).contains { held == $0 * (2 << 20) }
+    }
+
     func shutdown() async {
         await self.network.shutdown()
         await self.server.shutdown(within: .seconds(1))

@@ -23,7 +23,7 @@ struct ProtocolVersionsTests {
     }
 
     @Test(
-        "Requests reach a listener of this or a later release, with their request id",
+        "Requests reach a listener of an earlier or a later release, with their request id",
         arguments: [4...4, 4...7] as [ClosedRange<UInt8>]
     )
     func listeners(versions: ClosedRange<UInt8>) async throws {
@@ -48,7 +48,7 @@ struct ProtocolVersionsTests {
         )
         await #expect(throws: NetworkError.unreachable) { try await pair.call(message("x")) }
         let isLogged = try await eventually {
-            pair.log.lines.contains { $0.contains("the peer supports 7 to 9, this node 4") }
+            pair.log.lines.contains { $0.contains("the peer supports 7 to 9, this node 4 to 5") }
         }
         #expect(isLogged)
         await pair.shutdown()

@@ -121,8 +121,8 @@ enum FrameTarget {
                         granted += 1
                     }
                     messages[stream] = message
-                case .frame(.requestWithID, let stream, var payload):
-                    payload.moveReaderIndex(forwardBy: FrameKind.requestIDBytes)
+                case .frame(let kind, let stream, var payload) where kind.leadingBytes > 0:
+                    payload.moveReaderIndex(forwardBy: kind.leadingBytes)
                     messages[stream] = try IncomingMessage(stream: stream, payload: payload)
                 case .frame: break
                 case .data(let stream, let piece):
