@@ -44,4 +44,7 @@ package enum Failpoint: String, Hashable, Sendable, CaseIterable {
     case snapshot
     /// Before rows of a snapshot are read, and before revisions are pruned.
     case readSnapshot, prune
+    /// Before and after a relay stores a chunk, before the coordinator asks for a pull from it, and
+    /// before it serves that pull.
+    case relay
 }

@@ -68,6 +68,14 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
     case sealIgnoresFreedParts = "a completion seals a replaced part whose chunks are freed (H6)"
     case noRepair = "missing and corrupt chunks are not repaired"
 
+    // Relays, and steps that run at the same time.
+    case relayAnswersForFollowers = "the reply of a relay counts for its followers, too (RELAY-1)"
+    case earlyBallotIsEvidence = "a ballot that was prepared before a request counts as its read"
+    case uploadBeforeManifest = "an upload is open before its manifest is created (U1)"
+    case uploadTrustsCachedBucket = "an upload gets the settings of the cached bucket (U8)"
+    case partTrustsFirstRead = "a part does not read its upload again after its accept (U9)"
+    case completionTrustsHint = "a completion reads only the sources that its node has seen (U10)"
+
     // Lifecycle rules.
     case expiryTrustsScan = "lifecycle expiry deletes a key without judging its present version"
 

@@ -74,6 +74,8 @@ package enum MessageKind: UInt8, Hashable, Sendable, CaseIterable {
     case idleTime = 39
     /// The lost disks that the sender knows of → redundancyReport.
     case redundancy = 40
+    /// Like `writeChunk`, with the number of nodes that are about to pull the chunk → done.
+    case relayChunk = 41
     /// A forwarded change of a register → changeReply.
     case change = 18
 

@@ -11,7 +11,8 @@ import Synchronization
 ///
 /// Correctness does not depend on clocks, but signatures do: a node whose clock is 15 minutes off
 /// refuses every client. Each member's clock is read over one round trip, and then extrapolated by
-/// the local monotonic clock, so that a member which is down still counts.
+/// the local monotonic clock, so that a member which is down still counts. The same probes
+/// measure the ``RoundTripTimes``.
 /// Source: Cristian, "Probabilistic clock synchronization", 1989.
 package final class ClockMonitor: Sendable {
     package static let interval = Duration.seconds(5)
@@ -24,6 +25,7 @@ package final class ClockMonitor: Sendable {
         /// The member's wall clock, in seconds since 1970.
         let seconds: Double
         let at: MonotonicInstant
+        let roundTrip: Duration
     }
 
     private struct State {
@@ -54,6 +56,7 @@ package final class ClockMonitor: Sendable {
             request: { await self.read($0) },
             enough: { _ in false }
         )
+        self.metadata.local.roundTrips.record(replies.map { ($0.node, $0.reply?.roundTrip) })
         let now = self.time.now
         let own = Double(self.time.wallMicroseconds) / 1e6
         let (last, skew) = self.state.withLock { state in
@@ -82,7 +85,11 @@ package final class ClockMonitor: Sendable {
         // The local process may have been paused.
         let roundTrip = self.time.now.elapsed(since: sent)
         guard let microseconds, roundTrip <= Self.timeout else { return nil }
-        return Reading(seconds: Double(microseconds) / 1e6, at: sent.advanced(by: roundTrip / 2))
+        return Reading(
+            seconds: Double(microseconds) / 1e6,
+            at: sent.advanced(by: roundTrip / 2),
+            roundTrip: roundTrip
+        )
     }
 
     private func log(_ skew: ClockSkew) {

@@ -31,6 +31,9 @@ package protocol LocalStorage: Sendable {
     /// What the node's stores lack.
     var condition: StorageCondition { get }
 
+    /// How far away the other members are.
+    var roundTrips: RoundTripTimes { get }
+
     /// What repair keeps across restarts.
     var repairRow: RepairRow { get }
 

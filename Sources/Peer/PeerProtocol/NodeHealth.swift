@@ -65,6 +65,9 @@ package final class NodeHealth: Sendable {
     /// Records that a node has replied in time.
     package func trust(_ node: NodeID) { self.suspects.withLock { $0[node] = nil } }
 
+    /// Whether a node has replied in time since it was last slow, however long ago that was.
+    package func isTrusted(_ node: NodeID) -> Bool { self.suspects.withLock { $0[node] == nil } }
+
     package func isSuspect(_ node: NodeID) -> Bool {
         guard let since = self.suspects.withLock({ $0[node]?.since }) else { return false }
         return self.time.now.elapsed(since: since) < self.suspicion

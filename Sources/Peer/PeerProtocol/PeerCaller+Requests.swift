@@ -327,6 +327,18 @@ extension PeerCaller {
             == 1
     }
 
+    /// Like ``writeChunk(_:as:on:within:)``, for a chunk that other nodes pull from there next.
+    package func relayChunk(
+        _ chunk: StoredChunk,
+        as name: ChunkName,
+        forPulls pulls: Int,
+        on node: NodeID,
+        within timeout: Duration
+    ) async throws(PeerCallError) {
+        let request = PeerRequest.relayChunk(name, chunk, pulls: UInt8(clamping: pulls))
+        try await self.execute(request, node: node, under: nil, within: timeout)
+    }
+
     /// Some blocks of a chunk, all if `blocks` is nil.
     package func readChunk(
         _ name: ChunkName,

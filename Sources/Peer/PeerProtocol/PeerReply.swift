@@ -208,7 +208,8 @@ extension PeerReply {
             .listChunks, .dropCopies, .scrubChunks, .heldRows, .install, .fences, .raiseFences,
             .floors, .raiseFloors, .change, .composeChunk, .format, .clock, .idleTime, .compareRows,
             .usage,
-            .batch, .admin, .pullShortChunk, .writeChunkAndManifest, .heartbeat, .rebuildChunks,
+            .batch, .admin, .pullShortChunk, .writeChunkAndManifest, .relayChunk, .heartbeat,
+            .rebuildChunks,
             .redundancy:
             throw .unknownTag(message.kind)
         }

@@ -15,6 +15,8 @@ package enum PeerRequest: Sendable {
     case writeChunk(ChunkName, StoredChunk)
     /// Also the accept that creates the chunk's manifest: 1 if the node has accepted it, or 0.
     case writeChunkAndManifest(ChunkName, StoredChunk, RegisterValue)
+    /// Like `writeChunk`; the node also keeps the chunk in memory for this many pulls of others.
+    case relayChunk(ChunkName, StoredChunk, pulls: UInt8)
     /// All blocks if `blocks` is nil.
     case readChunk(ChunkName, blocks: Range<Int>?)
     case pullChunk(PullRequest)
@@ -97,6 +99,11 @@ extension PeerRequest {
             chunk.header.encode(into: &writer)
             value.encode(into: &writer)
             body = chunk.blocks
+        case .relayChunk(let name, let chunk, let pulls):
+            name.encode(into: &writer)
+            chunk.header.encode(into: &writer)
+            writer.write(pulls)
+            body = chunk.blocks
         case .readChunk(let name, let blocks):
             name.encode(into: &writer)
             writer.writeOptional(blocks) {
@@ -140,12 +147,18 @@ extension PeerRequest {
         case .batch(let requests): writer.writeList(requests) { $1.encodeInBatch(into: &$0) }
         case .admin(let bytes): writer.writeBytes(bytes)
         }
-        return PeerMessage(
+        var message = PeerMessage(
             kind: self.kind.rawValue,
             epoch: epoch,
             head: ByteBuffer(bytes: writer.bytes),
             body: body
         )
+        if case .readChunk(_, let blocks) = self {
+            // No stored block is longer than its content, and its entry has fewer than 64 bytes.
+            message.expectedReplyBytes =
+                (blocks?.count ?? Limit.chunkBlocks) * (Limit.blockBytes + 64)
+        }
+        return message
     }
 
     package var kind: MessageKind {
@@ -155,6 +168,7 @@ extension PeerRequest {
         case .fence: .fence
         case .writeChunk: .writeChunk
         case .writeChunkAndManifest: .writeChunkAndManifest
+        case .relayChunk: .relayChunk
         case .readChunk: .readChunk
         case .pullChunk(let request): request.isShort ? .pullShortChunk : .pullChunk
         case .composeChunk: .composeChunk
@@ -222,6 +236,12 @@ extension PeerRequest {
                 try ChunkName(from: &reader),
                 try Self.chunk(&reader, body: message.body),
                 try RegisterValue(from: &reader)
+            )
+        case .relayChunk:
+            self = .relayChunk(
+                try ChunkName(from: &reader),
+                try Self.chunk(&reader, body: message.body),
+                pulls: try reader.read()
             )
         case .readChunk:
             let name = try ChunkName(from: &reader)
@@ -302,7 +322,7 @@ extension PeerRequest {
             throw .unknownTag(message.kind)
         }
         try reader.finish()
-        let hasBody = kind == .writeChunk || kind == .writeChunkAndManifest
+        let hasBody = kind == .writeChunk || kind == .writeChunkAndManifest || kind == .relayChunk
         guard hasBody || message.body.readableBytes == 0 else {
             throw .trailingBytes(message.body.readableBytes)
         }

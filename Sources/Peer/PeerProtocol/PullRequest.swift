@@ -6,12 +6,17 @@ package import StoreModel
 package struct PullRequest: Hashable, Sendable, BinaryRecord {
     package let source: ChunkName
     package let target: ChunkName
-    /// Nodes to read from, in this order, but the receiver first if it is among them.
+    /// Nodes to read from, best first; the receiver prefers itself, and then near primary replicas.
     package let sources: [NodeID]
     /// Whether the chunk has at most ``shortBytes``, so that the node pulls more of them at once.
     ///
     /// The kind of the message has it.
     package var isShort = false
+
+    /// Whether it has the form by which a coordinator sends a replica to its relay.
+    package var isFromRelay: Bool {
+        self.source == self.target && self.sources.count == 1 && !self.isShort
+    }
 
     /// Maximum bytes of content in a short chunk.
     package static let shortBytes = 256 << 10

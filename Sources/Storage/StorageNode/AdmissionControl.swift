@@ -13,12 +13,15 @@ final class AdmissionControl: Sendable {
     private let rows: MemoryLimiter
     private let chunks: MemoryLimiter
     private let pulls: MemoryLimiter
+    /// Pulls from relays are writes of clients, and must not wait behind repairs and copies.
+    private let relayPulls: MemoryLimiter
 
     init(_ settings: StorageNodeSettings) {
         self.requestsMax = settings.requestsMax
         self.rows = MemoryLimiter(bytes: settings.rowBytesMax)
         self.chunks = MemoryLimiter(bytes: settings.chunkBytesMax)
         self.pulls = MemoryLimiter(bytes: settings.pullBytesMax)
+        self.relayPulls = MemoryLimiter(bytes: 2 * settings.relayBytesMax)
     }
 
     /// Requests in flight.
@@ -49,11 +52,14 @@ final class AdmissionControl: Sendable {
         case .scan, .heldRows: return (self.rows, RowScan.pageBytes)
         case .install(let request):
             return (self.rows, request.rows.reduce(0) { $0 + $1.value.byteCount })
-        case .writeChunk(_, let chunk): return (self.chunks, chunk.blocks.readableBytes)
+        case .writeChunk(_, let chunk), .relayChunk(_, let chunk, _):
+            return (self.chunks, chunk.blocks.readableBytes)
         case .writeChunkAndManifest(_, let chunk, let manifest):
             return (self.chunks, chunk.blocks.readableBytes + manifest.byteCount)
         case .readChunk(_, let blocks):
             return (self.chunks, (blocks?.count ?? Limit.chunkBlocks) * Limit.blockBytes)
+        case .pullChunk(let request) where request.isFromRelay:
+            return (self.relayPulls, Limit.chunkBytes)
         case .pullChunk(let request):
             return (self.pulls, request.isShort ? PullRequest.shortBytes : Limit.chunkBytes)
         // The content, and the encoded chunk.

@@ -29,6 +29,7 @@ final class ChunkPuller: Sendable {
     /// Returns the codec of composed chunks.
     let codec: @Sendable () -> BlockCodec
     let threads: any ThreadPool
+    private let roundTrips: RoundTripTimes
     private let background: any Background
     private let settings: StorageNodeSettings
     let instruments: NodeInstruments
@@ -40,6 +41,7 @@ final class ChunkPuller: Sendable {
         _ chunks: ChunkStore,
         reader: ChunkReader,
         own: NodeID,
+        roundTrips: RoundTripTimes,
         codec: @escaping @Sendable () -> BlockCodec,
         environment: Environment,
         settings: StorageNodeSettings,
@@ -49,6 +51,7 @@ final class ChunkPuller: Sendable {
         self.chunks = chunks
         self.reader = reader
         self.own = own
+        self.roundTrips = roundTrips
         self.codec = codec
         self.time = environment.time
         self.threads = environment.threads
@@ -204,9 +207,9 @@ extension ChunkPuller {
 
     /// Hedged request: fetches from the first source that replies.
     ///
-    /// The local node comes first. Of the others the next one is tried when a source fails, or has
-    /// not replied within ``StorageNodeSettings/hedgeDelay``; none after
-    /// ``StorageNodeSettings/pullTimeout``.
+    /// The local node comes first, and then the nearest primary replica. The next source is tried
+    /// when one fails, or has not replied within ``StorageNodeSettings/hedgeDelay`` and two round
+    /// trips; none is tried after ``StorageNodeSettings/pullTimeout``.
     func hedged<Value: Sendable>(
         _ sources: [NodeID],
         since start: MonotonicInstant,
@@ -218,7 +221,8 @@ extension ChunkPuller {
                 return try await fetch(self.own)
             } catch { last = try self.failure(error, of: self.own) }
         }
-        var waiting = sources.filter { $0 != self.own }[...]
+        let nearest = self.roundTrips.nearestFirst(sources, among: StorageClass.standard.replicas)
+        var waiting = nearest.filter { $0 != self.own }[...]
         let (events, inbox) = AsyncStream.makeStream(of: Event<Value>.self)
         var calls: [NodeID: Task<Void, Never>] = [:]
         defer { for call in calls.values { call.cancel() } }
@@ -233,7 +237,7 @@ extension ChunkPuller {
             }
             guard !waiting.isEmpty else { return }
             self.background.run {
-                await self.time.sleep(for: self.settings.hedgeDelay)
+                await self.time.sleep(for: self.settings.hedgeDelay + self.roundTrips[source] * 2)
                 inbox.yield(.hedgeDelay)
             }
         }

@@ -48,12 +48,24 @@ extension StorageNode {
             }
             self.instruments.written(storedBytes: chunk.blocks.readableBytes)
             return .done(0)
+        case .relayChunk(let name, let chunk, let pulls):
+            await self.environment.failpoint(.relay)
+            let reply = try await self.dispatch(.writeChunk(name, chunk), under: epoch, from: node)
+            self.relayed.keep(chunk, as: name, forPulls: Int(pulls))
+            await self.environment.failpoint(.relay)
+            return reply
         case .writeChunkAndManifest(let name, let chunk, let manifest):
             let isAccepted = try await self.write(chunk, as: name, creating: manifest, under: epoch)
             self.instruments.written(storedBytes: chunk.blocks.readableBytes)
             return .done(isAccepted ? 1 : 0)
         case .readChunk(let name, let blocks):
-            let slice = try await self.reader.read(name, blocks: blocks)
+            let slice: ChunkSlice
+            if blocks == nil, let chunk = self.relayed.take(name) {
+                await self.environment.failpoint(.relay)
+                slice = chunk.whole
+            } else {
+                slice = try await self.reader.read(name, blocks: blocks)
+            }
             self.instruments.served(storedBytes: slice.blocks.readableBytes)
             return .blocks(slice)
         case .pullChunk(let request): return .done(try await self.puller.pull(request))

@@ -29,6 +29,8 @@ package final class StorageNode: PeerHandler {
     let chunks: ChunkStore
     let puller: ChunkPuller
     let reader: ChunkReader
+    let relayed: RelayBuffer
+    package let roundTrips: RoundTripTimes
     let instruments: NodeInstruments
     private let admission: AdmissionControl
     let logger: Logger
@@ -72,10 +74,13 @@ package final class StorageNode: PeerHandler {
         self.repairRow = repairRow
         self.instruments = NodeInstruments()
         self.reader = ChunkReader(chunks)
+        self.relayed = RelayBuffer(bytes: settings.relayBytesMax, environment: environment)
+        self.roundTrips = RoundTripTimes(own: rows.node)
         self.puller = ChunkPuller(
             chunks,
             reader: self.reader,
             own: rows.node,
+            roundTrips: self.roundTrips,
             codec: { settings.codec.written(under: rows.clusterFormat) },
             environment: environment,
             settings: settings,

@@ -24,6 +24,10 @@ package struct StorageNodeSettings: Hashable, Sendable {
     /// Enough for four, one per file thread: more would only wait for the disk. Separate from
     /// ``chunkBytesMax``, so that two nodes that pull from each other cannot deadlock.
     package var pullBytesMax: Int
+    /// Memory of relayed chunks that wait for their pulls, in bytes; further ones are read again.
+    ///
+    /// The node's own pulls from relays have twice as much.
+    package var relayBytesMax = 16 << 20
     /// Timeout of one source of a pull.
     package var sourceTimeout: Duration
     /// Hedge delay: after it a pull sends the same request to the next source, too.

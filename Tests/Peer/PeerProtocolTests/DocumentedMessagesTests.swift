@@ -201,6 +201,7 @@ struct DocumentedMessagesTests {
             .writeChunkAndManifest(Self.chunk(5), stored, first),
             "writeChunkAndManifest head"
         )
+        try self.expect(.relayChunk(Self.chunk(5), stored, pulls: 2), "relayChunk head")
         try self.expect(.readChunk(Self.chunk(5), blocks: 2..<4), "readChunk head")
         let pull = PullRequest(
             source: Self.chunk(5),

@@ -51,6 +51,9 @@ final class Ledger: Sendable {
 
     var bodyBytes: Int { self.entries.reduce(0) { $0 + $1.bodyBytes } }
 
+    /// Stored blocks that have crossed the node's link.
+    var remoteBodyBytes: Int { self.entries.filter(\.isRemote).reduce(0) { $0 + $1.bodyBytes } }
+
     /// Frames between machines.
     var frames: Int { self.entries.reduce(0) { $0 + $1.frames } }
 
@@ -115,6 +118,7 @@ final class Ledger: Sendable {
         case .heartbeat: return "heartbeat"
         case .writeChunk: return "write chunk"
         case .writeChunkAndManifest: return "write chunk and manifest"
+        case .relayChunk: return "relay chunk"
         case .readChunk: return "read chunk"
         case .pullChunk: return "pull chunk"
         case .composeChunk: return "compose chunk"
@@ -230,6 +234,7 @@ struct CountingStorage: LocalStorage {
     var rowsScrubbed: HybridTime? { self.node.rowsScrubbed }
     var suspects: SuspectRecords { self.node.suspects }
     var condition: StorageCondition { self.node.condition }
+    var roundTrips: RoundTripTimes { self.node.roundTrips }
     var repairRow: RepairRow { self.node.repairRow }
 
     func fence(of bucket: BucketID) -> UInt64 { self.node.fence(of: bucket) }
