@@ -27,7 +27,7 @@ package final class BucketCache: Sendable {
     package func name(of id: BucketID) -> BucketName? { self.names.withLock { $0.value(for: id) } }
 
     /// The bucket as last read, whatever its age and state.
-    func value(for name: BucketName) -> BucketRecord? {
+    package func value(for name: BucketName) -> BucketRecord? {
         self.entries.withLock { $0.value(for: name)?.record }
     }
 

@@ -9,9 +9,10 @@ package import Runtime
 package struct MetadataSettings: Sendable {
     /// Timeout of a request to one replica, for a register or a page of rows.
     package var registerTimeout: Duration = .seconds(2)
-    /// Hedge delay of reads: a read requests a majority first, and the other replicas after this.
+    /// Least hedge delay of reads: a read requests a majority first, and the others after this.
     ///
-    /// Several times the duration of a reply under load, and far below ``registerTimeout``.
+    /// It is several times the duration of a reply under load. A read also waits for at least two
+    /// of the round trips that were measured to that majority.
     package var readHedgeDelay: Duration = .milliseconds(15)
     /// A contended change fails after this: 503 SlowDown.
     package var changeDeadline: Duration = .seconds(10)

@@ -182,6 +182,9 @@ package final class RegisterWriter: Sendable {
         for candidate in shared {
             guard let prepared = candidate.take() else { continue }
             let isOwn = batch.changes.count == 1 && batch.changes[0].promised === candidate
+            #if INJECTED_BUGS
+            if self.settings.injects(.earlyBallotIsEvidence) { return prepared }
+            #endif
             return isOwn ? prepared : prepared.asCached
         }
         return nil

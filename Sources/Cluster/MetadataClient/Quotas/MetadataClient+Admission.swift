@@ -18,6 +18,15 @@ extension MetadataClient {
         throw ClusterError(.storageFull, facts: ["partition": "\(partition)"])
     }
 
+    /// Whether a write would be admitted now without a message; it reserves nothing.
+    package func wouldAdmit(_ amount: QuotaLedger.Amount, at target: ObjectLocation) -> Bool {
+        do throws(ClusterError) {
+            try self.checkRoom(in: target.key.partition)
+            try self.quotaLedger.reserve(amount, at: target)?.end()
+            return true
+        } catch { return false }
+    }
+
     /// Admits a write, and reserves its room in the quotas until `covering` returns.
     ///
     /// - Parameters:

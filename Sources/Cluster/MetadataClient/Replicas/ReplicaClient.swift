@@ -66,7 +66,8 @@ final class ReplicaClient: Sendable {
                 time: environment.time,
                 suspicion: health.suspicion,
                 hedgeDelay: health.hedgeDelay
-            )
+            ),
+            roundTrips: local.roundTrips
         )
         self.hedgeTimer = HedgeTimer(after: settings.readHedgeDelay, environment: environment)
         self.own = caller.own

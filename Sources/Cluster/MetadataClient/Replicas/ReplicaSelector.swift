@@ -2,8 +2,8 @@ import PeerProtocol
 import Register
 import StoreModel
 
-/// The order in which a read requests replicas: the local node first, then the others in the order
-/// of the layout, slow ones last.
+/// The order in which a read requests replicas: the local node first, then near ones in the order
+/// of the layout, then far ones, and slow ones last.
 ///
 /// The order affects only latency: other replicas are asked as soon as needed (hedged requests).
 final class ReplicaSelector: Sendable {
@@ -11,11 +11,13 @@ final class ReplicaSelector: Sendable {
     private let health: NodeHealth
     /// Nodes that were slow for a read, which is not enough for ``health`` to suspect them.
     private let slow: NodeHealth
+    private let roundTrips: RoundTripTimes
 
-    init(own: NodeID, health: NodeHealth, slow: NodeHealth) {
+    init(own: NodeID, health: NodeHealth, slow: NodeHealth, roundTrips: RoundTripTimes) {
         self.own = own
         self.health = health
         self.slow = slow
+        self.roundTrips = roundTrips
     }
 
     /// Records that a read had to request other replicas, since this node failed or was slow.
@@ -28,6 +30,7 @@ final class ReplicaSelector: Sendable {
     func order(of group: ReplicaGroup) -> (order: [Int], first: Int) {
         let members = group.members
         if group.isJoint { return (Array(members.indices), members.count) }
+        if self.roundTrips.hasFarMembers { return self.orderByDistance(group) }
         var order: [Int] = []
         order.reserveCapacity(members.count)
         var fastCount = 0
@@ -41,6 +44,19 @@ final class ReplicaSelector: Sendable {
             }
         }
         return (order, group.quorum.least)
+    }
+
+    /// The round trip to the farthest replica of the nearest quorum.
+    func roundTrip(toQuorumOf group: ReplicaGroup) -> Duration {
+        group.members.map { self.roundTrips[$0] }.sorted().prefix(group.quorum.least).last ?? .zero
+    }
+
+    /// Requests all replicas if a near one was slow, because it may still beat a far one.
+    private func orderByDistance(_ group: ReplicaGroup) -> (order: [Int], first: Int) {
+        let (near, far) = self.roundTrips.split(group.members.filter { $0 != self.own })
+        let order = ([self.own] + near + far).compactMap(group.members.firstIndex(of:))
+        let hasSlow = order.prefix(group.quorum.least).contains { self.isSlow(group.members[$0]) }
+        return (order, hasSlow ? order.count : group.quorum.least)
     }
 
     private func isSlow(_ node: NodeID) -> Bool {

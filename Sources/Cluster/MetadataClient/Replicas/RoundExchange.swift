@@ -84,8 +84,7 @@ final class RoundExchange: Sendable {
                 await self.client.environment.failpoint(failpoint)
                 if let ownReply = self.send(to: replica) { self.deliver(ownReply) }
             }
-        case .startHedgeTimer:
-            self.client.hedgeTimer.start(for: nil) { self.deliver(.hedgeDelayElapsed) }
+        case .startHedgeTimer: self.startHedgeTimer(period: 1)
         case .startStragglerTimer(let timeout):
             self.client.environment.background.run {
                 await self.client.environment.time.sleep(for: timeout)
@@ -94,6 +93,19 @@ final class RoundExchange: Sendable {
         case .markSlow(let replica): self.client.selector.markSlow(self.group.members[replica])
         }
         return nil
+    }
+
+    /// Hedges after the first period of the timer that ends two round trips after the requests.
+    private func startHedgeTimer(period: Int) {
+        self.client.hedgeTimer.start(for: nil) {
+            guard !self.inbox.withLock({ $0.isClosed }) else { return }
+            let roundTrip = self.client.selector.roundTrip(toQuorumOf: self.group)
+            if self.client.settings.readHedgeDelay * period < roundTrip * 2 {
+                self.startHedgeTimer(period: period + 1)
+            } else {
+                self.deliver(.hedgeDelayElapsed)
+            }
+        }
     }
 
     // MARK: Requests
