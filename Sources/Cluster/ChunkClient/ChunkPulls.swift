@@ -247,14 +247,14 @@ package struct ChunkPulls: Sendable {
         attempt: Int
     ) async throws(ClusterError) -> ChunkReplicas.Stored {
         let target = step.target
-        let relayed = try await self.relayed(index, of: step)
+        let coded = try await self.readCoded(index, of: step)
         let transfer: ChunkTransfer
-        if let relayed {
-            transfer = .writeChunk(relayed.chunk)
+        if let coded {
+            transfer = self.chunks.transfer(of: coded.chunk, inBodyOf: target.length)
         } else {
             transfer = try self.transfer(index, of: step, attempt: attempt)
         }
-        let bytes = relayed?.chunk.blocks.readableBytes
+        let bytes = coded?.chunk.blocks.readableBytes
         let uploads = self.chunks.uploads
         if let bytes {
             try await self.chunks.reserveUploadMemory(bytes, within: ChunkSettings.memoryTimeout)
@@ -267,7 +267,7 @@ package struct ChunkPulls: Sendable {
         )
         if let bytes {
             stored.bytesMoved = UInt64(bytes)
-            stored.digest = relayed?.digest
+            stored.digest = coded?.digest
         }
         self.progress.completed(chunks: 1, bytes: UInt64(target.bytes(ofChunk: index)))
         return stored
@@ -277,7 +277,7 @@ package struct ChunkPulls: Sendable {
     /// content.
     ///
     /// - Returns: nil if the source is replicated, so that the target's replicas read it.
-    private func relayed(_ index: Int, of step: Step) async throws(ClusterError) -> (
+    private func readCoded(_ index: Int, of step: Step) async throws(ClusterError) -> (
         chunk: StoredChunk, digest: [UInt8]?
     )? {
         #if INJECTED_BUGS
@@ -299,7 +299,7 @@ package struct ChunkPulls: Sendable {
                 }
                 content.writeImmutableBuffer(bytes)
             }
-            let codec = self.chunks.codec()
+            let codec = self.chunks.local.blockCodec
             return await self.chunks.environment.threads.run { [content] in
                 (
                     StoredChunk.encode(content, with: codec),

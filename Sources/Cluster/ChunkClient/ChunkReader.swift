@@ -33,28 +33,39 @@ package protocol ReadObserver: AnyObject, Sendable {
 
 /// Reads a byte range in steps of ``ChunkSettings/readBlocks`` blocks, with read-ahead.
 ///
-/// Up to ``ChunkSettings/readAheadSteps`` steps are fetched and decompressed in parallel, while the
+/// The steps that fit into the ``ReadWindow`` are fetched and decompressed in parallel, while the
 /// caller sends the one that it got last. Calls of ``next()`` must not overlap.
 package final class ChunkReader: BodyReader {
     private typealias Step = AsyncPromise<Result<ByteBuffer, ClusterError>>
 
-    private struct State {
+    private struct State: ~Copyable {
+        var window: ReadWindow
         /// Nil until the segments are known.
         var plan: ReadPlan?
         /// The steps that were started and not returned yet, in order.
-        var ahead = CircularBuffer<Step>()
-        var steps = 0
+        var ahead = CircularBuffer<(result: Step, blocks: Int)>()
+        /// The next step of the plan, if the window had no room for it.
+        var waiting: ReadPlan.Step?
+        var startedBlocks = 0
         var observer: (any ReadObserver)?
     }
 
+    /// The most steps in flight, however short they are.
+    private static let stepsMax = 32
+
     private let content: any ChunkedContent
     private let range: Range<UInt64>
-    private let state = Mutex(State())
+    private let state: Mutex<State>
 
     /// - Precondition: the range lies within the content.
     package init(_ content: any ChunkedContent, _ range: Range<UInt64>) {
         self.content = content
         self.range = range
+        let settings = content.chunks.settings
+        let blocks = settings.readAheadSteps * settings.readBlocks
+        self.state = Mutex(
+            State(window: ReadWindow(minimum: blocks, memory: content.chunks.readAhead))
+        )
     }
 
     package func next() async throws(ClusterError) -> ByteBuffer? {
@@ -67,7 +78,10 @@ package final class ChunkReader: BodyReader {
             _ = self.state.withLock { $0.observer.take() }
             return nil
         }
-        switch await step.value {
+        let result = await step.result.value
+        let now = self.content.chunks.environment.time.now
+        self.state.withLock { $0.window.remove(blocks: step.blocks, at: now) }
+        switch result {
         case .success(let bytes):
             self.readAhead()
             self.state.withLock { $0.observer }?.recordProgress()
@@ -92,26 +106,43 @@ package final class ChunkReader: BodyReader {
     }
 
     private func readAhead() {
-        let stepsMax = self.content.chunks.settings.readAheadSteps
-        while self.state.withLock({ $0.ahead.count < stepsMax }), let step = self.startStep() {
-            let steps = self.state.withLock { state in
-                state.ahead.append(step)
-                state.steps += 1
-                return state.steps
+        while let step = self.nextStep() {
+            let result = self.start(step)
+            let becomesLong = self.state.withLock { state in
+                let wasShort = state.startedBlocks <= state.window.minimum
+                state.ahead.append((result, step.blocks.count))
+                state.startedBlocks += step.blocks.count
+                return wasShort && state.startedBlocks > state.window.minimum
             }
-            guard steps == stepsMax + 1 else { continue }
+            guard becomesLong else { continue }
             let observer = self.content.beginLongRead()
             self.state.withLock { $0.observer = observer }
         }
     }
 
-    /// Starts to read the next step; nil at the end.
-    private func startStep() -> Step? {
-        guard let blocks = self.state.withLock({ $0.plan?.next() }) else { return nil }
+    /// Adds the next step to the window; nil if that is full, and at the end.
+    private func nextStep() -> ReadPlan.Step? {
+        self.state.withLock { state in
+            if state.waiting == nil { state.waiting = state.plan?.next() }
+            guard state.ahead.count < Self.stepsMax, let step = state.waiting else { return nil }
+            let isAdded = state.window.tryAdd(
+                blocks: step.blocks.count,
+                roundTrip: self.content.chunks.roundTrip(
+                    to: step.chunk,
+                    as: self.content.storageClass
+                )
+            )
+            return isAdded ? state.waiting.take() : nil
+        }
+    }
+
+    private func start(_ blocks: ReadPlan.Step) -> Step {
         let step = Step()
         let chunks = self.content.chunks
         let storageClass = self.content.storageClass
         chunks.environment.background.run {
+            // The window of an abandoned read keeps its memory until its steps have ended.
+            defer { withExtendedLifetime(self) {} }
             step.fulfil(
                 await outcome { () throws(ClusterError) in
                     try await chunks.read(blocks, as: storageClass)

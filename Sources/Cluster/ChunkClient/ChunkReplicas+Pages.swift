@@ -1,5 +1,6 @@
 import NIOCore
 package import ObjectStore
+import PeerProtocol
 import Runtime
 package import StoreModel
 import Wire
@@ -11,7 +12,7 @@ extension ChunkReplicas {
     /// - Throws: as ``store(_:as:_:)``, if fewer than a write quorum have it.
     package func storePage(_ bytes: [UInt8], as segment: SegmentRun) async throws(ClusterError) {
         let chunk = await self.environment.threads.run {
-            StoredChunk.encode(ByteBuffer(bytes: bytes), with: self.codec())
+            StoredChunk.encode(ByteBuffer(bytes: bytes), with: self.local.blockCodec)
         }
         let finished = AsyncPromise<Void>()
         _ = try await self.store(

@@ -23,7 +23,10 @@ extension ChunkReplicas {
         guard chunk.coded == nil else {
             return try await self.read(chunk, blocks: step.blocks) { step.bytes(in: $0) }
         }
-        let holders = try self.holders(of: chunk)
+        let holders = self.local.roundTrips.nearestFirst(
+            try self.holders(of: chunk),
+            among: storageClass.replicas
+        )
         let own = holders.first { $0 == self.caller.own }
         let (trusted, suspects) = self.health.split(holders.filter { $0 != own }, asking: 1)
         var misses = Misses()
@@ -85,7 +88,11 @@ extension ChunkReplicas {
         }
         readFromNext()
         guard !hedging.pending.isEmpty else { return nil }
-        if !waiting.isEmpty { self.awaitHedgeDelay { inbox.yield(.hedgeDelay) } }
+        if !waiting.isEmpty {
+            self.awaitHedgeDelay(of: hedging.pending, like: self.readTimes) {
+                inbox.yield(.hedgeDelay)
+            }
+        }
         for await event in events {
             switch event {
             case .hedgeDelay:
@@ -93,7 +100,11 @@ extension ChunkReplicas {
                     self.logHedge(of: step.chunk, slow: hedging.pending, next: next)
                     readFromNext()
                 }
-                if !waiting.isEmpty { self.awaitHedgeDelay { inbox.yield(.hedgeDelay) } }
+                if !waiting.isEmpty {
+                    self.awaitHedgeDelay(of: hedging.pending, like: self.readTimes) {
+                        inbox.yield(.hedgeDelay)
+                    }
+                }
             case .reply(let node, .success(let content)):
                 self.record(hedging.recordReply(from: node))
                 return content
@@ -123,18 +134,7 @@ extension ChunkReplicas {
         from node: NodeID
     ) async -> Result<ByteBuffer, PeerCallError> {
         do throws(PeerCallError) {
-            let slice = try await self.request(from: node) {
-                caller,
-                timeout throws(PeerCallError) in
-                try await caller.readChunk(
-                    step.chunk,
-                    blocks: step.blocks,
-                    on: node,
-                    within: timeout
-                )
-            }
-            guard slice.header.blocks == step.blocks else { throw .invalid(.invalid("blocks")) }
-            self.instruments.received(storedBytes: slice.blocks.readableBytes)
+            let slice = try await self.requestBlocks(step.blocks, of: step.chunk, from: node)
             // Nodes verify blocks before sending them, so an error here means damage in transit, or
             // encrypted blocks that were forged or swapped.
             let content = await self.environment.threads.run { step.bytes(in: slice) }

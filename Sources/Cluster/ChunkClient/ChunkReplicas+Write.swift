@@ -12,6 +12,8 @@ package import Wire
 package enum ChunkTransfer: Sendable {
     /// The coordinator sends it, perhaps with the creation of its manifest.
     case writeChunk(StoredChunk, ManifestCreation? = nil)
+    /// The coordinator sends it once if it can, and the replicas pass it on (``ChunkRelay``).
+    case relayChunk(StoredChunk)
     /// Each replica copies it from another node, unless it has an intact copy.
     case pullChunk(PullRequest)
     /// Each replica composes it of pieces of other chunks.
@@ -95,6 +97,13 @@ extension ChunkReplicas {
         return try await write.run(first: max(needed, min(copies, trusted.count)))
     }
 
+    /// How the coordinator sends a chunk of content that has this length in all, in bytes.
+    func transfer(of chunk: StoredChunk, inBodyOf bytes: UInt64) -> ChunkTransfer {
+        bytes > self.settings.directBodyBytes
+            && chunk.blocks.readableBytes > self.settings.directChunkBytes
+            ? .relayChunk(chunk) : .writeChunk(chunk)
+    }
+
     /// Queues the primary replicas that a write has missed, once all its requests have ended.
     private func queueMissed(
         of chunk: ChunkName,
@@ -154,8 +163,10 @@ extension ChunkReplicas {
         of chunk: ChunkName,
         to node: NodeID
     ) async -> Result<Stored, PeerCallError> {
-        if case .writeChunk(let content, _) = transfer {
+        switch transfer {
+        case .writeChunk(let content, _), .relayChunk(let content):
             self.instruments.sent(storedBytes: content.blocks.readableBytes)
+        case .pullChunk, .composeChunk: break
         }
         do throws(PeerCallError) {
             let stored = try await self.request(from: node) {
@@ -174,7 +185,7 @@ extension ChunkReplicas {
                         within: timeout
                     )
                     return Stored(acceptors: isAccepted ? [node] : [])
-                case .writeChunk(let content, _):
+                case .writeChunk(let content, _), .relayChunk(let content):
                     try await caller.writeChunk(content, as: chunk, on: node, within: timeout)
                     return Stored()
                 case .pullChunk(let request):
@@ -220,6 +231,7 @@ private struct ChunkWrite {
     var waiting: ArraySlice<NodeID>
     var hedging = HedgingPolicy(delaysWithoutReply: Self.delaysWithoutReply)
     var tasks: [NodeID: Task<Void, Never>] = [:]
+    var relay: ChunkRelay?
     var copies = 0
     var total = ChunkReplicas.Stored()
     var failures: [PeerCallError] = []
@@ -227,12 +239,16 @@ private struct ChunkWrite {
 
     /// Sends the chunk to the first nodes, then to further ones until enough have it.
     mutating func run(first: Int) async throws(ClusterError) -> ChunkReplicas.Stored {
-        for _ in 0..<first { self.sendToNext() }
+        let nodes = (0..<first).compactMap { _ in self.recordNext() }
+        if case .relayChunk = self.transfer {
+            self.relay = ChunkRelay(of: self.chunk, to: nodes, replicas: self.replicas)
+        }
+        for node in nodes { self.send(to: node) }
         self.awaitHedgeDelay()
         for await event in self.events.stream {
             switch event {
             case .hedgeDelay:
-                if self.hedging.recordDelay() { self.hedge() }
+                if self.relay?.isOnTime != true, self.hedging.recordDelay() { self.hedge() }
                 self.awaitHedgeDelay()
                 continue
             case .reply(let node, .success(let stored)):
@@ -272,13 +288,23 @@ private struct ChunkWrite {
         return self.waiting.remove(at: index ?? self.waiting.startIndex)
     }
 
-    private mutating func sendToNext() {
-        guard let node = self.takeNext() else { return }
+    /// Takes the next node, and records it as pending.
+    private mutating func recordNext() -> NodeID? {
+        guard let node = self.takeNext() else { return nil }
         self.hedging.recordRequest(to: node)
+        return node
+    }
+
+    private mutating func sendToNext() {
+        if let node = self.recordNext() { self.send(to: node) }
+    }
+
+    private mutating func send(to node: NodeID) {
         self.writes.enter()
         let replicas = self.replicas
         let chunk = self.chunk
         let transfer = self.transfer
+        let relay = self.relay
         let observer = self.observer
         let writes = self.writes
         let holders = self.holders
@@ -286,8 +312,20 @@ private struct ChunkWrite {
         let isPrimary = self.primaryReplicas.contains(node)
         self.tasks[node] = replicas.environment.background.run {
             defer { writes.leave() }
-            let result = await replicas.send(transfer, of: chunk, to: node)
+            let start = replicas.environment.time.now
+            let result =
+                if let relay, case .relayChunk(let content) = transfer {
+                    await relay.send(content, to: node)
+                } else {
+                    await replicas.send(transfer, of: chunk, to: node)
+                }
             if case .success(let stored) = result {
+                // A far node that is probed never answers before the quorum, and is healthy anyway.
+                let duration = replicas.environment.time.now.elapsed(since: start)
+                if duration < replicas.idleWriteTime(to: node) { replicas.health.trust(node) }
+                if case .writeChunk = transfer {
+                    replicas.writeTimes.record(with: node, since: start)
+                }
                 holders.nodes.withLock { $0.append(node) }
                 observer.stored(node, stored.bytesMoved)
             }
@@ -303,7 +341,9 @@ private struct ChunkWrite {
     private func awaitHedgeDelay() {
         guard !self.waiting.isEmpty else { return }
         let inbox = self.events.continuation
-        self.replicas.awaitHedgeDelay { inbox.yield(.hedgeDelay) }
+        self.replicas.awaitHedgeDelay(of: self.hedging.pending, like: self.replicas.writeTimes) {
+            inbox.yield(.hedgeDelay)
+        }
     }
 
     /// Sends the chunk to one more node for each copy that is late.

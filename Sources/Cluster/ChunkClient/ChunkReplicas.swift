@@ -1,11 +1,12 @@
 package import Logging
+import NIOCore
 package import ObjectStore
 package import PeerProtocol
 package import Placement
 package import Runtime
 package import StoreModel
 import Synchronization
-package import Wire
+import Wire
 
 /// The replicas of chunks: stores chunks on as many nodes as their storage class needs, and reads
 /// them from the nearest.
@@ -21,8 +22,10 @@ package final class ChunkReplicas: Sendable {
     let layouts: LayoutHolder
     let environment: Environment
     let health: NodeHealth
-    /// Returns the codec of new chunks.
-    let codec: @Sendable () -> BlockCodec
+    let local: any LocalStorage
+    let relays: RelaySelector
+    let readTimes: TransferTimes
+    let writeTimes: TransferTimes
     let stragglers: StragglerWrites
     /// Copies that reads and writes have found damaged or missing.
     package let repairs: RepairQueue
@@ -30,8 +33,12 @@ package final class ChunkReplicas: Sendable {
     package let instruments = ChunkInstruments()
     /// Memory for the content of all uploads in flight.
     let uploads: MemoryLimiter
+    /// Memory for the read-ahead that distant replicas need beyond that of every read.
+    let readAhead: MemoryLimiter
     /// Memory for parity buffers, apart from ``uploads``: one limiter would deadlock (rule E14).
     let parityMemory: ParityMemory
+    /// Memory for the sources and results of degraded reads, as much as for parity buffers.
+    let degradedReads: MemoryLimiter
     /// The stripe tables of recent degraded reads, which never change.
     let tables = Mutex(BoundedCache<Stripe, StripeTable>(countMax: 256))
     /// The times that this node has learned of lost disks.
@@ -45,7 +52,7 @@ package final class ChunkReplicas: Sendable {
         layouts: LayoutHolder,
         environment: Environment,
         health: NodeHealth,
-        codec: @escaping @Sendable () -> BlockCodec,
+        local: any LocalStorage,
         settings: ChunkSettings,
         logger: Logger = Logger(label: "triolet.chunks") { _ in SwiftLogNoOpLogHandler() }
     ) {
@@ -53,7 +60,10 @@ package final class ChunkReplicas: Sendable {
         self.layouts = layouts
         self.environment = environment
         self.health = health
-        self.codec = codec
+        self.local = local
+        self.relays = RelaySelector(time: environment.time, exclusion: settings.relayExclusion)
+        self.readTimes = TransferTimes(own: caller.own, time: environment.time)
+        self.writeTimes = TransferTimes(own: caller.own, time: environment.time)
         self.stragglers = StragglerWrites(
             caller: caller,
             health: health,
@@ -63,6 +73,8 @@ package final class ChunkReplicas: Sendable {
         self.repairs = RepairQueue(time: environment.time)
         self.settings = settings
         self.uploads = MemoryLimiter(bytes: settings.uploadBytes)
+        self.readAhead = MemoryLimiter(bytes: settings.readAheadBytes)
+        self.degradedReads = MemoryLimiter(bytes: settings.parityBytes)
         var parity = MemoryLimiter(bytes: settings.parityBytes)
         #if INJECTED_BUGS
         if settings.injects(.parityInUploadMemory) { parity = self.uploads }
@@ -83,6 +95,12 @@ package final class ChunkReplicas: Sendable {
     func sources(of chunk: ChunkName) throws(ClusterError) -> [NodeID] {
         let (trusted, suspects) = self.health.split(try self.holders(of: chunk), asking: 1)
         return trusted + suspects
+    }
+
+    /// The round trip to the nearest primary replica of a chunk; zero if this node is one.
+    func roundTrip(to chunk: ChunkName, as storageClass: StorageClass) -> Duration {
+        let replicas = self.layouts.layout?.primaryReplicas(of: chunk, as: storageClass) ?? []
+        return replicas.lazy.map { self.local.roundTrips[$0] }.min() ?? .zero
     }
 
     func layout(for chunk: ChunkName) throws(ClusterError) -> Layout {
@@ -124,6 +142,20 @@ package final class ChunkReplicas: Sendable {
         }
     }
 
+    /// Requests some blocks of a chunk from one node; the caller verifies them.
+    func requestBlocks(_ blocks: Range<Int>, of chunk: ChunkName, from node: NodeID)
+        async throws(PeerCallError) -> ChunkSlice
+    {
+        let start = self.environment.time.now
+        let slice = try await self.request(from: node) { caller, timeout throws(PeerCallError) in
+            try await caller.readChunk(chunk, blocks: blocks, on: node, within: timeout)
+        }
+        guard slice.header.blocks == blocks else { throw .invalid(.invalid("blocks")) }
+        self.readTimes.record(with: node, since: start)
+        self.instruments.received(storedBytes: slice.blocks.readableBytes)
+        return slice
+    }
+
     /// Deletes a node's copies of these chunks, at most ``Limit/chunkNames``.
     ///
     /// - Returns: how many the node had.
@@ -146,12 +178,32 @@ package final class ChunkReplicas: Sendable {
         case hedgeDelay
     }
 
-    /// Calls `passed` after the hedge delay.
-    func awaitHedgeDelay(_ passed: @escaping @Sendable () -> Void) {
+    /// Calls `passed` after the hedge delay, and two round trips to the farthest of these nodes.
+    ///
+    /// It waits longer while the best node takes more than a third of that time for such transfers,
+    /// up to half of ``ChunkSettings/chunkTimeout``.
+    func awaitHedgeDelay(
+        of nodes: [NodeID],
+        like times: TransferTimes,
+        _ passed: @escaping @Sendable () -> Void
+    ) {
+        let roundTrip = nodes.lazy.map { self.local.roundTrips[$0] }.max() ?? .zero
+        let delay = self.health.hedgeDelay + roundTrip * 2
         self.environment.background.run {
-            await self.environment.time.sleep(for: self.health.hedgeDelay)
+            var waited = Duration.zero
+            repeat {
+                await self.environment.time.sleep(for: delay)
+                waited += delay
+            } while waited < times.best * 3 && waited + delay <= self.settings.chunkTimeout / 2
             passed()
         }
+    }
+
+    /// The longest time that a healthy node takes to store a chunk if nothing else is sent to it.
+    ///
+    /// A connection that was idle needs about ten round trips of TCP's slow start for one chunk.
+    func idleWriteTime(to node: NodeID) -> Duration {
+        self.health.hedgeDelay + self.local.roundTrips[node] * 10
     }
 
     /// Marks the replying node as trusted, and pending nodes that were asked earlier as suspect.

@@ -13,7 +13,7 @@ package struct ChunkSettings: Sendable {
 
     /// Timeout of one replica that stores, returns or pulls one chunk.
     package var chunkTimeout: Duration = .seconds(10)
-    /// Chunks of one request in flight at once.
+    /// Chunks of one request in each stage: on the coordinator, and on the hops through a relay.
     package var parallelChunks = 3
     /// Chunks that one independent copy pulls at once.
     package var parallelPulls = 4
@@ -39,8 +39,18 @@ package struct ChunkSettings: Sendable {
     package var piggybackBytes = 256 << 10
     /// Blocks that are read in one step (1 MiB).
     package var readBlocks = 8
-    /// Steps of one read that are fetched at once; with the one being sent they take 4 MiB.
+    /// Full steps that every read fetches at once; with the one being sent they take 4 MiB.
     var readAheadSteps = 3
+    /// Memory that all reads share for further steps, in bytes (32 MiB): see ``ReadWindow``.
+    package var readAheadBytes = 32 << 20
+    /// The chunks of a longer body, in bytes, reach most of their replicas through a relay.
+    ///
+    /// A single chunk would wait for the second hop, with no other one to send meanwhile.
+    package var directBodyBytes = UInt64(Limit.chunkBytes)
+    /// A chunk with at most this many stored bytes goes to each replica directly all the same.
+    package var directChunkBytes = 256 << 10
+    /// How long a node is no relay after it has failed as one, or was late.
+    package var relayExclusion: Duration = .seconds(30)
     /// How long the first chunk of an upload waits for its share of ``uploadBytes``; then the
     /// upload fails with 503 SlowDown.
     var admissionTimeout: Duration = .seconds(10)

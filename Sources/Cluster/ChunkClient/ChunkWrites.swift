@@ -1,7 +1,7 @@
 package import StoreModel
 import Synchronization
 
-/// The chunks that one upload of a part has written, or is writing.
+/// The chunks that one upload of a body has written, or is writing.
 package final class ChunkWrites: Sendable {
     private let names = Mutex<[ChunkName]>([])
     private let stragglers = Stragglers()

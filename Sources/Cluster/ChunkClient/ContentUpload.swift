@@ -3,8 +3,10 @@ package import Encryption
 import NIOCore
 package import ObjectStore
 import PeerProtocol
+import Placement
 import Runtime
 package import StoreModel
+import Synchronization
 import Wire
 
 /// An uploaded body.
@@ -23,9 +25,11 @@ package struct UploadedContent<Receipt: Sendable>: Sendable {
 
 /// Divides a body into chunks and stores them while it arrives.
 ///
-/// At most ``ChunkSettings/parallelChunks`` chunks of one body are in flight, and one more is being
-/// gathered. All uploads of a coordinator share ``ChunkReplicas/uploads`` (backpressure): no body
-/// is read faster than the replicas store it. A body with a code goes to a ``StripeWriter``.
+/// While one chunk is gathered, ``ChunkSettings/parallelChunks`` are encoded and written locally.
+/// More would only wait for the disk; but three times as many may wait for their quorum, which
+/// keeps the links to and from relays busy. All uploads of a coordinator share
+/// ``ChunkReplicas/uploads`` (backpressure): no body is read faster than the replicas store it. A
+/// body with a code goes to a ``StripeWriter``.
 package struct ContentUpload<Receipt: Sendable>: Sendable {
     /// Maximum size of a chunk that is encoded on the calling thread, in bytes.
     ///
@@ -199,13 +203,19 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
             var body = Progress(hasher: BodyHasher(self.replicas.environment))
             var start = first
             var index: UInt32 = 0
+            let parallel = self.replicas.settings.parallelChunks
+            let local = AsyncSemaphore(permits: parallel)
+            let hasFailed = Atomic(false)
             while true {
                 let piece = try await pieces.next(upTo: Limit.chunkBytes, after: start)
                 start = nil
                 if piece.readableBytes == 0 { break }
                 let offset = body.bytes
                 try await self.add(piece, to: &body, announced: announced)
-                if index >= self.replicas.settings.parallelChunks { try await group.next() }
+                if index >= 3 * parallel { try await group.next() }
+                await local.acquire()
+                // The error of a chunk ends the upload before more of the body is stored in vain.
+                if hasFailed.load(ordering: .relaxed) { for try await _ in group {} }
                 try await self.replicas.reserveUploadMemory(
                     piece.readableBytes,
                     within: self.memoryTimeout(isFirst: index == 0)
@@ -219,11 +229,23 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
                     // The body has ended, since the piece is shorter than a chunk.
                     body.manifest = .proposed(
                         creation,
-                        try await self.store(piece, at: offset, as: name, creation: creation)
+                        try await self.store(piece, at: offset, as: name, releasing: local) {
+                            .writeChunk($0, creation)
+                        }
                     )
                     break
                 }
-                group.addTask { _ = try await self.store(piece, at: offset, as: name) }
+                let length = announced ?? body.bytes
+                group.addTask { @Sendable in
+                    do throws(ClusterError) {
+                        _ = try await self.store(piece, at: offset, as: name, releasing: local) {
+                            self.replicas.transfer(of: $0, inBodyOf: length)
+                        }
+                    } catch {
+                        hasFailed.store(true, ordering: .relaxed)
+                        throw error
+                    }
+                }
                 index += 1
             }
             let segments = self.place.runs(of: body.bytes)
@@ -244,7 +266,7 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
 
     /// The work that compresses and encrypts the content at an offset of the body.
     private func encoder(of content: ByteBuffer, at offset: UInt64) -> @Sendable () -> StoredChunk {
-        let codec = self.replicas.codec()
+        let codec = self.replicas.local.blockCodec
         let key = self.key
         return {
             let chunk = StoredChunk.encode(content, with: codec)
@@ -254,25 +276,41 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
 
     /// Encodes a chunk once and sends it to its replicas.
     ///
-    /// Its memory is released once all writes have ended, those of stragglers included.
+    /// Its memory is released once all writes have ended, those of stragglers included. The
+    /// permit of `local` is released as soon as this node has no work left for the chunk.
     private func store(
         _ content: ByteBuffer,
         at offset: UInt64,
         as name: ChunkName,
-        creation: ManifestCreation? = nil
+        releasing local: AsyncSemaphore,
+        transfer: (StoredChunk) -> ChunkTransfer
     ) async throws(ClusterError) -> ChunkReplicas.Stored {
         let bytes = content.readableBytes
         let encode = self.encoder(of: content, at: offset)
         let threads = self.replicas.environment.threads
         let chunk = bytes <= Self.encodedInlineBytes ? encode() : await threads.run(encode)
-        let observer = ChunkObserver(finished: {
-            self.replicas.uploads.release(bytes)
-            self.writes?.end()
-        })
+        let hasPermit = Atomic(true)
+        @Sendable func release() {
+            if hasPermit.exchange(false, ordering: .relaxed) { local.release() }
+        }
+        defer { release() }
+        let own = self.replicas.caller.own
+        let nodes = self.replicas.layouts.layout?.primaryReplicas(
+            of: name,
+            as: self.place.storageClass
+        )
+        if nodes?.contains(own) != true { release() }
+        let observer = ChunkObserver(
+            stored: { node, _ in if node == own { release() } },
+            finished: {
+                self.replicas.uploads.release(bytes)
+                self.writes?.end()
+            }
+        )
         return try await self.replicas.store(
             name,
             as: self.place.storageClass,
-            transfer: .writeChunk(chunk, creation),
+            transfer: transfer(chunk),
             observer: observer
         )
     }

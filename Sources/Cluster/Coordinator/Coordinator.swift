@@ -69,7 +69,7 @@ package final class Coordinator: Sendable {
             layouts: layouts,
             environment: environment,
             health: health,
-            codec: { local.blockCodec },
+            local: local,
             settings: settings.chunks,
             logger: makeLogger("triolet.chunks")
         )

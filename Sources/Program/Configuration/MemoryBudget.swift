@@ -22,6 +22,10 @@ package struct MemoryBudget: Hashable, Sendable {
     package var uploadBytes: Int { self.share(8, in: 16...64) }
     /// Parity buffers, which only requests in progress hold and which count as their memory.
     package var parityBytes: Int { self.share(16, in: 16...128) }
+    /// The read-ahead for distant replicas, beyond what each request is counted with.
+    package var readAheadBytes: Int { self.share(32, in: 4...32) }
+    /// Chunks that wait on a relay for their pulls.
+    package var relayBytes: Int { self.share(64, in: 4...16) }
     /// Long requests of other nodes, and as much for their replies.
     package var peerBytes: Int { self.share(16, in: 16...64) }
 
@@ -29,6 +33,7 @@ package struct MemoryBudget: Hashable, Sendable {
     package var requests: Int {
         let buffers =
             self.rowCacheBytes + 2 * self.memtableBytes + self.uploadBytes + 2 * self.peerBytes
+            + self.readAheadBytes + self.relayBytes
         return max(8, (self.limitBytes - Self.baseBytes - buffers) / Self.requestBytes)
     }
 

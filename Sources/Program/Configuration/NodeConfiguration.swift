@@ -205,6 +205,7 @@ package struct NodeConfiguration: Sendable {
         lower("tuning.row_cache", \.rowCacheBytes, to: budget.rowCacheBytes)
         lower("tuning.upload_memory", \.coordinator.chunks.uploadBytes, to: budget.uploadBytes)
         lower("tuning.parity_memory", \.coordinator.chunks.parityBytes, to: budget.parityBytes)
+        self.coordinator.chunks.readAheadBytes = budget.readAheadBytes
         self.memory = budget
         guard budget.limitBytes < MemoryBudget.limitMin else { return }
         self.startupLog.append(

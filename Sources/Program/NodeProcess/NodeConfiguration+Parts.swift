@@ -32,6 +32,7 @@ extension NodeConfiguration {
         settings.chunks.reserveBytes = self.diskReserveBytes
         settings.codec = self.codec
         settings.addsDisks = self.node.addsDisks
+        if let bytes = self.memory?.relayBytes { settings.relayBytesMax = bytes }
         return settings
     }
 

@@ -112,7 +112,7 @@ struct RolloutTests {
 
     @Test(
         "A memory limit lowers the defaults as documented, but no given setting",
-        arguments: [(256, 26), (512, 68), (1_024, 168), (2_048, 424), (2_400, 512)]
+        arguments: [(256, 23), (512, 62), (1_024, 156), (2_048, 412), (2_450, 512)]
     )
     func budget(mebibytes: UInt64, requests: Int) throws {
         let limit = mebibytes << 20

@@ -28,9 +28,15 @@ extension ChunkReplicas {
         let nodes =
             coded == nil
             ? layout.searchList(of: chunk) : layout.primaryReplicas(of: chunk, as: .standard)
-        let (trusted, suspects) = self.health.split(nodes, asking: 1)
+        let nearest = self.local.roundTrips.nearestFirst(
+            nodes,
+            among: StorageClass.standard.replicas
+        )
+        let (trusted, suspects) = self.health.split(nearest, asking: 1)
         // Nil stands for the degraded read.
         let ways: [NodeID?] = trusted + (coded == nil ? [] : [nil]) + suspects
+        let isOver = Atomic(false)
+        defer { isOver.store(true, ordering: .relaxed) }
         let (found, silent) = await self.first(1, of: ways) { node -> Value? in
             var slice: ChunkSlice?
             if let node {
@@ -41,6 +47,17 @@ extension ChunkReplicas {
                     isPrimary: coded != nil
                 )
             } else if let (stripe, place) = coded {
+                let memory = self.degradedReads
+                let bytes = min(
+                    (stripe.code.data + 1) * blocks.count * Limit.blockBytes,
+                    memory.total
+                )
+                guard
+                    await memory.take(bytes, within: ChunkSettings.memoryTimeout, self.environment)
+                else { return nil }
+                defer { memory.release(bytes) }
+                // The primary location may have answered meanwhile.
+                guard !isOver.load(ordering: .relaxed) else { return nil }
                 slice = await DegradedRead(
                     stripe: stripe,
                     place: place,
@@ -67,13 +84,7 @@ extension ChunkReplicas {
         isPrimary: Bool = false
     ) async -> ChunkSlice? {
         do throws(PeerCallError) {
-            let slice = try await self.request(from: node) {
-                caller,
-                timeout throws(PeerCallError) in
-                try await caller.readChunk(chunk, blocks: blocks, on: node, within: timeout)
-            }
-            self.instruments.received(storedBytes: slice.blocks.readableBytes)
-            return slice.header.blocks == blocks ? slice : nil
+            return try await self.requestBlocks(blocks, of: chunk, from: node)
         } catch {
             if error == .network(.timedOut) { self.health.suspect(node) }
             if isPrimary, case .failure(let failure) = error, failure.code == .notFound {
@@ -96,6 +107,8 @@ extension ChunkReplicas {
     ) async -> (found: [(Item, Value)], silent: [Item]) {
         // Nil stands for the end of a hedge delay.
         let (events, inbox) = AsyncStream.makeStream(of: (index: Int, value: Value?)?.self)
+        // The chunks of a stripe may be on any member.
+        let members = self.layouts.layout?.members ?? []
         var started = 0
         var pending = [Int]()
         var found = [(Item, Value)]()
@@ -108,11 +121,15 @@ extension ChunkReplicas {
         }
         for _ in 0..<count { start() }
         guard !pending.isEmpty else { return ([], []) }
-        if started < items.count { self.awaitHedgeDelay { inbox.yield(nil) } }
+        if started < items.count {
+            self.awaitHedgeDelay(of: members, like: self.readTimes) { inbox.yield(nil) }
+        }
         for await event in events {
             guard let (index, value) = event else {
                 start()
-                if started < items.count { self.awaitHedgeDelay { inbox.yield(nil) } }
+                if started < items.count {
+                    self.awaitHedgeDelay(of: members, like: self.readTimes) { inbox.yield(nil) }
+                }
                 continue
             }
             pending.removeAll { $0 == index }

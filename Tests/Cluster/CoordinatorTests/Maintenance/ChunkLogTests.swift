@@ -54,7 +54,7 @@ struct ChunkLogTests {
             layouts: own.layouts,
             environment: own.environment,
             health: own.health,
-            codec: own.codec,
+            local: own.local,
             settings: own.settings,
             logger: Logger(label: "test") { _ in log }
         )
