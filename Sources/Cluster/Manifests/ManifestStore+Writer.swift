@@ -57,8 +57,9 @@ extension ManifestStore {
     /// - Returns: nil unless the replicas of the manifest are those of the chunk.
     package func creation(_ writer: ManifestWriter, segments: [SegmentRun]) -> ManifestCreation? {
         guard let layout = self.metadata.layouts.layout,
-            !layout.isJoint,
-            layout.replicaSet(of: writer.manifest.partition).count <= writer.storageClass.replicas
+            !layout.isJoint, let chunk = segments.first?.chunk(0),
+            layout.replicaSet(of: writer.manifest.partition)
+                .allSatisfy(layout.primaryReplicas(of: chunk, as: writer.storageClass).contains)
         else { return nil }
         let record = ManifestRecord(writer.storageClass, segments: segments, for: writer.reference)
         // If the record is invalid, its separate creation reports that.
