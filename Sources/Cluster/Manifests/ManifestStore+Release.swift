@@ -127,8 +127,17 @@ extension ManifestStore {
     // MARK: - Failed operations
 
     /// Releases a reference that no version will need, in the background.
-    package func discard(_ reference: ManifestReference, of target: ObjectLocation) {
-        self.environment.background.run { await self.abandon(reference, target: target) }
+    ///
+    /// It begins after `stragglers` has returned, so that no chunk arrives after its deletion.
+    package func discard(
+        _ reference: ManifestReference,
+        of target: ObjectLocation,
+        after stragglers: @escaping @Sendable () async -> Void = {}
+    ) {
+        self.environment.background.run {
+            await stragglers()
+            await self.abandon(reference, target: target)
+        }
     }
 
     /// Releases the reference of an operation that certainly had no effect.

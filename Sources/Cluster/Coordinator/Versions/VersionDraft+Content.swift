@@ -28,11 +28,15 @@ extension VersionDraft {
         let body = self.room.reservation.metering(body, announced: announced)
         let writer = self.newManifest(as: storageClass)
         let dataKey = key?.newDataKey(self.metadata.environment.random)
+        // Inline content has no chunks to wait for.
+        let writes = announced ?? .max > self.target.bucket.inlineBytes ? ChunkWrites() : nil
+        if let writes { self.beforeDiscarding { _ = await writes.finished() } }
         let upload = ContentUpload(
             replicas: manifests.chunks,
             place: manifests.place(of: writer),
             inlineBytes: parts == nil ? self.target.bucket.inlineBytes : nil,
             bytesMax: bytesMax,
+            writes: writes,
             key: dataKey,
             open: { () throws(ClusterError) in try await manifests.open(writer) },
             creation: { parts == nil ? manifests.creation(writer, segments: $0) : nil },

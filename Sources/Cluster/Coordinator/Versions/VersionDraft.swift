@@ -36,9 +36,6 @@ final class VersionDraft {
         case unknown
     }
 
-    /// A manifest whose chunks are being written, and what to wait for before they are deleted.
-    private typealias Unfinished = (writer: ManifestWriter, stragglers: @Sendable () async -> Void)
-
     let id: VersionID
     let target: ObjectLocation
     let room: Room
@@ -48,7 +45,10 @@ final class VersionDraft {
     private(set) var promised: SharedBallot?
     /// The reference that keeps the content; nil while there is none, and for inline content.
     private(set) var reference: ManifestReference?
-    private var unfinished: Unfinished?
+    /// A manifest whose chunks are being written.
+    private var unfinished: ManifestWriter?
+    /// Returns once no node is storing a chunk of the draft.
+    private var stragglers: @Sendable () async -> Void = {}
     /// Keeps the content from which the draft copies.
     private var source: TemporaryReference?
     /// What orphan searches skip until the draft is closed.
@@ -78,10 +78,12 @@ final class VersionDraft {
         case .added: self.room.reservation?.markStored()
         case .unknown: break
         case .unproposed, .notAdded:
-            if let reference = self.reference { self.manifests.discard(reference, of: self.target) }
+            if let reference = self.reference {
+                self.manifests.discard(reference, of: self.target, after: self.stragglers)
+            }
         }
-        if let (writer, stragglers) = self.unfinished {
-            self.manifests.discard(writer, after: stragglers)
+        if let writer = self.unfinished {
+            self.manifests.discard(writer, after: self.stragglers)
         }
         self.manifests.end(self.inFlight)
         if let source = self.source { self.manifests.release(source) }
@@ -120,13 +122,13 @@ final class VersionDraft {
         )
         self.inFlight.append(.manifest(writer.manifest))
         self.manifests.begin([.manifest(writer.manifest)])
-        self.unfinished = (writer, {})
+        self.unfinished = writer
         return writer
     }
 
-    /// Delays the deletion of an unfinished manifest's chunks until `stragglers` has returned.
+    /// Delays the deletion of the draft's chunks until `stragglers` has returned.
     func beforeDiscarding(waitFor stragglers: @escaping @Sendable () async -> Void) {
-        self.unfinished?.stragglers = stragglers
+        self.stragglers = stragglers
     }
 
     /// Takes over the reference that keeps the version's content; nil if that has stayed inline.
