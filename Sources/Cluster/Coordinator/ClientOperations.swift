@@ -52,7 +52,12 @@ struct ClientOperations: Sendable {
             idempotency: idempotency,
             lifecycleDay: lifecycleDay
         )
-        self.partWriter = PartWriter(manifests: manifests, cleaner: maintenance.uploads)
+        let hints = UploadHints()
+        self.partWriter = PartWriter(
+            manifests: manifests,
+            cleaner: maintenance.uploads,
+            hints: hints
+        )
         self.partCopier = PartCopier(
             writer: self.partWriter,
             table: self.copies,
@@ -66,6 +71,7 @@ struct ClientOperations: Sendable {
                 shortPartBytes: settings.shortPartBytes
             ),
             versions: self.versions,
+            hints: hints,
             redundancy: maintenance.redundancy,
             partBytesMin: settings.partBytesMin,
             lifecycleDay: lifecycleDay

@@ -12,6 +12,8 @@ package struct PutPartRequest: Sendable {
     package var announcedBytes: UInt64?
     /// The key of an upload under SSE-C.
     package var key: CustomerKey?
+    /// The upload, if this request has read it already.
+    package var records: UploadRecords?
 
     package init(upload: UploadName, number: PartNumber, checksums: [Checksum] = []) {
         self.upload = upload
@@ -61,6 +63,8 @@ package struct CopyPartRequest: Sendable {
     /// The keys of an upload and of a source under SSE-C.
     package var key: CustomerKey?
     package var sourceKey: CustomerKey?
+    /// The upload, if this request has read it already.
+    package var records: UploadRecords?
 
     package init(
         source: ObjectName,

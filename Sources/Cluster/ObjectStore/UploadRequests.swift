@@ -45,6 +45,19 @@ package struct CreateUploadRequest: Sendable {
     }
 }
 
+/// The records of an open upload and of its bucket, as one request has read them.
+///
+/// That request passes them on with its part, which saves the store a read (rule U9).
+package struct UploadRecords: Hashable, Sendable {
+    package let upload: Upload
+    package let bucket: BucketRecord
+
+    package init(_ upload: Upload, in bucket: BucketRecord) {
+        self.upload = upload
+        self.bucket = bucket
+    }
+}
+
 /// An open upload.
 package struct UploadSummary: Hashable, Sendable {
     package let id: UploadID
@@ -59,6 +72,8 @@ package struct UploadSummary: Hashable, Sendable {
     package var abort: LifecycleExpiry?
     /// What its object is going to have.
     package var attributes = ObjectAttributes(metadata: ObjectMetadata())
+    /// What the store has read; only ``ObjectStore/upload(_:)`` returns it.
+    package var records: UploadRecords?
 
     package init(
         id: UploadID,

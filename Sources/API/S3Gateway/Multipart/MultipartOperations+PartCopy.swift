@@ -79,6 +79,7 @@ extension MultipartOperations {
                 }
             }
         )
+        copy.records = upload.records
         copy.sourceVersion = directives.source.versionName
         copy.key = try request.customerKey(toWrite: upload, self.settings)
         copy.sourceKey = sourceKey

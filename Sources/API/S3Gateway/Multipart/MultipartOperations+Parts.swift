@@ -19,6 +19,7 @@ extension MultipartOperations {
             number: number,
             checksums: checks.checksum.map { [$0] } ?? []
         )
+        put.records = upload.records
         put.announcedBytes = body.announcedBytes
         put.key = try request.customerKey(toWrite: upload, self.settings)
         let part = try await self.withS3Errors(request.uploadSubject) { () throws(ClusterError) in

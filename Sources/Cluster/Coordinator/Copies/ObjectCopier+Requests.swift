@@ -71,18 +71,29 @@ extension ObjectCopier {
     }
 
     /// Reads the source and, unless it is cached, the target's bucket at the same time.
+    ///
+    /// Meanwhile it prepares the ballot of the commit, which finds that in the cache. The value
+    /// that the prepare returns may be older than the source, so it counts as no read of the
+    /// target. A false condition would then cost a write, so a conditional copy prepares later.
+    /// A copy that its source refuses has prepared in vain, which writes nothing.
     func findBucketAndSource(
         of request: CopyRequest,
         cached: BucketRecord?
     ) async throws(ClusterError) -> (BucketRecord, (ObjectLocation, Version)) {
-        let archive = self.manifests.archive
-        if let cached {
-            return (cached, try await archive.findSource(request.source, request.sourceVersion))
-        }
         async let found = outcome { () throws(ClusterError) in
-            try await archive.findSource(request.source, request.sourceVersion)
+            try await self.manifests.archive.findSource(request.source, request.sourceVersion)
         }
-        let bucket = try await self.metadata.writableBucket(request.target.bucket)
+        let bucket: BucketRecord
+        if let cached {
+            bucket = cached
+            _ = await self.metadata.promise(
+                ObjectLocation(name: request.target, bucket: cached).key
+            )
+        } else if request.condition == .none {
+            bucket = try await self.metadata.prepare(request.target).0.bucket
+        } else {
+            bucket = try await self.metadata.writableBucket(request.target.bucket)
+        }
         return (bucket, try await found.get())
     }
 

@@ -90,7 +90,10 @@ final class PartCopier: Sendable {
         async let found = outcome { () throws(ClusterError) in
             try await self.manifests.archive.findSource(request.source, request.sourceVersion)
         }
-        let (target, upload) = try await self.metadata.openUpload(request.upload)
+        let (target, upload) = try await self.metadata.openUpload(
+            request.upload,
+            records: request.records
+        )
         let place = target.part(request.number, of: upload.id)
         // The promise travels while the content is copied.
         let promise = AsyncPromise<SharedBallot?>()

@@ -6,10 +6,17 @@ import StoreModel
 
 /// Reading the records of uploads: in one round trip if the bucket is cached.
 extension MetadataClient {
+    /// Reads an open upload, unless the same request has got its `records` already.
+    ///
     /// - Throws: `uploadNotFound` if the upload is not open.
     func openUpload(
-        _ name: UploadName
+        _ name: UploadName,
+        records: UploadRecords? = nil
     ) async throws(ClusterError) -> (target: ObjectLocation, upload: Upload) {
+        if let records {
+            precondition(records.upload.id == name.id, "The records are those of this upload.")
+            return (ObjectLocation(name: name.object, bucket: records.bucket), records.upload)
+        }
         let (target, upload) = try await self.findUpload(name)
         guard let upload else { throw ClusterError(.uploadNotFound) }
         return (target, upload)

@@ -13,6 +13,15 @@ import StoreModel
 /// An upload is a register, and an open manifest that owns the chunks of its parts.
 /// Source: docs/protocol/uploads.md.
 final class MultipartUploads: Sendable {
+    /// An upload whose manifest exists, and whose register has a prepared ballot and no value yet.
+    private struct StagedUpload: Sendable {
+        var upload: Upload
+        let target: ObjectLocation
+        var promised: SharedBallot?
+        /// Set if a step has failed; the manifest may then be missing.
+        var failure: ClusterError?
+    }
+
     private let metadata: MetadataClient
     private let manifests: ManifestStore
     private let idempotency: Idempotency
@@ -39,10 +48,29 @@ final class MultipartUploads: Sendable {
             at: self.metadata.ballots.now(),
             random: self.metadata.environment.random.next()
         )
-        let (target, promised) = try await self.locate(request.name, prepares: attempt != nil)
+        async let staging = self.stageInCachedBucket(drawn, for: request, attempt: attempt)
+        let located = await outcome { () throws(ClusterError) in
+            try await self.locate(request.name, prepares: attempt != nil)
+        }
+        var early = await staging
+        defer { if let early { self.end(early, discarding: true) } }
+        let (target, promised) = try located.get()
+        func open(_ id: UploadID) async throws(ClusterError) -> (
+            summary: UploadSummary, isNew: Bool
+        ) {
+            try target.bucket.checkAccepts(request.attributes.lock)
+            if let staged = early, staged.upload.id == id,
+                staged.target.bucket.isSameGeneration(as: target.bucket)
+            {
+                early = nil
+                return try await self.open(staged, for: request, at: target)
+            }
+            let staged = await self.stage(id, for: request, key: attempt?.key, at: target)
+            return try await self.open(staged, for: request, at: target)
+        }
         if let attempt, let first = try await self.firstTry(of: attempt, at: target) {
             self.idempotency.countRepetition(.createUpload)
-            return try await self.open(first, for: request, attempt: attempt, at: target).summary
+            return try await open(first).summary
         }
 
         let room = try await self.metadata.admit(.init(uploads: 1), at: target) {
@@ -57,7 +85,7 @@ final class MultipartUploads: Sendable {
                 id = try await self.metadata.change(target, change, terms)
             }
             if id != drawn { self.idempotency.countRepetition(.createUpload) }
-            let opened = try await self.open(id, for: request, attempt: attempt, at: target)
+            let opened = try await open(id)
             if opened.isNew { room?.markStored() }
             return opened.summary
         }
@@ -67,30 +95,96 @@ final class MultipartUploads: Sendable {
     private func locate(_ name: ObjectName, prepares: Bool) async throws(ClusterError) -> (
         ObjectLocation, SharedBallot?
     ) {
+        #if INJECTED_BUGS
+        if self.metadata.settings.injects(.uploadTrustsCachedBucket),
+            let cached = self.metadata.buckets.value(for: name.bucket)
+        {
+            return (ObjectLocation(name: name, bucket: cached), nil)
+        }
+        #endif
         if prepares { return try await self.metadata.prepare(name) }
         let bucket = try await self.metadata.writableBucket(name.bucket)
         return (ObjectLocation(name: name, bucket: bucket), nil)
     }
 
-    /// Creates the register of an upload, unless another try of the request has done so.
-    private func open(
+    /// Stages an upload while its bucket is being read (rule U8).
+    ///
+    /// - Returns: nil if the bucket is not cached, or if the manifest would probably be in vain.
+    private func stageInCachedBucket(
         _ id: UploadID,
         for request: CreateUploadRequest,
-        attempt: RequestTry?,
+        attempt: RequestTry?
+    ) async -> StagedUpload? {
+        guard attempt?.retriedKey == nil,
+            let bucket = self.metadata.buckets.value(for: request.name.bucket),
+            bucket.state == .active,
+            (try? bucket.checkAccepts(request.attributes.lock)) != nil
+        else { return nil }
+        let target = ObjectLocation(name: request.name, bucket: bucket)
+        guard self.metadata.wouldAdmit(.init(uploads: 1), at: target) else { return nil }
+        return await self.stage(id, for: request, key: attempt?.key, at: target)
+    }
+
+    /// Creates the manifest, reads the key and prepares the upload's register, in one round trip.
+    ///
+    /// None of that depends on the settings of the bucket. ``end(_:discarding:)`` must follow.
+    private func stage(
+        _ id: UploadID,
+        for request: CreateUploadRequest,
+        key: IdempotencyKey?,
         at target: ObjectLocation
-    ) async throws(ClusterError) -> (summary: UploadSummary, isNew: Bool) {
-        try target.bucket.checkAccepts(request.attributes.lock)
-        var upload = self.upload(id, for: request, key: attempt?.key, at: target)
-        if self.metadata.clusterFormat >= .second {
-            upload.base = .version(try await self.metadata.record(target).current?.id)
+    ) async -> StagedUpload {
+        let upload = self.upload(id, for: request, key: key, at: target)
+        var staged = StagedUpload(upload: upload, target: target)
+        self.manifests.begin([.manifest(upload.manifest)])
+        async let promise = self.metadata.promise(target.upload(id).key)
+        async let base = outcome { () throws(ClusterError) -> Upload.Base in
+            guard self.metadata.clusterFormat >= .second else { return .unknown }
+            return .version(try await self.metadata.record(target).current?.id)
         }
-        try await self.addKey(to: &upload, for: request, in: target.bucket)
-        let outcome = try await self.create(upload, of: target)
-        if !outcome.isApplied {
-            self.manifests.discard(ManifestReference(upload, of: target), of: target)
+        do throws(ClusterError) {
+            try await self.createManifest(of: upload, at: target)
+            staged.upload.base = try await base.get()
+            staged.promised = await promise
+        } catch { staged.failure = error }
+        return staged
+    }
+
+    /// Ends the protection from orphan searches, and deletes a manifest that no register names.
+    private func end(_ staged: StagedUpload, discarding: Bool) {
+        self.manifests.end([.manifest(staged.upload.manifest)])
+        guard discarding else { return }
+        self.manifests.discard(
+            ManifestReference(staged.upload, of: staged.target),
+            of: staged.target
+        )
+    }
+
+    /// Creates the register of an upload (rule U1), unless another try of the request has done so.
+    private func open(
+        _ staged: StagedUpload,
+        for request: CreateUploadRequest,
+        at target: ObjectLocation
+    )
+        async throws(ClusterError) -> (summary: UploadSummary, isNew: Bool)
+    {
+        var upload = staged.upload
+        let terms = WriteTerms(
+            promised: staged.promised,
+            reference: self.manifests.referenceGuard(ManifestReference(upload, of: target))
+        )
+        do throws(ClusterError) {
+            if let failure = staged.failure { throw failure }
+            try await self.addKey(to: &upload, for: request, in: target.bucket)
+            let change = UploadRegisterChange.create(upload)
+            let outcome = try await self.metadata.change(target.upload(upload.id), change, terms)
+            self.end(staged, discarding: !outcome.isApplied)
+            let stored = outcome.record?.upload ?? upload
+            return (UploadSummary(stored, at: target, day: self.lifecycleDay), outcome.isApplied)
+        } catch {
+            self.end(staged, discarding: error.code != .outcomeUnknown)
+            throw error
         }
-        let stored = outcome.record?.upload ?? upload
-        return (UploadSummary(stored, at: target, day: self.lifecycleDay), outcome.isApplied)
     }
 
     /// Gives an upload its content key; a plain one gets a key for parts from encrypted sources.
@@ -165,35 +259,32 @@ final class MultipartUploads: Sendable {
         )
     }
 
-    /// Creates the manifest of an upload, and then the register that names it (rule U1).
-    private func create(_ upload: Upload, of target: ObjectLocation) async throws(ClusterError)
-        -> UploadRegisterChange.Outcome
+    private func createManifest(of upload: Upload, at target: ObjectLocation)
+        async throws(ClusterError)
     {
-        let place = target.upload(upload.id)
-        async let promise = self.metadata.promise(place.key)
         let reference = ManifestReference(upload, of: target)
-        self.manifests.begin([.manifest(upload.manifest)])
-        defer { self.manifests.end([.manifest(upload.manifest)]) }
-        try await self.manifests.create(
-            upload.manifest,
-            as: upload.storageClass,
-            segments: nil,
-            for: Reference(owner: reference.owner, ceiling: reference.ceiling)
-        )
-        let terms = WriteTerms(
-            promised: await promise,
-            reference: self.manifests.referenceGuard(reference)
-        )
-        do throws(ClusterError) {
-            return try await self.metadata.change(place, UploadRegisterChange.create(upload), terms)
-        } catch {
-            if error.code != .outcomeUnknown { self.manifests.discard(reference, of: target) }
-            throw error
+        @Sendable func create() async throws(ClusterError) {
+            try await self.manifests.create(
+                upload.manifest,
+                as: upload.storageClass,
+                segments: nil,
+                for: Reference(owner: reference.owner, ceiling: reference.ceiling)
+            )
         }
+        #if INJECTED_BUGS
+        if self.metadata.settings.injects(.uploadBeforeManifest) {
+            self.metadata.environment.background.run { try? await create() }
+            return
+        }
+        #endif
+        try await create()
     }
 
     func upload(_ name: UploadName) async throws(ClusterError) -> UploadSummary {
-        UploadSummary(try await self.metadata.openUpload(name).upload)
+        let (target, upload) = try await self.metadata.openUpload(name)
+        var summary = UploadSummary(upload)
+        summary.records = UploadRecords(upload, in: target.bucket)
+        return summary
     }
 
     /// Closes an upload; the garbage collector removes its parts.

@@ -31,6 +31,7 @@ extension PartWriter {
         let stored = try await self.store(part, at: place, terms: terms, keepsChunks: keepsChunks)
         #if INJECTED_BUGS
         try await self.dropReplacedParts(of: upload, target)
+        if self.metadata.settings.injects(.partTrustsFirstRead) { return stored }
         #endif
         // A request that closed the upload before this was stored may not have seen the part.
         let open: Upload?
@@ -44,6 +45,7 @@ extension PartWriter {
             }
             throw ClusterError(.uploadNotFound)
         }
+        self.hints.record(upload, at: target, source: stored.range?.manifest)
         return stored
     }
 

@@ -17,18 +17,23 @@ final class PartWriter: Sendable {
     let metadata: MetadataClient
     let manifests: ManifestStore
     let cleaner: UploadCleaner
+    let hints: UploadHints
 
-    init(manifests: ManifestStore, cleaner: UploadCleaner) {
+    init(manifests: ManifestStore, cleaner: UploadCleaner, hints: UploadHints) {
         self.metadata = manifests.metadata
         self.manifests = manifests
         self.cleaner = cleaner
+        self.hints = hints
     }
 
     func putPart(
         _ request: PutPartRequest,
         body: any BodySource
     ) async throws(ClusterError) -> PartSummary {
-        let (target, upload) = try await self.metadata.openUpload(request.upload)
+        let (target, upload) = try await self.metadata.openUpload(
+            request.upload,
+            records: request.records
+        )
         let place = target.part(request.number, of: upload.id)
         let room = try await self.metadata.admitPart(of: request.announcedBytes, at: place)
         return try await room.covering { () throws(ClusterError) in

@@ -31,6 +31,8 @@ final class UploadCompleter: Sendable {
         /// Nil unless it is open.
         let upload: Upload?
         let parts: [PartNumber: PartRecord]
+        /// The bytes that sources keep on disk, as far as a hint has named the sources.
+        let keptBytes: [ManifestID: UInt64]
         /// The layout in force before any of it was read, if no layout change was in progress.
         var stableEpoch: UInt64?
         /// Identifies the tries of the request; nil if it has no token.
@@ -55,6 +57,7 @@ final class UploadCompleter: Sendable {
     private let materializer: PartMaterializer
     private let versions: VersionWriter
     private let idempotency: Idempotency
+    private let hints: UploadHints
     private let redundancy: RedundancyMonitor
     private let partBytesMin: UInt64
     private let lifecycleDay: LifecycleDay
@@ -63,6 +66,7 @@ final class UploadCompleter: Sendable {
     init(
         materializer: PartMaterializer,
         versions: VersionWriter,
+        hints: UploadHints,
         redundancy: RedundancyMonitor,
         partBytesMin: UInt64,
         lifecycleDay: LifecycleDay
@@ -72,6 +76,7 @@ final class UploadCompleter: Sendable {
         self.materializer = materializer
         self.versions = versions
         self.idempotency = versions.idempotency
+        self.hints = hints
         self.redundancy = redundancy
         self.partBytesMin = partBytesMin
         self.lifecycleDay = lifecycleDay
@@ -129,8 +134,7 @@ final class UploadCompleter: Sendable {
         }
         let settings = plan.revalidated ?? plan.target.bucket.settings
         try request.accessCheck(upload.attributes.access, settings)
-        let sources = request.parts.compactMap { plan.parts[$0.number]?.range?.manifest }
-        let keptBytes = try await self.manifests.keptBytes(by: Set(sources))
+        let keptBytes = try await self.keptBytes(bySourcesOf: plan)
         let assembly: UploadAssembly
         do throws(PartRefusal) {
             assembly = try UploadAssembly(
@@ -208,6 +212,18 @@ final class UploadCompleter: Sendable {
         }
     }
 
+    /// The bytes that each source of the parts keeps on disk, read unless the plan has them.
+    private func keptBytes(bySourcesOf plan: Plan) async throws(ClusterError) -> [ManifestID:
+        UInt64]
+    {
+        #if INJECTED_BUGS
+        if self.metadata.settings.injects(.completionTrustsHint) { return plan.keptBytes }
+        #endif
+        let sources = Set(plan.parts.values.compactMap(\.range?.manifest))
+        if sources == Set(plan.keptBytes.keys) { return plan.keptBytes }
+        return try await self.manifests.keptBytes(by: sources)
+    }
+
     /// The first part of which all members together lack a chunk (rule F6).
     ///
     /// It sends no message unless a loss is known that may concern the upload.
@@ -250,6 +266,7 @@ final class UploadCompleter: Sendable {
     ) async throws(ClusterError) -> Plan {
         let target = ObjectLocation(name: request.upload.object, bucket: bucket)
         async let promise = self.metadata.promise(target.key)
+        async let keptBytes = self.prefetch(request.upload.id, at: target)
         async let read = outcome { () throws(ClusterError) in
             try await self.read(request.upload.id, of: target)
         }
@@ -268,8 +285,24 @@ final class UploadCompleter: Sendable {
             promised: promised,
             record: record,
             upload: upload,
-            parts: try parts.get().filter { $0.value.manifest == upload?.manifest }
+            parts: try parts.get().filter { $0.value.manifest == upload?.manifest },
+            keptBytes: await keptBytes
         )
+    }
+
+    /// Prepares the ballots of the seal and the entry, and reads the sources, if there is a hint.
+    ///
+    /// The two changes find their ballots in the cache, where these count as no read. So a fence of
+    /// replaced parts that follows the prepare still stops the seal (trap H6).
+    ///
+    /// - Returns: the bytes that the hinted sources keep on disk; nothing after an error.
+    private func prefetch(_ id: UploadID, at target: ObjectLocation) async -> [ManifestID: UInt64] {
+        guard let hint = self.hints.take(id, at: target) else { return [:] }
+        async let seal = self.metadata.promise(.manifest(hint.manifest))
+        async let entry = self.metadata.promise(target.upload(id).key)
+        let keptBytes = try? await self.manifests.keptBytes(by: hint.sources)
+        _ = await (seal, entry)
+        return keptBytes ?? [:]
     }
 
     /// The key's record, and the upload if it is open; otherwise the record is from a later time.
