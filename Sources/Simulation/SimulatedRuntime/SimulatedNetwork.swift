@@ -34,6 +34,8 @@ package final class SimulatedNetwork: Sendable {
         var connections: [NodeID: Set<NodeID>] = [:]
         /// Until when messages wait, in nanoseconds.
         var clogs: [Link: UInt64] = [:]
+        /// Further delay of all messages from and to a machine, in nanoseconds.
+        var distances: [String: UInt64] = [:]
         var pending: [SimulatedCall] = []
         var statistics = Statistics()
     }
@@ -94,6 +96,11 @@ package final class SimulatedNetwork: Sendable {
     ) {
         let until = self.simulator.nanoseconds + duration.wholeNanoseconds
         self.state.withLock { $0.clogs[Link(source: source.name, target: target.name)] = until }
+    }
+
+    /// Makes each round trip between a machine and any other one longer by this time.
+    package func move(_ machine: SimulatedMachine, away roundTrip: Duration) {
+        self.state.withLock { $0.distances[machine.name] = roundTrip.wholeNanoseconds / 2 }
     }
 
     /// Restores all links that were cut.
@@ -232,9 +239,10 @@ extension SimulatedNetwork {
         _ deliver: @escaping @Sendable () -> Void
     ) {
         let link = Link(source: source, target: target)
-        let (faults, isCut, clog) = self.state.withLock { state in
+        let (faults, isCut, clog, distance) = self.state.withLock { state in
             state.statistics.sent += 1
-            return (state.faults, state.cuts.contains(link), state.clogs[link] ?? 0)
+            let distance = state.distances[source, default: 0] + state.distances[target, default: 0]
+            return (state.faults, state.cuts.contains(link), state.clogs[link] ?? 0, distance)
         }
         let now = self.simulator.nanoseconds
         let (delays, isLost): ([UInt64], Bool) = self.simulator.draw { random in
@@ -245,7 +253,7 @@ extension SimulatedNetwork {
                     random.chance(permille: faults.latePermille)
                     ? faults.lateMicroseconds : faults.delayMicroseconds
                 let wait = clog > now ? clog - now : 0
-                return wait + UInt64(random.number(in: range)) * 1_000
+                return wait + distance + UInt64(random.number(in: range)) * 1_000
             }
             return (delays, isLost)
         }

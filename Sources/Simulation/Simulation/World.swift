@@ -104,6 +104,12 @@ package struct World: Sendable {
         settings.chunks.pullRetryDelay = .milliseconds(100)
         settings.chunks.openManifestBytes = UInt64(Limit.blockBytes)
         if !scenario.piggybacksManifests { settings.chunks.piggybackBytes = 0 }
+        if scenario.relaysChunks {
+            settings.chunks.piggybackBytes = 0
+            settings.chunks.directBodyBytes = 0
+            settings.chunks.directChunkBytes = 0
+            settings.chunks.relayExclusion = .milliseconds(300)
+        }
         settings.maintenance.releaseGrace = scenario.releaseGrace
         // The checker does not support pages that end within a common prefix.
         settings.metadata.emptyPageTimeout = .seconds(3_600)

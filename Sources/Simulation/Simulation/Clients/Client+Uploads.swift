@@ -68,7 +68,10 @@ extension Client {
         self.uploads.update(place) { $0.begun[part, default: 0] += 1 }
         let request = PutPartRequest(upload: upload.name, number: partNumber)
         let result = await self.execute(call) { coordinator throws(ClusterError) in
-            try await coordinator.putPart(request, body: self.inPieces(bytes))
+            // The gateway reads the upload first.
+            var request = request
+            request.records = try await coordinator.upload(request.upload).records
+            return try await coordinator.putPart(request, body: self.inPieces(bytes))
         }
         if case .success(let stored)? = result {
             if stored.etag != body.etag || stored.size != UInt64(size) {

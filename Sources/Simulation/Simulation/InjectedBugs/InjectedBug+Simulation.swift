@@ -5,7 +5,10 @@ package import Runtime
 extension InjectedBug {
     /// The bugs that have a scenario; tests play the others step by step.
     package static let simulated = Self.allCases.filter {
-        $0 != .handoffTrustsIndex && $0 != .eraseDuringLayoutChange
+        ![
+            .handoffTrustsIndex, .eraseDuringLayoutChange, .uploadTrustsCachedBucket,
+            .partTrustsFirstRead, .completionTrustsHint,
+        ].contains($0)
     }
 
     /// The hooks that a run with this bug switches on.
@@ -42,7 +45,7 @@ extension InjectedBug {
             .rotationSkipsPages, .parityNotKept, .unreachableIsZero, .stripeTableIgnored,
             .codedBodyPiggybacked, .stripeOnOneDisk, .lostDiskCounted, .partsNotRepaired,
             .undecidedRowsStay, .fullNodeKeepsShare, .downloadWithoutReference, .lossNotReported,
-            .writeAcrossLossTrusted, .olderDiskTrusted, .copysetsIgnored:
+            .writeAcrossLossTrusted, .olderDiskTrusted, .copysetsIgnored, .relayAnswersForFollowers:
             true
         default: false
         }

@@ -21,6 +21,7 @@ extension Scenario {
         self.codesContent = false
         self.workload.hasStripes = false
         self.repairsOften = false
+        self.relaysChunks = false
         self.furtherDisks = 0
         self.zones = nil
         self.hasLongTransfers = false

@@ -7,6 +7,14 @@ extension Scenario {
         switch bug {
         case .copyWithoutReference: break
         case .chunkQuorumOfOne: self.copyChunks(under: [.loss, .crashes])
+        case .relayAnswersForFollowers:
+            // A coordinator that is no replica needs the copy of a follower for its quorum.
+            self.copyChunks(under: [.loss, .crashes])
+            self.relaysChunks = true
+            self.nodes = 5
+        case .earlyBallotIsEvidence:
+            // A copy without a source leaves its ballot to the next change of the target.
+            self.contendForManifests(under: [.lateness], copies: 40, deletes: 40)
         case .releaseIgnoresFence:
             // Matters where references still in use are released: to orphan searches, during copies
             // with delayed accepts.
@@ -134,6 +142,10 @@ extension Scenario {
             self.uploadParts(under: [.lateness])
             self.sparesInFlight = false
             self.delay(at: .accept, 500, 20_000...300_000)
+        case .uploadBeforeManifest:
+            self.uploadParts(under: [.lateness])
+            self.sparesInFlight = false
+            self.delayCreation(at: .creationBallot, 600, 300_000...1_500_000)
         case .sealAfterAbort:
             // A completion waits before it seals, until the upload is aborted and its manifest has
             // a tombstone.

@@ -20,6 +20,8 @@ package struct Scenario: Sendable {
     package var tombstoneAge: Duration
     /// Whether the manifest of a short body travels with its chunk.
     package var piggybacksManifests = true
+    /// Whether all chunks go through relays, however short they are.
+    package var relaysChunks = false
     /// Whether tombstones are erased during the run.
     package var erasesEarly: Bool
     /// Whether messages are lost and machines crash while the cluster forms.
@@ -116,6 +118,7 @@ package struct Scenario: Sendable {
         if jobs.chance(permille: 600) {
             self.delay(at: .job, 100, 1_000...300_000, crashPermille: 100)
         }
+        self.drawRelays()
         self.drawFeatures()
     }
 
@@ -126,6 +129,14 @@ package struct Scenario: Sendable {
     }
 
     // Each of these draws from a generator of its own: new parameters do not change the others.
+
+    /// In some runs all chunks have relays, and in most of these they fail at each of their steps.
+    private mutating func drawRelays() {
+        var random = SplitMix64(seed: self.seed ^ 0x7265_6C61_7973_0000)
+        self.relaysChunks = random.chance(permille: 400)
+        guard self.relaysChunks, random.chance(permille: 700) else { return }
+        self.delay(at: .relay, 100, 1_000...700_000, crashPermille: 300)
+    }
 
     /// In some runs clients disconnect during copies.
     private mutating func drawCopyTimeouts() {
