@@ -4,6 +4,7 @@ import Maintenance
 import Membership
 import NIOCore
 import ObjectStore
+import SimulatedRuntime
 import StoreModel
 import TestSupport
 import Testing
@@ -213,14 +214,14 @@ struct CostTests {
         }
     }
 
-    @Test("A copy of inline content takes three round trips")
+    @Test("A copy of inline content takes two round trips: it prepares while it reads")
     func inlineCopy() throws {
         try TestCluster.run(countsRoundTrips: true) { cluster in
             try await cluster[1].put(object("s"), content(100))
             let cost = try await Self.cost(cluster) {
                 _ = try await $0.copy(CopyRequest(source: object("s"), target: object("d")))
             }
-            #expect(cost.roundTrips == 3)
+            #expect(cost.roundTrips == 2)
             #expect(cost.syncedRoundTrips == 1)
         }
     }
@@ -297,7 +298,7 @@ struct CostTests {
         settings.partBytesMin = 0
     }
 
-    @Test("Completing an upload takes four round trips, and moves no content")
+    @Test("A node that has seen no part completes in four round trips, and moves no content")
     func complete() throws {
         try TestCluster.run(countsRoundTrips: true, settings: Self.smallParts) { cluster in
             let upload = try await cluster[0].createUpload(object("a"))
@@ -318,6 +319,79 @@ struct CostTests {
             )
             #expect(cost.bodyBytes == 0)
             #expect(cost.rowSyncs == 15)
+        }
+    }
+
+    @Test(
+        "An upload of one part takes nine round trips, and eleven with a copied part",
+        arguments: [3, 5],
+        [false, true]
+    )
+    func onePart(nodes: Int, copies: Bool) throws {
+        try TestCluster.run(nodes, countsRoundTrips: true) { cluster in
+            await cluster.warmUp()
+            try await cluster[1].put(object("s"), content(50_000))
+            await cluster.wait()
+            let node = cluster[try await cluster.replicas(of: object("a")).others.first ?? 0]
+            var created: UploadName?
+            var parts: [PartSummary] = []
+            let ofCreation = try await cluster.roundTrips {
+                created = try await node.createUpload(object("a"))
+            }
+            let upload = try #require(created)
+            let ofPart = try await cluster.roundTrips {
+                // The gateway makes the same two calls.
+                let records = try await node.upload(upload).records
+                if copies {
+                    var request = CopyPartRequest(
+                        source: object("s"),
+                        upload: upload,
+                        number: part(1)
+                    )
+                    request.records = records
+                    parts = [try await node.copyPart(request).part]
+                } else {
+                    var request = PutPartRequest(upload: upload, number: part(1))
+                    request.records = records
+                    parts = [try await node.putPart(request, body: TestBody(content(50_000)))]
+                }
+            }
+            let ofCompletion = try await cluster.roundTrips {
+                _ = try await node.complete(upload, parts)
+            }
+            #expect([ofCreation, ofPart, ofCompletion] == [2, copies ? 6 : 4, 3])
+            #expect(try await cluster[2].get(object("a")) == content(50_000))
+        }
+    }
+
+    @Test(
+        "Each byte of a large upload leaves the coordinator once, to each replica in turn",
+        arguments: [3, 5]
+    )
+    func relayed(nodes: Int) throws {
+        try TestCluster.run(nodes, countsRoundTrips: true) { cluster in
+            await cluster.warmUp()
+            let bytes = 6 * Limit.chunkBytes
+            try await cluster[0].put(object("a"), content(bytes))
+            await cluster.wait()
+            #expect(cluster.nodes[0].ledger.remoteBodyBytes == bytes)
+            #expect(cluster.chunks == 3 * 6)
+            for node in cluster.nodes.dropFirst() {
+                if nodes == 3 { #expect(node.pulls.remoteBodyBytes == bytes / 2) }
+                #expect(node.machine.disk.readBytes < Limit.blockBytes, "Relays serve from memory.")
+            }
+        }
+    }
+
+    @Test("A short put takes two round trips also if chunk and manifest have different replicas")
+    func shortPutOnManyNodes() throws {
+        try TestCluster.run(6, countsRoundTrips: true) { cluster in
+            for number in 0..<20 {
+                let trips = try await cluster.roundTrips {
+                    try await cluster[0].put(object("\(number)"), content(20_000))
+                }
+                #expect(trips == 2)
+            }
         }
     }
 

@@ -111,7 +111,7 @@ struct SizeCostTests {
             let small = try await Self.cost(cluster) {
                 _ = try await $0.copy(CopyRequest(source: object("small"), target: object("a")))
             }
-            #expect(small == Cost(3, 5, 10, 0, 3, 0))
+            #expect(small == Cost(2, 5, 10, 0, 3, 0))
             let large = try await Self.cost(cluster) {
                 _ = try await $0.copy(CopyRequest(source: object("large"), target: object("b")))
             }
@@ -129,7 +129,7 @@ struct SizeCostTests {
                     upload = try await $0.createUpload(object("u"))
                 }
                 let opened = try #require(upload)
-                #expect(create == Cost(3, 7, 14, 0, 6, 0))
+                #expect(create == Cost(2, 7, 14, 0, 6, 0))
                 let store = try await Self.cost(cluster) {
                     part = try await $0.put(1, of: opened, content(bytes))
                 }
@@ -138,7 +138,7 @@ struct SizeCostTests {
                 let complete = try await Self.cost(cluster) {
                     _ = try await $0.complete(opened, [stored])
                 }
-                #expect(complete == Cost(4, 21, 42, 0, 15, 0))
+                #expect(complete == Cost(3, 21, 42, 0, 15, 0))
             }
         }
     }

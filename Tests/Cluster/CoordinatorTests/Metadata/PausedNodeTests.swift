@@ -16,16 +16,6 @@ import Testing
 struct PausedNodeTests {
     private static let durationMax = Duration.milliseconds(500)
 
-    /// Virtual time of an operation.
-    private static func time(
-        in cluster: TestCluster,
-        _ work: () async throws -> Void
-    ) async rethrows -> Duration {
-        let start = cluster.simulator.nanoseconds
-        try await work()
-        return .nanoseconds(Int64(cluster.simulator.nanoseconds - start))
-    }
-
     private static func put(_ number: Int, _ cluster: TestCluster) async throws {
         try await cluster[number % 4].put(
             object("\(number)"),
@@ -44,14 +34,14 @@ struct PausedNodeTests {
             cluster.nodes[4].machine.pause(for: .seconds(60))
             var slow = 0
             for number in 20..<60 {
-                let time = try await Self.time(in: cluster) { try await Self.put(number, cluster) }
+                let time = try await cluster.time { try await Self.put(number, cluster) }
                 #expect(time < Self.durationMax, "put \(number)")
                 if time > .milliseconds(200) { slow += 1 }
             }
             // At each of four coordinators one write waits for the timeout; the others do not.
             #expect((1...4).contains(slow))
             for number in 0..<60 {
-                let time = try await Self.time(in: cluster) {
+                let time = try await cluster.time {
                     let found = try await cluster[number % 4].get(object("\(number)"))
                     #expect(found == content(40_000, seed: UInt64(number)))
                 }
@@ -93,7 +83,7 @@ struct PausedNodeTests {
                 await cluster.wait(.milliseconds(1_500))
                 for number in 1...10 {
                     let body = content(300, seed: UInt64(number))
-                    let time = await Self.time(in: cluster) { _ = try? await other.put(name, body) }
+                    let time = await cluster.time { _ = try? await other.put(name, body) }
                     #expect(time < Self.durationMax, "put \(number)")
                     let found = try? await cluster[primaryReplica + 2].get(name)
                     #expect(found == body)
@@ -146,7 +136,7 @@ struct PausedNodeTests {
             var slow = 0
             for number in 0..<8 {
                 let body = content(Limit.chunkBytes, seed: UInt64(number))
-                let time = try await Self.time(in: cluster) {
+                let time = try await cluster.time {
                     try await cluster[number % 2].put(object("\(number)"), body)
                 }
                 #expect(time < .seconds(2), "put \(number)")
@@ -192,7 +182,7 @@ struct PausedNodeTests {
     ) async throws -> Duration {
         try await withThrowingTaskGroup(of: Duration.self) { group in
             for number in 0..<count {
-                group.addTask { try await Self.time(in: cluster) { try await work(number) } }
+                group.addTask { try await cluster.time { try await work(number) } }
             }
             return try await group.reduce(.zero, max)
         }

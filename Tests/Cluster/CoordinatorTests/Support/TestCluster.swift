@@ -291,12 +291,35 @@ struct TestCluster: Sendable {
         await self.simulator.environment().time.sleep(for: time)
     }
 
-    /// Round trips between machines that `work` had to wait for.
-    func roundTrips(_ work: () async throws -> Void) async rethrows -> Int {
+    /// The virtual time that `work` takes.
+    func time(_ work: () async throws -> Void) async rethrows -> Duration {
         let start = self.simulator.nanoseconds
         try await work()
-        let waited = Duration.nanoseconds(Int64(self.simulator.nanoseconds - start))
-        return Int(waited / (Self.countingDelay * 2))
+        return .nanoseconds(Int64(self.simulator.nanoseconds - start))
+    }
+
+    /// Round trips between machines that `work` had to wait for.
+    func roundTrips(_ work: () async throws -> Void) async rethrows -> Int {
+        Int(try await self.time(work) / (Self.countingDelay * 2))
+    }
+
+    /// Does what the workers of all nodes do first: raises the format, and measures the distances.
+    func warmUp() async {
+        for node in self.nodes {
+            await node.coordinator.membership.raiseFormat()
+            await node.coordinator.membership.clocks.measure()
+        }
+    }
+
+    /// The indices of the nodes that are replicas of an object, and those of the others.
+    func replicas(of name: ObjectName) async throws -> (replicas: [Int], others: [Int]) {
+        let metadata = self[0].metadata
+        let key = ObjectLocation(name: name, bucket: try await metadata.bucketRecord(name.bucket))
+            .key
+        let ids = self.nodes.map(\.storage.id)
+        let layout = try #require(metadata.layouts.layout)
+        let replicas = layout.replicaSet(of: key.partition).compactMap(ids.firstIndex(of:))
+        return (replicas, ids.indices.filter { !replicas.contains($0) })
     }
 
     /// The round trips in which a replica had to sync: consecutive syncs.
