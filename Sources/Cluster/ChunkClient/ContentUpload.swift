@@ -26,10 +26,9 @@ package struct UploadedContent<Receipt: Sendable>: Sendable {
 /// Divides a body into chunks and stores them while it arrives.
 ///
 /// While one chunk is gathered, ``ChunkSettings/parallelChunks`` are encoded and written locally.
-/// More would only wait for the disk; but three times as many may wait for their quorum, which
-/// keeps the links to and from relays busy. All uploads of a coordinator share
-/// ``ChunkReplicas/uploads`` (backpressure): no body is read faster than the replicas store it. A
-/// body with a code goes to a ``StripeWriter``.
+/// More would only wait for the disk; ``UploadWindow`` says how many may wait for their quorum. All
+/// uploads of a coordinator share ``ChunkReplicas/uploads`` (backpressure): no body is read faster
+/// than the replicas store it. A body with a code goes to a ``StripeWriter``.
 package struct ContentUpload<Receipt: Sendable>: Sendable {
     /// Maximum size of a chunk that is encoded on the calling thread, in bytes.
     ///
@@ -199,12 +198,12 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
     private func replicate(_ first: ByteBuffer?, pieces: inout BodyPieces, announced: UInt64?)
         async throws -> UploadedContent<Receipt>
     {
-        try await withThrowingTaskGroup(of: Void.self) { group in
+        try await withThrowingTaskGroup(of: Duration.self) { group in
             var body = Progress(hasher: BodyHasher(self.replicas.environment))
             var start = first
             var index: UInt32 = 0
-            let parallel = self.replicas.settings.parallelChunks
-            let local = AsyncSemaphore(permits: parallel)
+            var window = UploadWindow(self.replicas.settings)
+            let local = AsyncSemaphore(permits: self.replicas.settings.parallelChunks)
             let hasFailed = Atomic(false)
             while true {
                 let piece = try await pieces.next(upTo: Limit.chunkBytes, after: start)
@@ -212,7 +211,9 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
                 if piece.readableBytes == 0 { break }
                 let offset = body.bytes
                 try await self.add(piece, to: &body, announced: announced)
-                if index >= 3 * parallel { try await group.next() }
+                while !window.tryAdd(), let took = try await group.next() {
+                    window.remove(after: took)
+                }
                 await local.acquire()
                 // The error of a chunk ends the upload before more of the body is stored in vain.
                 if hasFailed.load(ordering: .relaxed) { for try await _ in group {} }
@@ -237,6 +238,7 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
                 }
                 let length = announced ?? body.bytes
                 group.addTask { @Sendable in
+                    let began = self.replicas.environment.time.now
                     do throws(ClusterError) {
                         _ = try await self.store(piece, at: offset, as: name, releasing: local) {
                             self.replicas.transfer(of: $0, inBodyOf: length)
@@ -245,6 +247,7 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
                         hasFailed.store(true, ordering: .relaxed)
                         throw error
                     }
+                    return self.replicas.environment.time.now.elapsed(since: began)
                 }
                 index += 1
             }

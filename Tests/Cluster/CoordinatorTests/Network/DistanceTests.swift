@@ -113,6 +113,19 @@ struct DistanceTests {
         }
     }
 
+    @Test("An upload has nine chunks in flight while they are quick, and three on a slow link")
+    func uploadWindow() {
+        var window = UploadWindow(ChunkSettings())
+        var sizes: [Int] = []
+        for milliseconds in [2_000, 100, 100, 100, 2_000, 2_000] {
+            var chunks = 0
+            while window.tryAdd() { chunks += 1 }
+            for _ in 0..<chunks { window.remove(after: .milliseconds(milliseconds)) }
+            sizes.append(chunks)
+        }
+        #expect(sizes == [3, 3, 9, 9, 9, 3])
+    }
+
     @Test("A distance is the least of the last twelve probes, and a silent node comes last")
     func probes() {
         let nodes = (0..<4).map { NodeID(high: 0, low: $0) }

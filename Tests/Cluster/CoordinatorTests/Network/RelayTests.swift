@@ -192,7 +192,12 @@ struct RelayTests {
             let node = DelayedFailpoints(of: own, in: cluster)
             node.arm(.relay)
             node.arm(.accept)
-            let request = PutRequest(name: Self.key, metadata: ObjectMetadata(), condition: .absent)
+            let request = PutRequest(
+                name: Self.key,
+                metadata: ObjectMetadata(),
+                condition: .absent,
+                announcedBytes: nil
+            )
             let body = TestBody(
                 content(breaksOff ? Limit.chunkBytes + 1 : Self.bytes),
                 breaksOff: breaksOff
