@@ -22,7 +22,9 @@ struct DistanceTests {
     @Test("No small request through a near node waits for a far replica", arguments: [3, 5], 0..<3)
     func oneFar(count: Int, place: Int) throws {
         // No hedge hides a wrong choice.
-        try TestCluster.run(count, settings: { $0.metadata.readHedgeDelay = .seconds(1) }) {
+        try TestCluster.run(count) {
+            $0.metadata.readHedgeDelay = .seconds(1)
+        } _: {
             cluster in
             let (replicas, others) = try await cluster.replicas(of: object("a"))
             let node = cluster[others.first ?? replicas[(place + 1) % 3]]

@@ -152,7 +152,9 @@ struct RelayTests {
 
     @Test("The last copy is behind by at most the memory for uploads")
     func boundedLag() throws {
-        try Self.run(settings: { $0.chunks.uploadBytes = 4 * Self.bytes }) {
+        try Self.run {
+            $0.chunks.uploadBytes = 4 * Self.bytes
+        } _: {
             cluster,
             own,
             remote throws in
@@ -216,7 +218,9 @@ struct RelayTests {
 
     @Test("There is no relay while a member may be of release 0.2.0")
     func oldFormat() throws {
-        try Self.run(settings: { $0.membership.newestFormat = .first }) { cluster, own, _ in
+        try Self.run {
+            $0.membership.newestFormat = .first
+        } _: { cluster, own, _ in
             _ = try await Self.put(1, through: own, cluster)
             #expect(cluster.nodes[own].ledger.counts["write chunk"] == 3)
         }
