@@ -46,8 +46,8 @@ def free_ports(offsets):
     raise RuntimeError("no free ports")
 
 
-def bench(system, workloads, runs=1, seconds="3s", bucket="bench", operations=100_000):
-    """Runs `triolet bench` against a system; gives what it measured, one dictionary per run.
+def bench(system, workloads, seconds="3s", bucket="bench", operations=100_000):
+    """Runs `triolet bench` against a system; gives what it measured, one dictionary per workload.
 
     The same program for all systems. Whatever fails, or brings wrong bytes, ends the comparison.
     """
@@ -55,7 +55,7 @@ def bench(system, workloads, runs=1, seconds="3s", bucket="bench", operations=10
     for endpoint in system.endpoints():
         command += ["--endpoint", endpoint]
     command += ["--pids", ",".join(map(str, system.processes()))]
-    command += ["--runs", str(runs), "--time", seconds, "--operations", str(operations)]
+    command += ["--runs", "1", "--time", seconds, "--operations", str(operations)]
     access, secret = system.keys()
     environment = os.environ | {"AWS_ACCESS_KEY_ID": access, "AWS_SECRET_ACCESS_KEY": secret}
     result = subprocess.run(command + workloads, env=environment, stdout=subprocess.PIPE, text=True, timeout=1_200)
