@@ -20,11 +20,13 @@ package struct MemoryBudget: Hashable, Sendable {
     /// One memtable; two of them may exist.
     package var memtableBytes: Int { self.share(32, in: 4...32) }
     package var uploadBytes: Int { self.share(8, in: 16...64) }
-    /// Parity buffers, which only requests in progress hold and which count as their memory.
+    /// Parity buffers, and as much for degraded reads.
+    ///
+    /// Only requests in progress hold them, so they count as the memory of those.
     package var parityBytes: Int { self.share(16, in: 16...128) }
     /// The read-ahead for distant replicas, beyond what each request is counted with.
     package var readAheadBytes: Int { self.share(32, in: 4...32) }
-    /// Chunks that wait on a relay for their pulls.
+    /// Chunks that wait on a relay for their pulls; its own pulls take twice as much.
     package var relayBytes: Int { self.share(64, in: 4...16) }
     /// Long requests of other nodes, and as much for their replies.
     package var peerBytes: Int { self.share(16, in: 16...64) }
@@ -33,7 +35,7 @@ package struct MemoryBudget: Hashable, Sendable {
     package var requests: Int {
         let buffers =
             self.rowCacheBytes + 2 * self.memtableBytes + self.uploadBytes + 2 * self.peerBytes
-            + self.readAheadBytes + self.relayBytes
+            + self.readAheadBytes + 3 * self.relayBytes
         return max(8, (self.limitBytes - Self.baseBytes - buffers) / Self.requestBytes)
     }
 

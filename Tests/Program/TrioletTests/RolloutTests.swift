@@ -112,7 +112,7 @@ struct RolloutTests {
 
     @Test(
         "A memory limit lowers the defaults as documented, but no given setting",
-        arguments: [(256, 23), (512, 62), (1_024, 156), (2_048, 412), (2_450, 512)]
+        arguments: [(256, 21), (512, 58), (1_024, 148), (2_048, 404), (2_500, 512)]
     )
     func budget(mebibytes: UInt64, requests: Int) throws {
         let limit = mebibytes << 20
