@@ -76,6 +76,8 @@ package enum MessageKind: UInt8, Hashable, Sendable, CaseIterable {
     case redundancy = 40
     /// Like `writeChunk`, with the number of nodes that are about to pull the chunk → done.
     case relayChunk = 41
+    /// Like `pullChunk`, for a chunk that a relay has just stored.
+    case pullRelayedChunk = 42
     /// A forwarded change of a register → changeReply.
     case change = 18
 

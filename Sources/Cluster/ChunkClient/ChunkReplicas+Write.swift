@@ -237,6 +237,14 @@ private struct ChunkWrite {
     var failures: [PeerCallError] = []
     let events = AsyncStream.makeStream(of: Event.self)
 
+    /// How long transfers like this one have lately taken.
+    private var times: TransferTimes {
+        switch self.transfer {
+        case .writeChunk, .relayChunk: self.replicas.writeTimes
+        case .pullChunk, .composeChunk: self.replicas.pullTimes
+        }
+    }
+
     /// Sends the chunk to the first nodes, then to further ones until enough have it.
     mutating func run(first: Int) async throws(ClusterError) -> ChunkReplicas.Stored {
         let nodes = (0..<first).compactMap { _ in self.recordNext() }
@@ -305,6 +313,7 @@ private struct ChunkWrite {
         let chunk = self.chunk
         let transfer = self.transfer
         let relay = self.relay
+        let times = self.times
         let observer = self.observer
         let writes = self.writes
         let holders = self.holders
@@ -323,9 +332,8 @@ private struct ChunkWrite {
                 // A far node that is probed never answers before the quorum, and is healthy anyway.
                 let duration = replicas.environment.time.now.elapsed(since: start)
                 if duration < replicas.idleWriteTime(to: node) { replicas.health.trust(node) }
-                if case .writeChunk = transfer {
-                    replicas.writeTimes.record(with: node, since: start)
-                }
+                // The time of a follower would include that of a slow relay.
+                if relay == nil { times.record(with: node, since: start) }
                 holders.nodes.withLock { $0.append(node) }
                 observer.stored(node, stored.bytesMoved)
             }
@@ -341,7 +349,7 @@ private struct ChunkWrite {
     private func awaitHedgeDelay() {
         guard !self.waiting.isEmpty else { return }
         let inbox = self.events.continuation
-        self.replicas.awaitHedgeDelay(of: self.hedging.pending, like: self.replicas.writeTimes) {
+        self.replicas.awaitHedgeDelay(of: self.hedging.pending, like: self.times) {
             inbox.yield(.hedgeDelay)
         }
     }

@@ -26,6 +26,7 @@ package final class ChunkReplicas: Sendable {
     let relays: RelaySelector
     let readTimes: TransferTimes
     let writeTimes: TransferTimes
+    let pullTimes: TransferTimes
     let stragglers: StragglerWrites
     /// Copies that reads and writes have found damaged or missing.
     package let repairs: RepairQueue
@@ -64,6 +65,7 @@ package final class ChunkReplicas: Sendable {
         self.relays = RelaySelector(time: environment.time, exclusion: settings.relayExclusion)
         self.readTimes = TransferTimes(own: caller.own, time: environment.time)
         self.writeTimes = TransferTimes(own: caller.own, time: environment.time)
+        self.pullTimes = TransferTimes(own: caller.own, time: environment.time)
         self.stragglers = StragglerWrites(
             caller: caller,
             health: health,
@@ -180,21 +182,16 @@ package final class ChunkReplicas: Sendable {
 
     /// Calls `passed` after the hedge delay, and two round trips to the farthest of these nodes.
     ///
-    /// It waits longer while the best node takes more than a third of that time for such transfers,
-    /// up to half of ``ChunkSettings/chunkTimeout``.
+    /// It waits longer, up to half of ``ChunkSettings/chunkTimeout``, while the link is full.
     func awaitHedgeDelay(
         of nodes: [NodeID],
         like times: TransferTimes,
         _ passed: @escaping @Sendable () -> Void
     ) {
-        let roundTrip = nodes.lazy.map { self.local.roundTrips[$0] }.max() ?? .zero
+        let roundTrip = self.local.roundTrips.longest(to: nodes)
         let delay = self.health.hedgeDelay + roundTrip * 2
         self.environment.background.run {
-            var waited = Duration.zero
-            repeat {
-                await self.environment.time.sleep(for: delay)
-                waited += delay
-            } while waited < times.best * 3 && waited + delay <= self.settings.chunkTimeout / 2
+            await times.sleepUntilLate(after: delay, limit: self.settings.chunkTimeout / 2)
             passed()
         }
     }

@@ -340,13 +340,20 @@ extension PeerCaller {
     }
 
     /// Some blocks of a chunk, all if `blocks` is nil.
+    ///
+    /// With `isShort` only ``PullRequest/shortBytes`` are reserved ahead for the reply.
     package func readChunk(
         _ name: ChunkName,
         blocks: Range<Int>? = nil,
+        isShort: Bool = false,
         on node: NodeID,
         within timeout: Duration
     ) async throws(PeerCallError) -> ChunkSlice {
-        try await self.request(.readChunk(name, blocks: blocks), node, nil, timeout) {
+        let count = isShort ? PullRequest.shortBytes / Limit.blockBytes : Limit.chunkBlocks
+        // No stored block is longer than its content, and its entry has fewer than 64 bytes.
+        let bytes = (blocks?.count ?? count) * (Limit.blockBytes + 64)
+        let request = PeerRequest.readChunk(name, blocks: blocks)
+        return try await self.request(request, node, nil, timeout, expectedReplyBytes: bytes) {
             if case .blocks(let slice) = $0 { slice } else { nil }
         }
     }

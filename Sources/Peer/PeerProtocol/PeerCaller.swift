@@ -59,6 +59,7 @@ package final class PeerCaller: Sendable {
     ///   - epoch: Nil stands for the local node's layout.
     ///   - timeout: Longest wait for each reply.
     ///   - first: The result of the first message, if that has been sent already.
+    ///   - expectedReplyBytes: See ``PeerMessage/expectedReplyBytes``.
     ///   - value: The content of a reply of the right kind; nil for any other.
     /// - Returns: the content.
     /// - Throws: See ``PeerCallError``. ``PeerCallError/staleLayout`` also if the node still lacks
@@ -69,6 +70,7 @@ package final class PeerCaller: Sendable {
         _ epoch: UInt64?,
         _ timeout: Duration,
         after first: CallResult? = nil,
+        expectedReplyBytes: Int = 0,
         _ value: (PeerReply) -> Value?
     ) async throws(PeerCallError) -> Value {
         /// The layout that the node needs before the request.
@@ -76,9 +78,10 @@ package final class PeerCaller: Sendable {
         var hasPushed = false
         var first = first
         while true {
-            let message =
+            var message =
                 push?.message(epoch: self.layouts.epoch)
                 ?? request.message(epoch: epoch ?? self.layouts.epoch)
+            message.expectedReplyBytes = expectedReplyBytes
             let answer: PeerMessage
             do throws(NetworkError) {
                 if let result = first.take() {

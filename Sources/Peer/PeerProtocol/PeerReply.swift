@@ -208,8 +208,8 @@ extension PeerReply {
             .listChunks, .dropCopies, .scrubChunks, .heldRows, .install, .fences, .raiseFences,
             .floors, .raiseFloors, .change, .composeChunk, .format, .clock, .idleTime, .compareRows,
             .usage,
-            .batch, .admin, .pullShortChunk, .writeChunkAndManifest, .relayChunk, .heartbeat,
-            .rebuildChunks,
+            .batch, .admin, .pullShortChunk, .pullRelayedChunk, .writeChunkAndManifest, .relayChunk,
+            .heartbeat, .rebuildChunks,
             .redundancy:
             throw .unknownTag(message.kind)
         }

@@ -147,18 +147,12 @@ extension PeerRequest {
         case .batch(let requests): writer.writeList(requests) { $1.encodeInBatch(into: &$0) }
         case .admin(let bytes): writer.writeBytes(bytes)
         }
-        var message = PeerMessage(
+        return PeerMessage(
             kind: self.kind.rawValue,
             epoch: epoch,
             head: ByteBuffer(bytes: writer.bytes),
             body: body
         )
-        if case .readChunk(_, let blocks) = self {
-            // No stored block is longer than its content, and its entry has fewer than 64 bytes.
-            message.expectedReplyBytes =
-                (blocks?.count ?? Limit.chunkBlocks) * (Limit.blockBytes + 64)
-        }
-        return message
     }
 
     package var kind: MessageKind {
@@ -170,7 +164,12 @@ extension PeerRequest {
         case .writeChunkAndManifest: .writeChunkAndManifest
         case .relayChunk: .relayChunk
         case .readChunk: .readChunk
-        case .pullChunk(let request): request.isShort ? .pullShortChunk : .pullChunk
+        case .pullChunk(let request):
+            switch request.kind {
+            case .ordinary: .pullChunk
+            case .short: .pullShortChunk
+            case .relayed: .pullRelayedChunk
+            }
         case .composeChunk: .composeChunk
         case .rebuildChunks: .rebuildChunks
         case .redundancy: .redundancy
@@ -246,9 +245,10 @@ extension PeerRequest {
         case .readChunk:
             let name = try ChunkName(from: &reader)
             self = .readChunk(name, blocks: try reader.readOptional(Self.blocks))
-        case .pullChunk, .pullShortChunk:
+        case .pullChunk, .pullShortChunk, .pullRelayedChunk:
             var request = try PullRequest(from: &reader)
-            request.isShort = kind == .pullShortChunk
+            if kind == .pullShortChunk { request.kind = .short }
+            if kind == .pullRelayedChunk { request.kind = .relayed }
             self = .pullChunk(request)
         case .composeChunk: self = .composeChunk(try ComposeRequest(from: &reader))
         case .rebuildChunks: self = .rebuildChunks(try RebuildRequest(from: &reader))

@@ -4,19 +4,20 @@ package import StoreModel
 ///
 ///     source chunk name | target chunk name | sources: u32 count, node ids
 package struct PullRequest: Hashable, Sendable, BinaryRecord {
+    /// Decides how the receiver admits the pull; the kind of the message has it.
+    package enum Kind: Sendable {
+        case ordinary
+        /// The chunk has at most ``PullRequest/shortBytes``, so the node pulls more at once.
+        case short
+        /// The pull is part of an upload, and must not wait behind repairs and copies.
+        case relayed
+    }
+
     package let source: ChunkName
     package let target: ChunkName
     /// Nodes to read from, best first; the receiver prefers itself, and then near primary replicas.
     package let sources: [NodeID]
-    /// Whether the chunk has at most ``shortBytes``, so that the node pulls more of them at once.
-    ///
-    /// The kind of the message has it.
-    package var isShort = false
-
-    /// Whether it has the form by which a coordinator sends a replica to its relay.
-    package var isFromRelay: Bool {
-        self.source == self.target && self.sources.count == 1 && !self.isShort
-    }
+    package var kind = Kind.ordinary
 
     /// Maximum bytes of content in a short chunk.
     package static let shortBytes = 256 << 10

@@ -12,10 +12,10 @@ package final class RoundTripTimes: Sendable {
     private static let tolerance = Duration.milliseconds(2)
 
     private struct Member {
-        var samples: [Duration] = []
-        var hasAnswered = true
-
-        var time: Duration { self.samples.min() ?? .zero }
+        let samples: [Duration]
+        /// The least of the samples.
+        let time: Duration
+        let hasAnswered: Bool
     }
 
     private let own: NodeID
@@ -30,9 +30,11 @@ package final class RoundTripTimes: Sendable {
             let before = members
             members = [:]
             for (node, time) in probes {
-                let samples = (before[node]?.samples ?? []) + (time.map { [$0] } ?? [])
+                var samples = before[node]?.samples ?? []
+                if let time { samples = samples.suffix(Self.samplesMax - 1) + [time] }
                 members[node] = Member(
-                    samples: samples.suffix(Self.samplesMax),
+                    samples: samples,
+                    time: samples.min() ?? .zero,
                     hasAnswered: time != nil
                 )
             }
@@ -45,6 +47,13 @@ package final class RoundTripTimes: Sendable {
     /// The round trip to a node; zero for the local one, and before the first probe.
     package subscript(node: NodeID) -> Duration {
         self.members.withLock { $0[node]?.time ?? .zero }
+    }
+
+    /// The round trip to the farthest of these nodes; zero if there is none.
+    package func longest(to nodes: [NodeID]) -> Duration {
+        self.members.withLock { members in
+            nodes.reduce(.zero) { max($0, members[$1]?.time ?? .zero) }
+        }
     }
 
     /// Whether some members are clearly farther away than others.

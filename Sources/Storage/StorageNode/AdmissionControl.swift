@@ -13,7 +13,6 @@ final class AdmissionControl: Sendable {
     private let rows: MemoryLimiter
     private let chunks: MemoryLimiter
     private let pulls: MemoryLimiter
-    /// Pulls from relays are writes of clients, and must not wait behind repairs and copies.
     private let relayPulls: MemoryLimiter
 
     init(_ settings: StorageNodeSettings) {
@@ -58,10 +57,12 @@ final class AdmissionControl: Sendable {
             return (self.chunks, chunk.blocks.readableBytes + manifest.byteCount)
         case .readChunk(_, let blocks):
             return (self.chunks, (blocks?.count ?? Limit.chunkBlocks) * Limit.blockBytes)
-        case .pullChunk(let request) where request.isFromRelay:
-            return (self.relayPulls, Limit.chunkBytes)
         case .pullChunk(let request):
-            return (self.pulls, request.isShort ? PullRequest.shortBytes : Limit.chunkBytes)
+            switch request.kind {
+            case .ordinary: return (self.pulls, Limit.chunkBytes)
+            case .short: return (self.pulls, PullRequest.shortBytes)
+            case .relayed: return (self.relayPulls, Limit.chunkBytes)
+            }
         // The content, and the encoded chunk.
         case .composeChunk: return (self.pulls, 2 * Limit.chunkBytes)
         // The results, and one source.

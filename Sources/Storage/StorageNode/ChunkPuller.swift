@@ -30,6 +30,7 @@ final class ChunkPuller: Sendable {
     let codec: @Sendable () -> BlockCodec
     let threads: any ThreadPool
     private let roundTrips: RoundTripTimes
+    private let fetchTimes: TransferTimes
     private let background: any Background
     private let settings: StorageNodeSettings
     let instruments: NodeInstruments
@@ -52,6 +53,7 @@ final class ChunkPuller: Sendable {
         self.reader = reader
         self.own = own
         self.roundTrips = roundTrips
+        self.fetchTimes = TransferTimes(own: own, time: environment.time)
         self.codec = codec
         self.time = environment.time
         self.threads = environment.threads
@@ -121,7 +123,12 @@ final class ChunkPuller: Sendable {
             try await self.write(request.target, try await self.reader.chunk(request.source))
             return 0
         }
-        let slice = try await self.request(request.source, blocks: nil, from: source)
+        let slice = try await self.request(
+            request.source,
+            blocks: nil,
+            isShort: request.kind == .short,
+            from: source
+        )
         guard let chunk = StoredChunk(whole: slice) else {
             throw PeerFailure(.sourceUnavailable, "reply is no whole chunk")
         }
@@ -165,6 +172,7 @@ final class ChunkPuller: Sendable {
     func request(
         _ name: ChunkName,
         blocks: Range<Int>?,
+        isShort: Bool = false,
         from source: NodeID
     ) async throws(PeerFailure) -> ChunkSlice {
         guard let caller = self.caller.withLock({ $0 }) else {
@@ -174,6 +182,7 @@ final class ChunkPuller: Sendable {
             try await caller.readChunk(
                 name,
                 blocks: blocks,
+                isShort: isShort,
                 on: source,
                 within: self.settings.sourceTimeout
             )
@@ -209,7 +218,8 @@ extension ChunkPuller {
     ///
     /// The local node comes first, and then the nearest primary replica. The next source is tried
     /// when one fails, or has not replied within ``StorageNodeSettings/hedgeDelay`` and two round
-    /// trips; none is tried after ``StorageNodeSettings/pullTimeout``.
+    /// trips, or longer while the link is full. None is tried after
+    /// ``StorageNodeSettings/pullTimeout``.
     func hedged<Value: Sendable>(
         _ sources: [NodeID],
         since start: MonotonicInstant,
@@ -231,13 +241,19 @@ extension ChunkPuller {
                 let source = waiting.popFirst()
             else { return }
             calls[source] = self.background.run {
+                let began = self.time.now
                 do throws(PeerFailure) {
-                    inbox.yield(.reply(source, .success(try await fetch(source))))
+                    let value = try await fetch(source)
+                    self.fetchTimes.record(with: source, since: began)
+                    inbox.yield(.reply(source, .success(value)))
                 } catch { inbox.yield(.reply(source, .failure(error))) }
             }
             guard !waiting.isEmpty else { return }
             self.background.run {
-                await self.time.sleep(for: self.settings.hedgeDelay + self.roundTrips[source] * 2)
+                await self.fetchTimes.sleepUntilLate(
+                    after: self.settings.hedgeDelay + self.roundTrips[source] * 2,
+                    limit: self.settings.sourceTimeout
+                )
                 inbox.yield(.hedgeDelay)
             }
         }

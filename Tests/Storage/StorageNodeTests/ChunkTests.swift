@@ -278,6 +278,36 @@ struct ChunkTests {
         }
     }
 
+    @Test("Only pulls from relays pass a repair that waits for its source")
+    func relayedPull() throws {
+        try Simulator.run { simulator in
+            let (nodes, _) = try await TestNode.cluster(["a", "b", "c"], in: simulator) {
+                $0.pullBytesMax = 4 << 20
+            }
+            for number in 1...2 {
+                _ = await nodes[1].ask(.writeChunk(chunkName(number), chunk(10_000)))
+            }
+            nodes[2].machine.pause(for: .seconds(3))
+            let environment = simulator.environment()
+            let start = environment.time.now
+            let replies = await gather(
+                from: [0, 1, 2],
+                background: environment.background,
+                request: { number in
+                    await environment.time.sleep(for: .milliseconds(100 * number))
+                    let name = chunkName(number)
+                    let source = nodes[number == 0 ? 2 : 1].node.id
+                    var request = PullRequest(source: name, target: name, sources: [source])
+                    request.kind = number == 2 ? .relayed : .ordinary
+                    _ = await nodes[0].ask(.pullChunk(request))
+                    return environment.time.now.elapsed(since: start) < .seconds(2) ? [number] : []
+                },
+                enough: { _ in false }
+            )
+            #expect(replies.flatMap { $0.reply ?? [] } == [2])
+        }
+    }
+
     @Test("Damaged bytes are never served; a pull tries the next source", arguments: UInt64(0)..<10)
     func damagedOnDisk(seed: UInt64) throws {
         try Simulator.run(seed: seed) { simulator in

@@ -91,13 +91,22 @@ final class ChunkRelay: Sendable {
     /// That time is read again after each sleep: it grows while a burst of uploads fills the link.
     private func hedge(since start: MonotonicInstant) async {
         while !Task.isCancelled {
-            let usual = self.candidates.compactMap { self.replicas.relays[$0].writes.value }.min()
-            let left =
-                self.hedgeDelay(usual: usual, of: self.relay) - self.time.now.elapsed(since: start)
+            let delay = self.hedgeDelay(usual: self.usualFirstHop, of: self.relay)
+            let left = delay - self.time.now.elapsed(since: start)
             guard left >= .milliseconds(1) else { break }
-            await self.time.sleep(for: left)
+            await self.time.sleep(for: min(left, self.replicas.health.hedgeDelay))
         }
         self.endFirstHop(after: nil)
+    }
+
+    /// The duration of recent first hops to the best candidate.
+    ///
+    /// Until one has ended, each chunk that shares the local link counts as one hedge delay.
+    private var usualFirstHop: Duration {
+        let recent = self.candidates.compactMap { self.replicas.relays[$0].writes.value }
+        if let best = recent.min() { return best }
+        let chunks = (self.replicas.uploads.total - self.replicas.uploads.left) / Limit.chunkBytes
+        return self.replicas.health.hedgeDelay * max(1, chunks)
     }
 
     /// Lets the followers go on; only the first call has an effect.
@@ -139,7 +148,8 @@ final class ChunkRelay: Sendable {
         }
         #endif
         await self.replicas.environment.failpoint(.relay)
-        let request = PullRequest(source: self.name, target: self.name, sources: [self.relay])
+        var request = PullRequest(source: self.name, target: self.name, sources: [self.relay])
+        request.kind = .relayed
         let recent = self.replicas.relays[node].pulls.value ?? self.replicas.health.hedgeDelay
         let usual = max(firstHop * self.followers.count, recent)
         let timeout = self.hedgeDelay(usual: usual, of: node)
@@ -158,10 +168,9 @@ final class ChunkRelay: Sendable {
     }
 
     /// The time after which a transfer is late; `usual` is the duration of a comparable one.
-    private func hedgeDelay(usual: Duration?, of node: NodeID) -> Duration {
-        let queued = (usual ?? self.replicas.health.hedgeDelay) * 3
-        return min(
-            self.replicas.idleWriteTime(to: node) + queued,
+    private func hedgeDelay(usual: Duration, of node: NodeID) -> Duration {
+        min(
+            self.replicas.idleWriteTime(to: node) + usual * 3,
             self.replicas.settings.chunkTimeout / 2
         )
     }

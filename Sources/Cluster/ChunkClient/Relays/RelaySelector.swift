@@ -1,3 +1,4 @@
+import PeerProtocol
 import Runtime
 import StoreModel
 import Synchronization
@@ -12,6 +13,9 @@ final class RelaySelector: Sendable {
         fileprivate var turn: UInt64 = 0
         fileprivate var failedAt: MonotonicInstant?
         /// The durations of its writes as a relay, and those of its pulls from relays.
+        ///
+        /// Unlike ``TransferTimes`` they do not expire, or on a slow link each upload would begin
+        /// by excluding its relays.
         var writes = TransferTimes.Peak()
         var pulls = TransferTimes.Peak()
     }

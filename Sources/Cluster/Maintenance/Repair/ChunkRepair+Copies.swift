@@ -141,7 +141,7 @@ extension ChunkRepair {
         guard let layout = self.metadata.layouts.layout else { return .postponed }
         let others = layout.searchList(of: chunk).filter { !known.contains($0) }
         var request = PullRequest(source: chunk, target: chunk, sources: known + others)
-        request.isShort = isShort
+        request.kind = isShort ? .short : .ordinary
         return await self.copyOutcome(of: "repair \(chunk) on \(node.short)") { [request] in
             try await self.metadata.caller.pullChunk(request, on: node, within: self.chunkTimeout)
         }

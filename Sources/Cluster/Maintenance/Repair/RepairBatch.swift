@@ -31,7 +31,7 @@ package struct RepairBatch: Sendable {
 
     package init(_ mode: Mode = .all) { self.mode = mode }
 
-    /// Whether all chunks of a manifest are short: see ``PullRequest/isShort``.
+    /// Whether all chunks of a manifest are short: see ``PullRequest/Kind/short``.
     package static func isShort(_ record: ManifestRecord) -> Bool {
         record.segments.allSatisfy { $0.bytes(ofChunk: 0) <= PullRequest.shortBytes }
     }

@@ -11,6 +11,7 @@ import StorageNode
 import StoreModel
 import TestSupport
 import Testing
+import Wire
 
 @testable import ChunkClient
 @testable import Coordinator
@@ -112,6 +113,38 @@ struct DistanceTests {
                 _ = try await cluster[0].get(object("a"))
                 #expect(cluster.nodes[0].ledger.counts["read chunk"] == 4)
             }
+        }
+    }
+
+    @Test(
+        "A node behind a full link pulls each chunk once, with credit for its size",
+        arguments: [(PullRequest.Kind.ordinary, 32), (.short, 2)]
+    )
+    func pullOnFullLink(kind: PullRequest.Kind, blocks: Int) throws {
+        try TestCluster.run { cluster in
+            await cluster.warmUp()
+            let manifest = cluster[0].metadata.ballots.manifest(in: .system)
+            let names = (0..<4).map {
+                ChunkName(manifest: manifest, part: 0, attempt: 0, index: $0)
+            }
+            let chunk = StoredChunk.encode(content(20_000), with: .zstd)
+            _ = try await cluster[0].chunks.store(names[0], as: .standard, .writeChunk(chunk))
+            await cluster.wait()
+            cluster.clearLedgers()
+            let puller = cluster.nodes[0]
+            let sources = cluster.nodes.dropFirst().map(\.storage.id)
+            for (name, milliseconds) in zip(names.dropFirst(), [200, 500, 800]) {
+                cluster.network.move(puller.machine, away: .milliseconds(milliseconds))
+                var request = PullRequest(source: names[0], target: name, sources: sources)
+                request.kind = kind
+                try await cluster[0].chunks.caller.pullChunk(
+                    request,
+                    on: puller.storage.id,
+                    within: .seconds(10)
+                )
+            }
+            let credits = puller.pulls.entries.map { $0.expectedReplyBytes / Limit.blockBytes }
+            #expect(credits == [blocks, blocks, blocks])
         }
     }
 

@@ -115,6 +115,19 @@ struct RelayTests {
         }
     }
 
+    @Test("The first chunk on a slow link is not hedged while it shares that link with two others")
+    func slowLink() throws {
+        try Self.run(5) { cluster, own, _ throws in
+            let name = try await Self.newName(in: cluster)
+            let chunk = StoredChunk.encode(content(Self.bytes), with: .raw)
+            cluster.network.move(cluster.nodes[own].machine, away: .seconds(2))
+            #expect(cluster[own].chunks.uploads.tryTake(3 * Limit.chunkBytes))
+            defer { cluster[own].chunks.uploads.release(3 * Limit.chunkBytes) }
+            _ = try await cluster[own].chunks.store(name, as: .standard, .relayChunk(chunk))
+            #expect(cluster.nodes[own].ledger.remoteBodyBytes == Self.bytes)
+        }
+    }
+
     @Test("A follower whose pull was late does not remain as the only relay")
     func slowFollower() throws {
         try Self.run { cluster, own, remote throws in

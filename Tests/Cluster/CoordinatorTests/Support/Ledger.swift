@@ -23,6 +23,8 @@ final class Ledger: Sendable {
         let bodyAddress: UInt
         /// When it was sent.
         let nanoseconds: UInt64
+        /// The credit that the request brings for its reply.
+        let expectedReplyBytes: Int
         /// Bytes of the reply without its stored blocks.
         var replyHeadBytes = 0
 
@@ -69,7 +71,8 @@ final class Ledger: Sendable {
                     headBytes: message.head.readableBytes,
                     frames: isRemote ? FrameCount.of(message) : 0,
                     bodyAddress: bytes > 0 ? Self.address(of: message.body) : 0,
-                    nanoseconds: self.time.nanoseconds
+                    nanoseconds: self.time.nanoseconds,
+                    expectedReplyBytes: message.expectedReplyBytes
                 )
             )
             return entries.count - 1

@@ -1,17 +1,19 @@
-import Runtime
-import StoreModel
+package import Runtime
+package import StoreModel
 import Synchronization
 
 /// How long one kind of transfer has lately taken with each other node.
 ///
 /// If even the best node is slow, the local link is full, and a hedged request would only add to
 /// its queue. Source: docs/internals/network.md, "Distances".
-final class TransferTimes: Sendable {
+package final class TransferTimes: Sendable {
     /// The longest of recent durations, which vary with the queues; it decays by 1/8 a sample.
-    struct Peak {
-        private(set) var value: Duration?
+    package struct Peak: Sendable {
+        package private(set) var value: Duration?
 
-        mutating func record(_ sample: Duration) {
+        package init() {}
+
+        package mutating func record(_ sample: Duration) {
             self.value = max(sample, (self.value ?? .zero) * 7 / 8)
         }
     }
@@ -23,13 +25,13 @@ final class TransferTimes: Sendable {
     private let own: NodeID
     private let time: any TimeSource
 
-    init(own: NodeID, time: any TimeSource) {
+    package init(own: NodeID, time: any TimeSource) {
         self.own = own
         self.time = time
     }
 
     /// Records a transfer that has succeeded just now.
-    func record(with node: NodeID, since start: MonotonicInstant) {
+    package func record(with node: NodeID, since start: MonotonicInstant) {
         guard node != self.own else { return }
         let now = self.time.now
         self.nodes.withLock { nodes in
@@ -42,8 +44,20 @@ final class TransferTimes: Sendable {
         }
     }
 
+    /// Sleeps until a transfer that begins now is to be hedged.
+    ///
+    /// That is after `delay`, or after a multiple of it, up to `limit`, while the best node takes
+    /// more than a third of the time.
+    package func sleepUntilLate(after delay: Duration, limit: Duration) async {
+        var waited = Duration.zero
+        repeat {
+            await self.time.sleep(for: delay)
+            waited += delay
+        } while waited < self.best * 3 && waited + delay <= limit
+    }
+
     /// The recent duration with the best node; zero if there was no transfer.
-    var best: Duration {
+    private var best: Duration {
         let now = self.time.now
         return self.nodes.withLock { nodes in
             nodes.values.lazy.filter { now.elapsed(since: $0.at) <= Self.ageMax }
