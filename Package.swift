@@ -296,8 +296,7 @@ let package = Package(
             name: "AdminAPI",
             dependencies: [
                 "HTTPServer", "Runtime", "S3Protocol", "StoreModel", .nioCore, .nioHTTP1, .logging,
-                .coreMetrics,
-                .lifecycle,
+                .coreMetrics, .lifecycle,
             ],
             path: "Sources/API/AdminAPI"
         ),
@@ -346,14 +345,14 @@ let package = Package(
         // MARK: Program
         // The composition of a node, and the executable.
         .target(
-            name: "Configuration",
+            name: "NodeSettings",
             dependencies: [
                 "CYAML", "ChunkClient", "ChunkStore", "Console", "Content", "Coordinator",
                 "Cryptography", "Encryption", "HTTPServer", "Maintenance", "Membership",
                 "MetadataClient", "MetadataStore", "Platform", "S3Client", "S3Gateway",
                 "StoreModel", "Wire", .nioCore, .nioPosix, .logging,
             ],
-            path: "Sources/Program/Configuration"
+            path: "Sources/Program/NodeSettings"
         ),
         .target(
             name: "Node",
@@ -366,20 +365,20 @@ let package = Package(
         .target(
             name: "Administration",
             dependencies: [
-                "AdminAPI", "ChunkStore", "Configuration", "Console", "Content", "Coordinator",
-                "Cryptography", "Encryption", "HTTPServer", "Maintenance", "Membership",
-                "MetadataClient", "Node", "ObjectStore", "PeerProtocol", "Placement", "Platform",
-                "Runtime", "S3Gateway", "S3Protocol", "StorageNode", "StoreModel", .nioHTTP1,
-                .logging, .metrics,
+                "AdminAPI", "ChunkStore", "Console", "Content", "Coordinator", "Cryptography",
+                "Encryption", "HTTPServer", "Maintenance", "Membership", "MetadataClient", "Node",
+                "NodeSettings", "ObjectStore", "PeerProtocol", "Placement", "Platform", "Runtime",
+                "S3Gateway", "S3Protocol", "StorageNode", "StoreModel", .nioHTTP1, .logging,
+                .metrics,
             ],
             path: "Sources/Program/Administration"
         ),
         .target(
             name: "NodeProcess",
             dependencies: [
-                "AdminAPI", "Administration", "ChunkStore", "Configuration", "Console",
-                "Coordinator", "Encryption", "HTTPServer", "MetadataClient", "MetadataStore",
-                "Node", "ObjectStore", "PeerCertificates", "PeerProtocol", "Peering", "Placement",
+                "AdminAPI", "Administration", "ChunkStore", "Console", "Coordinator", "Encryption",
+                "HTTPServer", "MetadataClient", "MetadataStore", "Node", "NodeSettings",
+                "ObjectStore", "PeerCertificates", "PeerProtocol", "Peering", "Placement",
                 "Platform", "Runtime", "S3Gateway", "S3Protocol", "StorageNode", "StoreModel",
                 .nioCore, .nioPosix, .nioSSL, .logging, .metrics, .lifecycle, .unixSignals,
             ],
@@ -395,9 +394,9 @@ let package = Package(
         .executableTarget(
             name: "triolet",
             dependencies: [
-                "AdminAPI", "Administration", "ChunkStore", "Configuration", "Console",
-                "Coordinator", "Cryptography", "Encryption", "LoadGenerator", "MetadataClient",
-                "MetadataStore", "Node", "NodeProcess", "ObjectStore", "Platform", "Runtime",
+                "AdminAPI", "Administration", "ChunkStore", "Console", "Coordinator",
+                "Cryptography", "Encryption", "LoadGenerator", "MetadataClient", "MetadataStore",
+                "Node", "NodeProcess", "NodeSettings", "ObjectStore", "Platform", "Runtime",
                 "S3Client", "S3Gateway", "S3Protocol", "Salvage", "StorageNode", "StoreModel",
                 .nioCore, .nioPosix, .nioHTTP1, .nioSSL, .logging, .unixSignals, .arguments,
                 .asyncAlgorithms, .atomics, .deque, .numerics,
@@ -416,8 +415,8 @@ let package = Package(
         .testTarget(
             name: "TrioletTests",
             dependencies: [
-                "AdminAPI", "Administration", "Configuration", "Coordinator", "LoadGenerator",
-                "Maintenance", "NodeProcess", "Placement", "Runtime", "S3Protocol", "StoreModel",
+                "AdminAPI", "Administration", "Coordinator", "LoadGenerator", "Maintenance",
+                "NodeProcess", "NodeSettings", "Placement", "Runtime", "S3Protocol", "StoreModel",
                 "TestSupport", "triolet", .nioCore, .nioHTTP1, .logging, .arguments,
             ],
             path: "Tests/Program/TrioletTests"

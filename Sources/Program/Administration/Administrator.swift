@@ -1,11 +1,11 @@
 package import AdminAPI
-import Configuration
 import Coordinator
 package import FoundationEssentials
 import Logging
 import Maintenance
 import Membership
 import NIOHTTP1
+import NodeSettings
 package import Runtime
 import StorageNode
 import StoreModel

@@ -1,10 +1,10 @@
 import AdminAPI
-import Configuration
 import Coordinator
 import Encryption
 import FoundationEssentials
 import Maintenance
 import MetadataClient
+import NodeSettings
 import Placement
 import StorageNode
 import StoreModel

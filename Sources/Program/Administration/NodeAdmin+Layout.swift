@@ -1,7 +1,7 @@
 package import AdminAPI
-import Configuration
 import Coordinator
 import Membership
+import NodeSettings
 import ObjectStore
 import Placement
 import Runtime

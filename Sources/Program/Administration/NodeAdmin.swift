@@ -1,12 +1,12 @@
 import AdminAPI
 import ChunkStore
-import Configuration
 import Coordinator
 import Maintenance
 import Membership
 import MetadataClient
 import Metrics
 import Node
+import NodeSettings
 import ObjectStore
 import PeerProtocol
 import Placement

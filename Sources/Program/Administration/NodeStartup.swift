@@ -1,10 +1,10 @@
 package import AdminAPI
-package import Configuration
 import Coordinator
 import Logging
 import Membership
 import MetadataClient
 package import Node
+package import NodeSettings
 package import ObjectStore
 import Placement
 package import Runtime

@@ -1,7 +1,7 @@
 package import AdminAPI
-package import Configuration
 import Cryptography
 import FoundationEssentials
+package import NodeSettings
 import StoreModel
 import Synchronization
 

@@ -1,9 +1,9 @@
-import Configuration
 import FoundationEssentials
 import HTTPServer
 import Logging
 import Metrics
 import NIOSSL
+import NodeSettings
 import Platform
 import Runtime
 import Synchronization

@@ -1,6 +1,6 @@
-import Configuration
 import FoundationEssentials
 import Glibc
+import NodeSettings
 import Platform
 
 /// The data directory of a node, locked while the node runs.

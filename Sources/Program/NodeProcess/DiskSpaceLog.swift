@@ -1,5 +1,5 @@
-import Configuration
 import Logging
+import NodeSettings
 
 /// Derives log lines from the free space of the data directory's file system.
 struct DiskSpaceLog {

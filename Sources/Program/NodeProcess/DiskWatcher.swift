@@ -1,5 +1,5 @@
-import Configuration
 import Logging
+import NodeSettings
 import Platform
 import Runtime
 import StorageNode

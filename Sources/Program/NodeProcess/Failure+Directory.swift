@@ -1,6 +1,6 @@
 import ChunkStore
-import Configuration
 import MetadataStore
+import NodeSettings
 import Runtime
 import StorageNode
 

@@ -1,5 +1,5 @@
 #if INJECTED_BUGS
-package import Configuration
+package import NodeSettings
 
 import Runtime
 import Coordinator

@@ -1,7 +1,7 @@
-import Configuration
 import Encryption
 import Logging
 import MetadataClient
+import NodeSettings
 import Platform
 import Runtime
 import StoreModel

@@ -1,7 +1,6 @@
 import AdminAPI
 import Administration
 import ChunkStore
-import Configuration
 import Console
 import Coordinator
 import FoundationEssentials
@@ -9,6 +8,7 @@ import HTTPServer
 import Logging
 import MetadataClient
 import NIOCore
+import NodeSettings
 import ObjectStore
 import PeerCertificates
 import Peering

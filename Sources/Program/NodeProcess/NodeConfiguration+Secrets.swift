@@ -1,6 +1,6 @@
 import AdminAPI
 import Administration
-import Configuration
+import NodeSettings
 import Peering
 import S3Gateway
 import S3Protocol

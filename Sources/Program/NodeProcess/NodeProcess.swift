@@ -1,7 +1,6 @@
 import AdminAPI
 package import Administration
 import ChunkStore
-package import Configuration
 import Coordinator
 import FoundationEssentials
 import Logging
@@ -10,6 +9,7 @@ import MetadataStore
 import Metrics
 import NIOPosix
 import Node
+package import NodeSettings
 import PeerProtocol
 import Peering
 import Placement

@@ -1,6 +1,6 @@
 import Administration
-import Configuration
 import Logging
+import NodeSettings
 import Peering
 import Runtime
 import ServiceLifecycle

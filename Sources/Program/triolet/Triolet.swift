@@ -1,8 +1,8 @@
 import Administration
 import ArgumentParser
-import Configuration
 import Glibc
 import NodeProcess
+import NodeSettings
 import Platform
 
 @main

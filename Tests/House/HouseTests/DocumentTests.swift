@@ -38,7 +38,7 @@ struct DocumentTests {
     func settings() throws {
         let setting = /Setting\(\s*"([a-z0-9_.]+)"/
         var names: Set<String> = []
-        for file in try SourceFile.all(of: "Configuration") {
+        for file in try SourceFile.all(of: "NodeSettings") {
             names.formUnion(file.text.matches(of: setting).map { String($0.1) })
         }
         let listed = self.firstColumn(try SourceFile("docs/reference/settings.md"))

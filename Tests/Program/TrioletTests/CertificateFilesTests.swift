@@ -2,8 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
-@testable import Configuration
 @testable import NodeProcess
+@testable import NodeSettings
 @testable import triolet
 
 struct CertificateFilesTests {

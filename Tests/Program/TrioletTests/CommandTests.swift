@@ -1,7 +1,7 @@
 import ArgumentParser
 import Testing
 
-@testable import Configuration
+@testable import NodeSettings
 @testable import triolet
 
 struct CommandTests {

@@ -6,8 +6,8 @@ import StoreModel
 import TestSupport
 import Testing
 
-@testable import Configuration
 @testable import NodeProcess
+@testable import NodeSettings
 @testable import triolet
 
 struct ConfigurationTests {

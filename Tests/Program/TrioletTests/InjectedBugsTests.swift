@@ -2,8 +2,8 @@ import Coordinator
 import Runtime
 import Testing
 
-@testable import Configuration
 @testable import NodeProcess
+@testable import NodeSettings
 @testable import triolet
 
 struct InjectedBugsTests {

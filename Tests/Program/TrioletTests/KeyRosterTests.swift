@@ -3,7 +3,7 @@ import StoreModel
 import Testing
 
 @testable import Administration
-@testable import Configuration
+@testable import NodeSettings
 @testable import triolet
 
 struct KeyRosterTests {

@@ -2,7 +2,7 @@ import AdminAPI
 import ArgumentParser
 import Testing
 
-@testable import Configuration
+@testable import NodeSettings
 @testable import triolet
 
 struct KeyTextTests {

@@ -3,8 +3,8 @@ import NIOCore
 import TestSupport
 import Testing
 
-@testable import Configuration
 @testable import NodeProcess
+@testable import NodeSettings
 @testable import triolet
 
 @Suite(.timers)

@@ -3,7 +3,7 @@ import StoreModel
 import TestSupport
 import Testing
 
-@testable import Configuration
+@testable import NodeSettings
 @testable import triolet
 
 struct MinIOOptionsTests {

@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 
 @testable import Administration
-@testable import Configuration
+@testable import NodeSettings
 
 struct RolloutTests {
     private let nodes = (1...3).map {

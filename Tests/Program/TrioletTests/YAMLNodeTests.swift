@@ -1,6 +1,6 @@
 import Testing
 
-@testable import Configuration
+@testable import NodeSettings
 @testable import triolet
 
 struct YAMLNodeTests {

@@ -1,5 +1,5 @@
 import AdminAPI
-import Configuration
+import NodeSettings
 import StoreModel
 
 /// All valid access keys of a node: those of its settings and those of the cluster.

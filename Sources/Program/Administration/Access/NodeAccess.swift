@@ -1,7 +1,7 @@
 import AdminAPI
-import Configuration
 import Content
 import Coordinator
+import NodeSettings
 import ObjectStore
 import StoreModel
 

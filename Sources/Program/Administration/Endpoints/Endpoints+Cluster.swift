@@ -1,6 +1,6 @@
 package import AdminAPI
-import Configuration
 import NIOHTTP1
+import NodeSettings
 import PeerProtocol
 import Placement
 import StorageNode

@@ -1,11 +1,11 @@
 import AdminAPI
 import ChunkStore
-import Configuration
 import Coordinator
 import FoundationEssentials
 import Maintenance
 import Membership
 import Node
+import NodeSettings
 import Placement
 import Platform
 import Runtime

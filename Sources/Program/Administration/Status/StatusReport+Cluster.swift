@@ -1,7 +1,7 @@
 import AdminAPI
-import Configuration
 import FoundationEssentials
 import Membership
+import NodeSettings
 import Placement
 import S3Protocol
 import StoreModel

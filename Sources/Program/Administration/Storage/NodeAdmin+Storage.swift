@@ -1,10 +1,10 @@
 import AdminAPI
 import ChunkStore
-import Configuration
 import Coordinator
 import Membership
 import MetadataClient
 import Node
+import NodeSettings
 import ObjectStore
 import Placement
 import Runtime

@@ -1,7 +1,7 @@
-import Configuration
 import FoundationEssentials
 import Glibc
 import Logging
+import NodeSettings
 import Runtime
 
 /// Log handler that writes one line per event, as JSON or for a console.

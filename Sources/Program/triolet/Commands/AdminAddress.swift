@@ -1,6 +1,6 @@
 import ArgumentParser
-import Configuration
 import Foundation
+import NodeSettings
 
 /// The admin port that a command uses.
 struct AdminAddress: ParsableArguments {

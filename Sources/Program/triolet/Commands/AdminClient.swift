@@ -1,8 +1,8 @@
 import ArgumentParser
-import Configuration
 import FoundationEssentials
 import NIOCore
 import NIOHTTP1
+import NodeSettings
 import S3Client
 
 /// HTTP client of a node's admin port.

@@ -1,9 +1,9 @@
 import AdminAPI
 import Administration
 import ArgumentParser
-import Configuration
 import FoundationEssentials
 import NIOHTTP1
+import NodeSettings
 import S3Protocol
 
 /// Options of all commands that use the admin port of a node: its address and the output format.

@@ -1,8 +1,8 @@
 import ArgumentParser
-import Configuration
 import FoundationEssentials
 import Glibc
 import LoadGenerator
+import NodeSettings
 import Platform
 import S3Protocol
 

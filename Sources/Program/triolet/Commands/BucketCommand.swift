@@ -1,7 +1,7 @@
 import AdminAPI
 import Administration
 import ArgumentParser
-import Configuration
+import NodeSettings
 
 /// Administration of the buckets of all users.
 struct BucketCommand: AsyncParsableCommand {

@@ -1,7 +1,7 @@
 import ArgumentParser
-import Configuration
 import FoundationEssentials
 import Glibc
+import NodeSettings
 import S3Protocol
 
 /// Runs several nodes on this machine, for evaluation and tests.

@@ -1,6 +1,6 @@
 import ArgumentParser
-import Configuration
 import FoundationEssentials
+import NodeSettings
 
 struct ConfigCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

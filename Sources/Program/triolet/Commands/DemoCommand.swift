@@ -1,7 +1,7 @@
 import ArgumentParser
-import Configuration
 import Foundation
 import FoundationEssentials
+import NodeSettings
 
 struct DemoCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

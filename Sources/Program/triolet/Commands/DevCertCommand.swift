@@ -1,7 +1,7 @@
 import ArgumentParser
-import Configuration
 import Cryptography
 import FoundationEssentials
+import NodeSettings
 
 struct DevCertCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

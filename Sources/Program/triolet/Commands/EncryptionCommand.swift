@@ -1,7 +1,7 @@
 import ArgumentParser
-import Configuration
 import Encryption
 import Glibc
+import NodeSettings
 import Platform
 import StoreModel
 

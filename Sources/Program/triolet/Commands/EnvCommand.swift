@@ -1,6 +1,6 @@
 import ArgumentParser
-import Configuration
 import FoundationEssentials
+import NodeSettings
 import S3Gateway
 
 struct EnvCommand: AsyncParsableCommand {

@@ -1,5 +1,5 @@
 import ArgumentParser
-import Configuration
+import NodeSettings
 import S3Client
 
 struct HealthCommand: AsyncParsableCommand {

@@ -1,8 +1,8 @@
 import AdminAPI
 import Administration
 import ArgumentParser
-import Configuration
 import FoundationEssentials
+import NodeSettings
 
 /// Administration of access keys and of their grants.
 struct KeyCommand: AsyncParsableCommand {

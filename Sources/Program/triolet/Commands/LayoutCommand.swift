@@ -1,9 +1,9 @@
 import AdminAPI
 import Administration
 import ArgumentParser
-import Configuration
 import FoundationEssentials
 import NIOHTTP1
+import NodeSettings
 
 /// Shows and changes the layout: which nodes are replicas of which partitions.
 struct LayoutCommand: AsyncParsableCommand {

@@ -1,7 +1,7 @@
 import AdminAPI
 import Administration
 import ArgumentParser
-import Configuration
+import NodeSettings
 
 /// Sizes and quotas of buckets and users.
 struct QuotaCommand: AsyncParsableCommand {

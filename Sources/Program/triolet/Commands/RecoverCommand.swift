@@ -1,13 +1,13 @@
 import AdminAPI
 import Administration
 import ArgumentParser
-import Configuration
 import Coordinator
 import FoundationEssentials
 import MetadataClient
 import MetadataStore
 import Node
 import NodeProcess
+import NodeSettings
 import ObjectStore
 import Platform
 import Salvage

@@ -1,10 +1,10 @@
 import AdminAPI
 import Administration
 import ArgumentParser
-import Configuration
 import FoundationEssentials
 import NIOHTTP1
 import NodeProcess
+import NodeSettings
 
 /// Starts and monitors the repair of missing chunk replicas.
 struct RepairCommand: AsyncParsableCommand {

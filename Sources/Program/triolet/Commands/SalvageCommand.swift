@@ -1,9 +1,9 @@
 import AdminAPI
 import Administration
 import ArgumentParser
-import Configuration
 import Encryption
 import FoundationEssentials
+import NodeSettings
 import Platform
 import Runtime
 import S3Client

@@ -1,7 +1,7 @@
 import AdminAPI
 import Administration
 import ArgumentParser
-import Configuration
+import NodeSettings
 
 struct SecretCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

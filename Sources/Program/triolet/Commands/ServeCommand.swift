@@ -1,8 +1,8 @@
 import ArgumentParser
-import Configuration
 import FoundationEssentials
 import Logging
 import NodeProcess
+import NodeSettings
 import Platform
 
 struct ServeCommand: AsyncParsableCommand {

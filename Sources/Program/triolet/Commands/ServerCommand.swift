@@ -1,7 +1,7 @@
 import ArgumentParser
-import Configuration
 import FoundationEssentials
 import Logging
+import NodeSettings
 import S3Gateway
 
 /// Runs one node with the arguments and environment variables of `minio server`.

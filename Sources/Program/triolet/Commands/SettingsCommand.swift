@@ -1,8 +1,8 @@
 import AdminAPI
 import Administration
 import ArgumentParser
-import Configuration
 import FoundationEssentials
+import NodeSettings
 
 struct SettingsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,11 +1,11 @@
 import AdminAPI
 import Administration
 import ArgumentParser
-import Configuration
 import FoundationEssentials
 import Glibc
 import NIOHTTP1
 import NodeProcess
+import NodeSettings
 
 struct StatusCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

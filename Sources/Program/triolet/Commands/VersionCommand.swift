@@ -1,5 +1,5 @@
 import ArgumentParser
-import Configuration
+import NodeSettings
 
 struct VersionCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,8 +1,8 @@
-import Configuration
 import Cryptography
 import FoundationEssentials
 import Glibc
 import NIOCore
+import NodeSettings
 import S3Client
 import S3Protocol
 import StoreModel

@@ -1,8 +1,8 @@
 import AdminAPI
 import ArgumentParser
-import Configuration
 import Cryptography
 import NIOCore
+import NodeSettings
 import S3Client
 import S3Protocol
 

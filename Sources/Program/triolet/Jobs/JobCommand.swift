@@ -1,5 +1,5 @@
 import ArgumentParser
-import Configuration
+import NodeSettings
 
 /// Shows and cancels the jobs that `cp`, `mv` and `rm` start.
 struct JobCommand: AsyncParsableCommand {

@@ -1,5 +1,5 @@
-import Configuration
 import NodeProcess
+import NodeSettings
 import S3Protocol
 
 /// A job as the S3 port reports it; its JSON is the output of `--json`.

@@ -1,6 +1,6 @@
 import ArgumentParser
-import Configuration
 import NodeProcess
+import NodeSettings
 import S3Client
 import S3Protocol
 

@@ -1,7 +1,7 @@
-import Configuration
 import Foundation
 import NIOCore
 import NIOSSL
+import NodeSettings
 import S3Client
 
 extension S3Client {

@@ -1,8 +1,8 @@
 import ArgumentParser
-import Configuration
 import NIOCore
 import NIOSSL
 import NodeProcess
+import NodeSettings
 import S3Client
 import S3Protocol
 

@@ -1,9 +1,9 @@
 import AdminAPI
 import Administration
 import ArgumentParser
-import Configuration
 import FoundationEssentials
 import NodeProcess
+import NodeSettings
 
 /// The copies of single objects that nodes coordinate, from the admin port.
 extension NodeSelection {

@@ -1,5 +1,5 @@
 import ArgumentParser
-import Configuration
+import NodeSettings
 import StoreModel
 
 /// An address `s3://bucket/key`.

@@ -1,5 +1,5 @@
-import Configuration
 import FoundationEssentials
+import NodeSettings
 import S3Protocol
 
 /// Number and ports of the nodes of a local cluster.

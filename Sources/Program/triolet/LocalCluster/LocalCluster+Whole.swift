@@ -1,6 +1,6 @@
-import Configuration
 import Console
 import Foundation
+import NodeSettings
 import S3Protocol
 
 /// Operations on all nodes.

@@ -1,8 +1,8 @@
 import Administration
-import Configuration
 import FoundationEssentials
 import Glibc
 import NIOCore
+import NodeSettings
 import Platform
 import S3Client
 

@@ -1,8 +1,8 @@
 import Administration
 import ArgumentParser
-import Configuration
 import NIOCore
 import NIOHTTP1
+import NodeSettings
 import Platform
 
 struct MayStopCommand: AsyncParsableCommand {

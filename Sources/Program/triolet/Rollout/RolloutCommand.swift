@@ -1,7 +1,7 @@
 import AdminAPI
 import Administration
 import ArgumentParser
-import Configuration
+import NodeSettings
 
 /// The hooks of the Helm chart, before and after an upgrade.
 ///

@@ -1,6 +1,6 @@
-import Configuration
 import Glibc
 import NIOCore
+import NodeSettings
 import ObjectStore
 import S3Client
 import S3Protocol

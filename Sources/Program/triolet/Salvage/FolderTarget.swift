@@ -1,8 +1,8 @@
-import Configuration
 import Cryptography
 import FoundationEssentials
 import Glibc
 import NIOCore
+import NodeSettings
 import ObjectStore
 import Platform
 import Runtime

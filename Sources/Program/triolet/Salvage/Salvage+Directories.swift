@@ -1,10 +1,10 @@
 import ChunkStore
-import Configuration
 import Encryption
 import FoundationEssentials
 import Glibc
 import MetadataStore
 import NodeProcess
+import NodeSettings
 import ObjectStore
 import Platform
 import Runtime

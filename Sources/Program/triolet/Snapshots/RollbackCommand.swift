@@ -1,7 +1,7 @@
 import Administration
 import ArgumentParser
-import Configuration
 import NodeProcess
+import NodeSettings
 import StoreModel
 
 struct RollbackCommand: AsyncParsableCommand {

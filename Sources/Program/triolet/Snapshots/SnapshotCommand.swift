@@ -1,7 +1,7 @@
 import Administration
 import ArgumentParser
-import Configuration
 import NodeProcess
+import NodeSettings
 
 struct SnapshotCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,7 +1,7 @@
 import AdminAPI
 import Administration
 import ArgumentParser
-import Configuration
+import NodeSettings
 
 /// Administration of the disks of nodes.
 struct DiskCommand: AsyncParsableCommand {

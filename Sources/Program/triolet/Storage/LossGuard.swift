@@ -1,6 +1,6 @@
 import AdminAPI
 import Administration
-import Configuration
+import NodeSettings
 
 /// The question before a command gives up a disk or a node.
 extension AdminOptions {
