@@ -13,6 +13,7 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-metrics", exact: "2.13.0"),
         .package(url: "https://github.com/apple/swift-argument-parser", exact: "1.8.2"),
         .package(url: "https://github.com/swift-server/swift-service-lifecycle", exact: "2.13.0"),
+        .package(url: "https://github.com/swift-server/async-http-client", exact: "1.37.0"),
         .package(url: "https://github.com/HdrHistogram/hdrhistogram-swift", exact: "0.2.0"),
         // The packages above need these. The program names them, too, so that SwiftPM takes one
         // version of each, and two builds of one commit are equal.
@@ -20,6 +21,13 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-atomics", exact: "1.3.0"),
         .package(url: "https://github.com/apple/swift-collections", exact: "1.6.0"),
         .package(url: "https://github.com/apple/swift-numerics", exact: "1.1.1"),
+        .package(url: "https://github.com/apple/swift-algorithms", exact: "1.2.1"),
+        .package(url: "https://github.com/apple/swift-distributed-tracing", exact: "1.7.3"),
+        .package(url: "https://github.com/apple/swift-nio-extras", exact: "1.35.2"),
+        .package(url: "https://github.com/apple/swift-nio-http2", exact: "1.46.0"),
+        .package(url: "https://github.com/apple/swift-service-context", exact: "1.5.1"),
+        .package(url: "https://github.com/apple/swift-system", exact: "1.8.1"),
+        .package(url: "https://github.com/apple/swift-configuration", exact: "1.4.0", traits: []),
     ],
     targets: [
         // MARK: Core
@@ -310,8 +318,14 @@ let package = Package(
             exclude: ["Web"]
         ),
         .target(
+            name: "OutgoingHTTP",
+            dependencies: [.httpClient, .nioCore, .nioPosix, .nioHTTP1, .nioSSL]
+                + Target.Dependency.ofHTTPClient,
+            path: "Sources/API/OutgoingHTTP"
+        ),
+        .target(
             name: "S3Client",
-            dependencies: ["S3Protocol", .nioCore, .nioPosix, .nioHTTP1],
+            dependencies: ["OutgoingHTTP", "S3Protocol", .nioCore, .nioHTTP1],
             path: "Sources/API/S3Client"
         ),
         .testTarget(
@@ -331,8 +345,8 @@ let package = Package(
         .testTarget(
             name: "AdminAPITests",
             dependencies: [
-                "AdminAPI", "HTTPServer", "S3Client", "TestSupport", .nioCore, .nioPosix, .nioHTTP1,
-                .logging, .coreMetrics,
+                "AdminAPI", "HTTPServer", "OutgoingHTTP", "TestSupport", .nioCore, .nioPosix,
+                .nioHTTP1, .logging, .coreMetrics,
             ],
             path: "Tests/API/AdminAPITests"
         ),
@@ -349,8 +363,8 @@ let package = Package(
             dependencies: [
                 "CYAML", "ChunkClient", "ChunkStore", "Console", "Content", "Coordinator",
                 "Cryptography", "Encryption", "HTTPServer", "Maintenance", "Membership",
-                "MetadataClient", "MetadataStore", "Platform", "S3Client", "S3Gateway",
-                "StoreModel", "Wire", .nioCore, .nioPosix, .logging,
+                "MetadataClient", "MetadataStore", "Platform", "S3Gateway", "StoreModel", "Wire",
+                .nioCore, .nioPosix, .logging,
             ],
             path: "Sources/Program/NodeSettings"
         ),
@@ -396,9 +410,9 @@ let package = Package(
             dependencies: [
                 "AdminAPI", "Administration", "ChunkStore", "Console", "Coordinator",
                 "Cryptography", "Encryption", "LoadGenerator", "MetadataClient", "MetadataStore",
-                "Node", "NodeProcess", "NodeSettings", "ObjectStore", "Platform", "Runtime",
-                "S3Client", "S3Gateway", "S3Protocol", "Salvage", "StorageNode", "StoreModel",
-                .nioCore, .nioPosix, .nioHTTP1, .nioSSL, .logging, .unixSignals, .arguments,
+                "Node", "NodeProcess", "NodeSettings", "ObjectStore", "OutgoingHTTP", "Platform",
+                "Runtime", "S3Client", "S3Gateway", "S3Protocol", "Salvage", "StorageNode",
+                "StoreModel", .nioCore, .nioPosix, .nioHTTP1, .logging, .unixSignals, .arguments,
                 .asyncAlgorithms, .atomics, .deque, .numerics,
             ],
             path: "Sources/Program/triolet",
@@ -524,8 +538,8 @@ let package = Package(
         .executableTarget(
             name: "triolet-chaos",
             dependencies: [
-                "S3Client", "S3Protocol", "SimulatedRuntime", "Simulation", .arguments, .nioCore,
-                .nioPosix, .nioHTTP1,
+                "OutgoingHTTP", "S3Client", "S3Protocol", "SimulatedRuntime", "Simulation",
+                .arguments, .nioCore, .nioPosix, .nioHTTP1,
             ],
             path: "Tests/Chaos/triolet-chaos",
             exclude: ["clock", "scenarios"]
@@ -571,6 +585,7 @@ extension Target.Dependency {
     static let coreMetrics = product(name: "CoreMetrics", package: "swift-metrics")
     static let deque = product(name: "DequeModule", package: "swift-collections")
     static let histogram = product(name: "Histogram", package: "hdrhistogram-swift")
+    static let httpClient = product(name: "AsyncHTTPClient", package: "async-http-client")
     static let lifecycle = product(name: "ServiceLifecycle", package: "swift-service-lifecycle")
     static let logging = product(name: "Logging", package: "swift-log")
     static let metrics = product(name: "Metrics", package: "swift-metrics")
@@ -581,6 +596,17 @@ extension Target.Dependency {
     static let nioSSL = product(name: "NIOSSL", package: "swift-nio-ssl")
     static let numerics = product(name: "Numerics", package: "swift-numerics")
     static let unixSignals = product(name: "UnixSignals", package: "swift-service-lifecycle")
+
+    /// SwiftPM warns of a package whose version is fixed here unless a target names it.
+    static let ofHTTPClient = [
+        product(name: "Algorithms", package: "swift-algorithms"),
+        product(name: "Configuration", package: "swift-configuration"),
+        product(name: "NIOHTTP2", package: "swift-nio-http2"),
+        product(name: "NIOSOCKS", package: "swift-nio-extras"),
+        product(name: "ServiceContextModule", package: "swift-service-context"),
+        product(name: "SystemPackage", package: "swift-system"),
+        product(name: "Tracing", package: "swift-distributed-tracing"),
+    ]
 }
 
 extension LinkerSetting {

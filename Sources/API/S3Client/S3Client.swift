@@ -1,5 +1,6 @@
 package import NIOCore
 import NIOHTTP1
+package import OutgoingHTTP
 package import S3Protocol
 
 /// S3 client for one endpoint: path-style requests, one connection each.
@@ -7,7 +8,7 @@ package import S3Protocol
 /// For the command line and for tests: it does not retry, and throws the server's errors unchanged.
 package struct S3Client: Sendable {
     package let origin: HTTPOrigin
-    private var http: HTTPClient
+    package var http: HTTPEndpoint
     private let signer: RequestSigner
     private let now: @Sendable () -> CalendarTime
 
@@ -18,47 +19,25 @@ package struct S3Client: Sendable {
         now: @escaping @Sendable () -> CalendarTime
     ) {
         self.origin = origin
-        self.http = HTTPClient(origin)
+        self.http = HTTPEndpoint(origin)
         self.signer = signer
         self.now = now
-    }
-
-    /// Timeout without any byte in either direction.
-    package var idleTimeout: TimeAmount {
-        get { self.http.idleTimeout }
-        set { self.http.idleTimeout = newValue }
-    }
-
-    /// Creates the TLS handler of a connection; nil for plain HTTP.
-    package var tls: (@Sendable () throws -> any ChannelHandler)? {
-        get { self.http.tls }
-        set { self.http.tls = newValue }
     }
 
     /// Sends any request whose body and response fit into memory.
     ///
     /// Throws an error that follows the status 200, too.
     package func send(_ request: S3Request) async throws -> S3Response {
-        var left = request.body
-        var headers = request.headers
-        if request.body != nil || request.method != "GET" {
-            let count = request.body?.readableBytes ?? 0
-            headers.append(HeaderField("content-length", String(count)))
-        }
-        func next() -> ByteBuffer? {
-            defer { left = nil }
-            return left
-        }
         let answer = try await self.send(
             request.method,
             RequestTarget(
                 path: self.target(request.bucket, request.key).path,
                 query: request.query.map { .init(name: $0.0, value: $0.1) }
             ),
-            headers,
+            request.headers,
             payload: request.body == nil
                 ? .empty : request.bodyHash.map { .sha256($0) } ?? .unsigned,
-            body: next
+            body: request.body.map { .whole($0) }
         ) { head, body in S3Response(head, text: try await body.text()) }
         if let failure = S3Failure(status: answer.status, text: answer.text) { throw failure }
         return answer
@@ -98,7 +77,7 @@ package struct S3Client: Sendable {
         count: UInt64,
         hash: [UInt8]? = nil,
         headers: [HeaderField] = [],
-        body: () async throws -> ByteBuffer?
+        body: @escaping @Sendable () async throws -> ByteBuffer?
     ) async throws -> S3Response {
         try await self.send(
             "PUT",
@@ -106,9 +85,9 @@ package struct S3Client: Sendable {
                 path: self.target(bucket, key).path,
                 query: query.map { .init(name: $0.0, value: $0.1) }
             ),
-            headers + [HeaderField("content-length", String(count))],
+            headers,
             payload: hash.map { .sha256($0) } ?? .unsigned,
-            body: body
+            body: .stream(bytes: count, next: body)
         ) { head, body in S3Response(head, text: try await body.text()) }
     }
 
@@ -183,8 +162,7 @@ package struct S3Client: Sendable {
         _ target: RequestTarget,
         _ headers: [HeaderField] = []
     ) async throws -> S3Response {
-        let length = method == "PUT" ? [HeaderField("content-length", "0")] : []
-        return try await self.send(method, target, headers + length) { head, body in
+        try await self.send(method, target, headers) { head, body in
             S3Response(head, text: try await body.text())
         }
     }
@@ -194,7 +172,7 @@ package struct S3Client: Sendable {
         _ target: RequestTarget,
         _ headers: [HeaderField],
         payload: PayloadHash = .empty,
-        body: () async throws -> ByteBuffer? = { nil },
+        body: HTTPEndpoint.Body? = nil,
         receive: (HTTPResponseHead, inout HTTPResponseBody) async throws -> Result
     ) async throws -> Result {
         let signed = self.signer.signed(
@@ -204,13 +182,12 @@ package struct S3Client: Sendable {
             payload: payload,
             at: self.now()
         )
-        let head = HTTPRequestHead(
-            version: .http1_1,
-            method: HTTPMethod(rawValue: method),
-            uri: target.text,
-            headers: HTTPHeaders(signed.map { ($0.name, $0.value) })
-        )
-        return try await self.http.send(head, body: body) { head, body in
+        return try await self.http.send(
+            HTTPMethod(rawValue: method),
+            target.text,
+            headers: HTTPHeaders(signed.map { ($0.name, $0.value) }),
+            body: body
+        ) { head, body in
             guard (200..<300).contains(head.status.code) else {
                 let text = try await body.text(limit: 64 << 10)
                 let status = Int(head.status.code)

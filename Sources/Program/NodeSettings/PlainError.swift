@@ -2,7 +2,6 @@ import Glibc
 import NIOCore
 import NIOPosix
 import Platform
-import S3Client
 
 /// Translates errors of libraries for operators.
 package enum PlainError {
@@ -16,7 +15,6 @@ package enum PlainError {
             default: "\(SystemError(error.errnoCode))"
             }
         case is SocketAddressError, is SocketAddressError.UnknownHost: "the host name is unknown"
-        case HTTPClientError.notConnected(_, let reason), HTTPClientError.broken(let reason): reason
         default: "\(error)"
         }
     }

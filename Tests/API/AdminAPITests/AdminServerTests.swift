@@ -1,7 +1,7 @@
 import HTTPServer
 import NIOCore
 import NIOHTTP1
-import S3Client
+import OutgoingHTTP
 import Synchronization
 import TestSupport
 import Testing
@@ -45,7 +45,7 @@ final class FixedSource: Sendable {
 struct AdminServerTests {
     /// Runs a server on a free port while `body` runs.
     private func withServer(
-        _ body: (HTTPClient, FixedSource) async throws -> Void
+        _ body: (HTTPEndpoint, FixedSource) async throws -> Void
     ) async throws {
         try await TestNode.run { node in try await body(node.client, node.source) }
     }
@@ -53,13 +53,13 @@ struct AdminServerTests {
     @Test("Readiness gives 200, or 503 with the reason; liveness always gives 200")
     func health() async throws {
         try await self.withServer { client, source in
-            #expect(try await client.get("/health/live").status == 200)
-            #expect(try await client.get("/health/ready").status == 200)
+            #expect(try await client.fetch("/health/live").status == 200)
+            #expect(try await client.fetch("/health/ready").status == 200)
             source.isReady.withLock { $0 = false }
-            let answer = try await client.get("/health/ready")
+            let answer = try await client.fetch("/health/ready")
             #expect(answer.status == 503)
             #expect(answer.text == "not ready: no layout yet\n")
-            #expect(try await client.get("/health/live").status == 200)
+            #expect(try await client.fetch("/health/live").status == 200)
         }
     }
 
@@ -81,10 +81,10 @@ struct AdminServerTests {
     @Test("Metrics are served to clients of this machine")
     func reports() async throws {
         try await self.withServer { client, _ in
-            let metrics = try await client.get("/metrics")
+            let metrics = try await client.fetch("/metrics")
             #expect(metrics.status == 200)
             #expect(metrics.text.contains("triolet_things_total 2\n"))
-            #expect(try await client.get("/v1/unknown").status == 404)
+            #expect(try await client.fetch("/v1/unknown").status == 404)
         }
     }
 }

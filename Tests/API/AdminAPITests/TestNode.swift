@@ -2,7 +2,7 @@ import CoreMetrics
 import Logging
 import NIOCore
 import NIOPosix
-import S3Client
+import OutgoingHTTP
 import Synchronization
 import Testing
 
@@ -41,7 +41,7 @@ struct TestNode {
         }
     }
 
-    var client: HTTPClient { HTTPClient(HTTPOrigin(host: "127.0.0.1", port: self.port)) }
+    var client: HTTPEndpoint { HTTPEndpoint(HTTPOrigin(host: "127.0.0.1", port: self.port)) }
 
     /// Sends a request with exactly these headers; returns the status.
     func status(

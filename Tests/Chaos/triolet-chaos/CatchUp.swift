@@ -1,5 +1,6 @@
 import Foundation
 import NIOCore
+import OutgoingHTTP
 import S3Client
 
 /// Anti-entropy benchmark: a node misses many writes, restarts, and must soon have them all.

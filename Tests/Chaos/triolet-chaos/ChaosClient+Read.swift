@@ -1,4 +1,5 @@
 import NIOCore
+import OutgoingHTTP
 import S3Client
 import S3Protocol
 import SimulatedRuntime

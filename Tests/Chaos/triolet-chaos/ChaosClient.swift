@@ -1,4 +1,5 @@
 import NIOCore
+import OutgoingHTTP
 import S3Client
 import S3Protocol
 import SimulatedRuntime
@@ -156,10 +157,10 @@ struct ChaosClient {
         case let failure as S3Failure:
             self.recorder.countError("\(failure.status) \(failure.code)")
             return .unknown
-        case HTTPClientError.notConnected:
+        case HTTPFailure.notConnected:
             self.recorder.countError("not connected")
             return .failed
-        case HTTPClientError.broken(let reason) where reason.contains("silent"):
+        case HTTPFailure.broken(let reason) where reason.contains("timed out"):
             self.recorder.countError("silent for too long")
             return .unknown
         default:

@@ -2,6 +2,7 @@ import Foundation
 import NIOCore
 import NIOHTTP1
 import NIOPosix
+import OutgoingHTTP
 import S3Client
 import S3Protocol
 import Synchronization
@@ -246,15 +247,13 @@ final class ChaosCluster: Sendable {
         _ target: String,
         _ method: HTTPMethod = .GET
     ) async throws -> (status: Int, text: String) {
-        var client = HTTPClient(self.adminOrigin(number))
+        var client = HTTPEndpoint(self.adminOrigin(number))
         client.idleTimeout = .seconds(10)
-        var head = HTTPRequestHead(version: .http1_1, method: method, uri: target)
         // With network namespaces, requests do not come from the node's loopback address.
-        head.headers.add(name: "Authorization", value: "Bearer \(Self.adminToken)")
-        head.headers.add(name: "Content-Type", value: "application/json")
-        return try await client.send(head) { head, body in
-            (status: Int(head.status.code), text: try await body.text())
-        }
+        let headers: HTTPHeaders = [
+            "Authorization": "Bearer \(Self.adminToken)", "Content-Type": "application/json",
+        ]
+        return try await client.fetch(target, method: method, headers: headers)
     }
 
     /// Why a node is not ready; nil if it is.
@@ -297,7 +296,7 @@ final class ChaosCluster: Sendable {
             ),
             now: { CalendarTime(seconds: Int64(Date().timeIntervalSince1970)) }
         )
-        client.idleTimeout = timeout
+        client.http.idleTimeout = timeout
         return client
     }
 

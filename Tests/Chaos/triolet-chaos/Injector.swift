@@ -1,4 +1,5 @@
 import Foundation
+import OutgoingHTTP
 import S3Client
 import Simulation
 

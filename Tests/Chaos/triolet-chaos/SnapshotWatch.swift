@@ -1,5 +1,6 @@
 import Foundation
 import NIOCore
+import OutgoingHTTP
 import S3Client
 import SimulatedRuntime
 import Simulation

@@ -3,7 +3,7 @@ import FoundationEssentials
 import NIOCore
 import NIOHTTP1
 import NodeSettings
-import S3Client
+import OutgoingHTTP
 
 /// HTTP client of a node's admin port.
 struct AdminClient {
@@ -12,6 +12,9 @@ struct AdminClient {
 
     static let tokenFileHelp: ArgumentHelp =
         "File whose first line is the admin token. Default: the token in this node's settings."
+
+    /// An export of the settings is the longest response.
+    private static let responseBytesMax = 256 << 20
 
     let address: SocketName
     let token: String?
@@ -54,21 +57,18 @@ struct AdminClient {
     ) async throws(Failure) -> Response {
         var headers = HTTPHeaders()
         if let token { headers.add(name: "Authorization", value: "Bearer " + token) }
-        if method == .POST || method == .PUT {
-            headers.add(name: "Content-Length", value: "\(body.utf8.count)")
-        }
         // Required for every change, also without a body (docs/reference/admin-api.md).
         if method != .GET { headers.add(name: "Content-Type", value: "application/json") }
-        let head = HTTPRequestHead(version: .http1_1, method: method, uri: target, headers: headers)
-        var parts = body.isEmpty ? [] : [ByteBuffer(string: body)]
         let response: Response
         do {
-            response = try await HTTPClient.admin(self.address, idleTimeout: self.idleTimeout)
-                .send(head) {
-                    parts.popLast()
-                } receive: { head, body in
-                    (status: Int(head.status.code), text: try await body.text())
-                }
+            response = try await HTTPEndpoint.admin(self.address, idleTimeout: self.idleTimeout)
+                .fetch(
+                    target,
+                    method: method,
+                    headers: headers,
+                    body: body.isEmpty ? nil : body,
+                    bytesMax: Self.responseBytesMax
+                )
         } catch {
             throw Failure("no response from \(self.address): \(PlainError.text(error))", .degraded)
         }
@@ -98,13 +98,13 @@ struct AdminClient {
     }
 }
 
-extension HTTPClient {
+extension HTTPEndpoint {
     /// A client of an admin port.
     static func admin(
         _ address: SocketName,
         idleTimeout: TimeAmount = .seconds(10)
-    ) -> HTTPClient {
-        var client = HTTPClient(HTTPOrigin(host: address.host, port: address.port))
+    ) -> HTTPEndpoint {
+        var client = HTTPEndpoint(HTTPOrigin(host: address.host, port: address.port))
         client.idleTimeout = idleTimeout
         return client
     }

@@ -1,6 +1,6 @@
 import ArgumentParser
 import NodeSettings
-import S3Client
+import OutgoingHTTP
 
 struct HealthCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -20,13 +20,13 @@ struct HealthCommand: AsyncParsableCommand {
         let address = try SocketName(argument: self.node.text)
         let deadline = ContinuousClock.now + .seconds(self.wait ? Int(self.timeout) : 0)
         while ContinuousClock.now < deadline,
-            (try? await HTTPClient.admin(address).get("/health/ready"))?.status != 200
+            (try? await HTTPEndpoint.admin(address).fetch("/health/ready"))?.status != 200
         {
             try await Task.sleep(for: .milliseconds(100))
         }
         let answer: (status: Int, text: String)
         do {
-            answer = try await HTTPClient.admin(address).get("/health/ready")
+            answer = try await HTTPEndpoint.admin(address).fetch("/health/ready")
         } catch {
             throw Failure("no response from \(address): \(PlainError.text(error))", .degraded)
         }

@@ -3,9 +3,11 @@ import FoundationEssentials
 import Glibc
 import NIOCore
 import NodeSettings
+import OutgoingHTTP
 import S3Client
 import S3Protocol
 import StoreModel
+import Synchronization
 
 /// Stores an object, copies it by reference and independently, reads all back, and measures it;
 /// then does so again with a killed node.
@@ -53,14 +55,14 @@ struct Demo: Sendable {
 
     /// - Returns: the bytes of one replica, after compression.
     private func put(_ hash: [UInt8]) async throws -> UInt64 {
-        let source = Mutable(try self.content.reader())
+        let source = Mutex(try self.content.reader())
         let (moved, time) = try await self.measured {
             try await self.client(1).put(
                 "original",
                 in: Self.bucket,
                 count: self.content.bytes,
                 hash: hash,
-                body: { try source.value.next() }
+                body: { try source.withLock { try $0.next() } }
             )
         }
         let replicas = UInt64(min(3, self.cluster.plan.nodes))
@@ -195,13 +197,6 @@ struct Demo: Sendable {
                 + column(what, 62) + DurationText.text(time)
         )
     }
-}
-
-/// Reference to a value that one task changes in a closure.
-private final class Mutable<Value> {
-    var value: Value
-
-    init(_ value: Value) { self.value = value }
 }
 
 extension LocalCluster {

@@ -1,4 +1,4 @@
-import S3Client
+import OutgoingHTTP
 
 /// The sum of the metrics of all nodes that run.
 struct MetricSample: Sendable {
@@ -8,7 +8,9 @@ struct MetricSample: Sendable {
     static func take(from cluster: LocalCluster) async throws -> MetricSample {
         var sample = MetricSample()
         for number in cluster.plan.numbers where cluster.process(number) != nil {
-            sample.add(try await HTTPClient.admin(cluster.plan.admin(number)).get("/metrics").text)
+            sample.add(
+                try await HTTPEndpoint.admin(cluster.plan.admin(number)).fetch("/metrics").text
+            )
         }
         return sample
     }

@@ -1,7 +1,6 @@
 import Foundation
-import NIOCore
-import NIOSSL
 import NodeSettings
+import OutgoingHTTP
 import S3Client
 
 extension S3Client {
@@ -73,15 +72,13 @@ extension S3Client {
         )
         guard isSecure else { return }
 
-        var configuration = TLSConfiguration.makeClientConfiguration()
         let bundle = variable("AWS_CA_BUNDLE") ?? profile?["ca_bundle"]
-        if let bundle { configuration.trustRoots = .file(bundle) }
-        guard let context = try? NIOSSLContext(configuration: configuration) else {
+        do {
+            try self.http.useTLS(
+                trusting: bundle.map { Array(try Data(contentsOf: URL(filePath: $0))) }
+            )
+        } catch {
             throw Failure("cannot read the certificates of \(bundle ?? "the system")", .usage)
         }
-        // TLS has no server name for an address; the certificate must then name the address.
-        let name =
-            (try? SocketAddress(ipAddress: address.host, port: 0)) == nil ? address.host : nil
-        self.tls = { try NIOSSLClientHandler(context: context, serverHostname: name) }
     }
 }

@@ -1,8 +1,8 @@
 import ArgumentParser
 import NIOCore
-import NIOSSL
 import NodeProcess
 import NodeSettings
+import OutgoingHTTP
 import S3Client
 import S3Protocol
 
@@ -36,7 +36,7 @@ struct S3Options: ParsableArguments {
         async throws(Failure) -> XMLNode
     {
         var client = try S3Client(endpoint: self.endpoint, profile: self.profile)
-        client.idleTimeout = .seconds(30)
+        client.http.idleTimeout = .seconds(30)
         let response: S3Response
         do {
             response = try await client.send(request)
@@ -55,9 +55,9 @@ struct S3Options: ParsableArguments {
                 LogRecord.printable(place) + "\(failure)\(failure.status == 500 ? doubt : "")",
                 kind
             )
-        } catch HTTPClientError.notConnected(let origin, let reason) {
+        } catch HTTPFailure.notConnected(let origin, let reason) {
             throw Failure("cannot connect to \(origin): \(reason)", .degraded)
-        } catch NIOSSLError.handshakeFailed {
+        } catch HTTPFailure.untrusted {
             throw Failure(
                 "no TLS connection to \(client.origin); for a private authority set AWS_CA_BUNDLE",
                 .usage

@@ -3,8 +3,8 @@ import FoundationEssentials
 import Glibc
 import NIOCore
 import NodeSettings
+import OutgoingHTTP
 import Platform
-import S3Client
 
 /// A cluster of several node processes on this machine.
 struct LocalCluster: Sendable {
@@ -226,7 +226,9 @@ struct LocalCluster: Sendable {
     func state(_ number: Int) async -> NodeState {
         guard self.process(number) != nil else { return .down }
         do {
-            let answer = try await HTTPClient.admin(self.plan.admin(number)).get("/health/ready")
+            let answer = try await HTTPEndpoint.admin(self.plan.admin(number)).fetch(
+                "/health/ready"
+            )
             if answer.status == 200 { return .ready }
             return .notReady(answer.text.trimmed())
         } catch { return .notReady("no response from its admin port") }

@@ -86,27 +86,39 @@ struct BucketTarget: SalvageTarget {
     {
         let partBytes = max(self.partBytes, (size + UInt64(Limit.parts) - 1) / UInt64(Limit.parts))
         var list = ""
-        var rest = ByteBuffer()
+        let slices = BodySlices(body)
         for (index, start) in stride(from: 0, to: size, by: Int(partBytes)).enumerated() {
-            var left = min(partBytes, size - start)
+            let end = min(start + partBytes, size)
             let query = [("partNumber", "\(index + 1)"), ("uploadId", upload)]
             let response = try await self.client.put(
                 name,
                 in: self.bucket,
                 query: query,
-                count: left
-            ) {
-                guard left > 0 else { return nil }
-                if rest.readableBytes == 0 { rest = try await body.next() ?? rest }
-                let count = Int(min(left, UInt64(rest.readableBytes)))
-                guard count > 0 else { throw MissingContent() }
-                left -= UInt64(count)
-                return rest.readSlice(length: count)
-            }
+                count: end - start
+            ) { try await slices.next(before: end) }
             list +=
                 "<Part><PartNumber>\(index + 1)</PartNumber>"
                 + "<ETag>\(response.etag ?? "")</ETag></Part>"
         }
         return "<CompleteMultipartUpload>\(list)</CompleteMultipartUpload>"
+    }
+}
+
+/// Cuts a body at the ends of the parts of an upload.
+private actor BodySlices {
+    private let body: any BodySource
+    private var rest = ByteBuffer()
+    private var offset: UInt64 = 0
+
+    init(_ body: any BodySource) { self.body = body }
+
+    /// The next bytes below the offset `end`; nil if there are none.
+    func next(before end: UInt64) async throws -> ByteBuffer? {
+        guard self.offset < end else { return nil }
+        if self.rest.readableBytes == 0 { self.rest = try await self.body.next() ?? ByteBuffer() }
+        let count = min(end - self.offset, UInt64(self.rest.readableBytes))
+        guard count > 0 else { throw MissingContent() }
+        self.offset += count
+        return self.rest.readSlice(length: Int(count))
     }
 }

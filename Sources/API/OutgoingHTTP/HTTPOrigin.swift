@@ -15,13 +15,23 @@ package struct HTTPOrigin: Hashable, Sendable, CustomStringConvertible {
 }
 
 /// A request without a usable response.
-package enum HTTPClientError: Error, Hashable, Sendable {
+package enum HTTPFailure: Error, Hashable, Sendable, CustomStringConvertible {
     /// The connection was refused, or not established in time.
     ///
     /// Nothing was sent.
     case notConnected(HTTPOrigin, String)
+    /// The TLS handshake has failed, usually because of the server's certificate.
+    case untrusted(HTTPOrigin)
     /// The connection closed or timed out before the response was complete.
     case broken(String)
     /// The response body exceeds the caller's limit, in bytes.
     case tooLong(limit: Int)
+
+    package var description: String {
+        switch self {
+        case .notConnected(_, let reason), .broken(let reason): reason
+        case .untrusted(let origin): "\(origin) has no TLS with a trusted certificate"
+        case .tooLong(let limit): "the response has more than \(limit) bytes"
+        }
+    }
 }
