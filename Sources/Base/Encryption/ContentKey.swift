@@ -100,29 +100,31 @@ package struct ContentKey: Sendable {
     }
 }
 
-extension AccessKey {
-    /// The key with an encrypted secret, which is bound to the key's id.
-    package func encrypted(by wrapper: WrappingKey, _ random: any RandomSource) -> AccessKey {
+extension SecretHolder {
+    /// The record with an encrypted secret, which is bound to the record's label.
+    package func encrypted(by wrapper: WrappingKey, _ random: any RandomSource) -> Self {
+        guard !self.secret.revealed.isEmpty else { return self }
         let key = ContentKey(wrappedBy: wrapper, random)
         var bytes = Array(self.secret.revealed.utf8)
         let tag = unsafe bytes.withUnsafeMutableBytes {
-            unsafe key.key.encrypt($0, nonce: 0, authenticating: Array(self.id.utf8))
+            unsafe key.key.encrypt($0, nonce: 0, authenticating: Array(self.secretLabel.utf8))
         }
-        return self.with(
-            EncryptedSecret(
-                key: key.wrapped,
-                tag: AuthenticationTag(exactly: tag),
-                ciphertext: bytes
-            )
+        var record = self
+        record.secret = SecretText("")
+        record.encryptedSecret = EncryptedSecret(
+            key: key.wrapped,
+            tag: AuthenticationTag(exactly: tag),
+            ciphertext: bytes
         )
+        return record
     }
 
-    /// The key with a plain secret; nil if its cluster key is not among `keys`.
-    package func decrypted(with keys: ClusterKeys) -> AccessKey? {
+    /// The record with a plain secret; nil if its cluster key is not among `keys`.
+    package func decrypted(with keys: ClusterKeys) -> Self? {
         guard let stored = self.encryptedSecret else { return self }
         guard let key = keys.unwrap(stored.key)?.key else { return nil }
         var bytes = stored.ciphertext
-        let data = Array(self.id.utf8)
+        let data = Array(self.secretLabel.utf8)
         let isAuthentic = unsafe bytes.withUnsafeMutableBytes {
             unsafe key.decrypt(
                 .init($0),
@@ -133,13 +135,10 @@ extension AccessKey {
             )
         }
         let secret = String(decoding: bytes, as: UTF8.self)
-        guard isAuthentic, Self.isSecret(secret) else { return nil }
-        return AccessKey(
-            id: self.id,
-            secret: SecretText(secret),
-            user: self.user,
-            label: self.label,
-            created: self.created
-        )
+        guard isAuthentic, AccessKey.isSecret(secret) else { return nil }
+        var record = self
+        record.secret = SecretText(secret)
+        record.encryptedSecret = nil
+        return record
     }
 }

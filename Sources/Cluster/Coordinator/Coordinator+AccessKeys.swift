@@ -6,34 +6,55 @@ import Register
 import Runtime
 package import StoreModel
 
-/// Access keys are one register of the cluster.
-extension Coordinator: AccessKeyStore {
-    package func accessKeys() async throws(ClusterError) -> [AccessKey] {
-        guard let body = try await self.metadata.read(.accessKeys).body else { return [] }
+/// Access keys and identities are one register of the cluster.
+extension Coordinator {
+    /// The record with plain secrets, as it was at some instant during the call.
+    package func accessKeys() async throws(ClusterError) -> AccessKeysRecord {
+        let body = try await self.metadata.read(.accessKeys).body
+        var record = try self.metadata.records.decoding(.accessKeys) {
+            try AccessKeysRecord(body: body)
+        }
         let clusterKeys = self.metadata.keyring.keys
-        return try self.metadata.records.decoding(.accessKeys) {
-            try AccessKeysRecord(decoding: body)
-        }.keys
-            .map {
-                key throws(ClusterError) in
-                guard let key = key.decrypted(with: clusterKeys) else {
-                    throw ClusterError(.keyUnavailable)
-                }
-                return key
+        func plain<Holder: SecretHolder>(_ holder: Holder) throws(ClusterError) -> Holder {
+            guard let plain = holder.decrypted(with: clusterKeys) else {
+                throw ClusterError(.keyUnavailable)
             }
+            return plain
+        }
+        record.keys = try record.keys.map { key throws(ClusterError) in try plain(key) }
+        for (name, issuer) in record.identities.issuers {
+            record.identities.issuers[name] = try plain(issuer)
+        }
+        return record
     }
 
-    package func change(
-        _ change: AccessKeysChange
-    ) async throws(ClusterError) -> AccessKeysChange.Outcome {
-        var change = change
-        if case .create(var key) = change {
-            key.created = self.metadata.ballots.now()
-            if let wrapper = try await self.metadata.keyring.defaultWrapper() {
-                key = key.encrypted(by: wrapper, self.metadata.environment.random)
-            }
-            change = .create(key)
+    /// The form in which a new key or issuer is stored: encrypted, if the cluster has keys.
+    package func protected<Holder: SecretHolder>(_ holder: Holder) async throws(ClusterError)
+        -> Holder
+    {
+        guard let wrapper = try await self.metadata.keyring.defaultWrapper() else { return holder }
+        return holder.encrypted(by: wrapper, self.metadata.environment.random)
+    }
+
+    /// Changes the record atomically; reads that start after this has returned see the change.
+    ///
+    /// - Returns: the record before the change, with its secrets as they are stored.
+    /// - Throws: `ClusterError`, `AccessKeysChange.Refusal`, or the error of `edit`.
+    @discardableResult
+    package func changeAccessKeys(_ edit: @escaping AccessKeysChange.Edit) async throws
+        -> AccessKeysRecord
+    {
+        func attempt() async throws -> AccessKeysRecord {
+            let change = AccessKeysChange(
+                at: self.metadata.ballots.now(),
+                format: self.metadata.clusterFormat,
+                edit: edit
+            )
+            return try await self.metadata.writer.change(.accessKeys, change).outcome.get()
         }
-        return try await self.metadata.writer.change(.accessKeys, change).outcome
+        do { return try await attempt() } catch AccessKeysChange.Refusal.olderRelease {
+            try await self.operations.buckets.checkFormat()
+            return try await attempt()
+        }
     }
 }

@@ -48,6 +48,9 @@ package protocol JobAuthority: Sendable {
     func rights(of job: JobRecord, source: BucketSummary, target: BucketSummary)
         async throws(ClusterError) -> Result<any JobRights, JobProblem>
 
+    /// Whether the key or session that has started a job is still accepted.
+    func accepts(_ sender: JobSender) async throws(ClusterError) -> Bool
+
     /// The access list that a rollback gives an object which had `list` in the snapshot.
     func restored(_ list: AccessList, under settings: BucketSettings) -> AccessList
 }
@@ -87,6 +90,8 @@ package struct AllRights: JobRights, JobAuthority {
     package func rights(of job: JobRecord, source: BucketSummary, target: BucketSummary) -> Result<
         any JobRights, JobProblem
     > { .success(self) }
+
+    package func accepts(_ sender: JobSender) -> Bool { true }
 
     package func restored(_ list: AccessList, under settings: BucketSettings) -> AccessList { list }
 

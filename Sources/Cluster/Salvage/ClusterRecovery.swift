@@ -73,11 +73,7 @@ package final class ClusterRecovery: SalvageTarget {
             BucketDocument.Kind.allCases.filter { !Self.lastDocuments.contains($0) },
             salvage: salvage
         )
-        for key in salvage.accessKeys {
-            _ = try await self.retrying {
-                try await coordinator.change(AccessKeysChange.create(key))
-            }
-        }
+        try await self.retrying { try await self.restore(salvage.accessKeys) }
         for quota in salvage.quotas {
             _ = try await self.retrying { try await coordinator.metadata.set(quota) }
         }
@@ -92,6 +88,25 @@ package final class ClusterRecovery: SalvageTarget {
         }
         try await self.restoreDocuments(Self.lastDocuments, salvage: salvage)
         return summary
+    }
+
+    /// Adds the missing keys and identities in one change, so that no key lacks its restrictions.
+    private func restore(_ found: AccessKeysRecord) async throws {
+        var keys: [AccessKey] = []
+        for key in found.keys { keys.append(try await self.coordinator.protected(key)) }
+        var identities = found.identities
+        for (name, issuer) in identities.issuers.sortedByName {
+            identities.issuers[name] = try await self.coordinator.protected(issuer)
+        }
+        try await self.coordinator.changeAccessKeys { [keys, identities] record in
+            let present = Set(record.keys.map(\.id))
+            record.keys += keys.filter { !present.contains($0.id) }
+            record.identities.policies.merge(identities.policies) { present, _ in present }
+            record.identities.users.merge(identities.users) { present, _ in present }
+            record.identities.groups.merge(identities.groups) { present, _ in present }
+            record.identities.issuers.merge(identities.issuers) { present, _ in present }
+            record.identities.roles.merge(identities.roles) { present, _ in present }
+        }
     }
 
     /// Enables the codes of the old cluster, so that the content takes no more space (rule E38).

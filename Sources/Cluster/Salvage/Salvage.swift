@@ -43,7 +43,8 @@ package struct Salvage: Sendable {
     package let layout: LayoutRecord?
     /// Sorted by name.
     package private(set) var buckets: [(name: BucketName, record: BucketRecord)] = []
-    package private(set) var accessKeys: [AccessKey] = []
+    /// With plain secrets; an issuer whose client secret cannot be decrypted has none.
+    package private(set) var accessKeys = AccessKeysRecord()
     package private(set) var quotas: [Quota] = []
     /// Settings whose newest record cannot be decoded, and which are therefore missing.
     package private(set) var undecodable: [String] = []
@@ -73,8 +74,14 @@ package struct Salvage: Sendable {
         )
         let quotas: QuotasRecord? = self.decode(await self.values(of: .quotas), of: "the quotas")
         self.quotas = quotas?.quotas ?? []
-        self.accessKeys = keys?.keys.compactMap { $0.decrypted(with: clusterKeys) } ?? []
-        self.encryptedAccessKeys = (keys?.keys.count ?? 0) - self.accessKeys.count
+        self.accessKeys.keys = keys?.keys.compactMap { $0.decrypted(with: clusterKeys) } ?? []
+        self.encryptedAccessKeys = (keys?.keys.count ?? 0) - self.accessKeys.keys.count
+        self.accessKeys.identities = keys?.identities ?? Identities()
+        for (name, var issuer) in self.accessKeys.identities.issuers {
+            issuer = issuer.decrypted(with: clusterKeys) ?? issuer
+            issuer.encryptedSecret = nil
+            self.accessKeys.identities.issuers[name] = issuer
+        }
         let used = await self.values(of: .clusterKeys).first?.record(ClusterKeysRecord.self)
         self.missingKeys = used?.active.filter { clusterKeys.version($0.id) == nil } ?? []
     }

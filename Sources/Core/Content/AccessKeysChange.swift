@@ -1,78 +1,161 @@
 package import Register
 package import StoreModel
 
-/// A change of the list of access keys.
+/// A change of access keys and identities: any edit, followed by the rules of the whole record.
 ///
-/// Uniqueness is checked here, on the chosen list: two nodes that create keys concurrently cannot
-/// create the same key, nor two users with one name.
-///
-/// Source: docs/protocol/registers.md, "Access keys".
-package enum AccessKeysChange: RegisterChange {
-    case create(AccessKey)
-    case delete(id: String)
+/// The rules are checked on the chosen value. So two nodes cannot create the same key, and one
+/// cannot attach a policy that another deletes. Source: docs/protocol/identities.md.
+package struct AccessKeysChange: RegisterChange {
+    /// Changes the record, whose secrets may be encrypted; it may run several times.
+    package typealias Edit = @Sendable (inout AccessKeysRecord) throws -> Void
 
-    package enum Outcome: Hashable, Sendable {
-        case created
-        /// A key with this id exists and stays unchanged.
-        case idTaken
+    /// A rule that the edited record would break.
+    package enum Refusal: Error, Hashable, Sendable {
+        case idTaken(String)
         /// A user with this name has another id or account, or the reverse.
         case userDiffers(KeyUser)
-        /// The list has ``Limit/accessKeys``.
-        case full
-        case deleted(AccessKey)
-        case absent
+        /// `holder` would refer to `target`, which would not exist; both are a kind and a name.
+        case missing(target: String, holder: String)
+        case tooManyKeys
+        case tooManyPolicies(holder: String)
+        case tooLarge
+        /// A member runs release 0.2.0.
+        case olderRelease
     }
 
+    private let edit: Edit
+    private let now: HybridTime
+    private let format: ClusterFormat
+
+    /// `format` is the newest one that all members read.
+    package init(at now: HybridTime, format: ClusterFormat, edit: @escaping Edit) {
+        self.edit = edit
+        self.now = now
+        self.format = format
+    }
+
+    /// The outcome is the record before the change, or a ``Refusal``, or the error of the edit.
     package func apply(
         to value: RegisterValue?,
         ballot: Ballot
-    ) throws(RecordError) -> ChangeDecision<Outcome> {
-        var keys: [AccessKey] = []
-        if let body = value?.body { keys = try AccessKeysRecord(decoding: body).keys }
-        switch self {
-        case .create(let key):
-            guard !keys.contains(where: { $0.id == key.id }) else { return .keep(.idTaken) }
-            let namesake = keys.first { $0.user != key.user && $0.user.clashes(with: key.user) }
-            if let namesake { return .keep(.userDiffers(namesake.user)) }
-            guard keys.count < Limit.accessKeys else { return .keep(.full) }
-            return Self.write(keys + [key], outcome: .created)
-        case .delete(let id):
-            guard let key = keys.first(where: { $0.id == id }) else { return .keep(.absent) }
-            let rest = keys.filter { $0.id != id }
-            assert(rest.count == keys.count - 1, "Exactly one key is deleted.")
-            return Self.write(rest, outcome: .deleted(key))
+    ) throws(RecordError) -> ChangeDecision<Result<AccessKeysRecord, any Error>> {
+        let old = try AccessKeysRecord(body: value?.body)
+        var new = old
+        do {
+            try self.edit(&new)
+            try new.checkUniqueness()
+            try new.identities.checkReferences()
+        } catch { return .keep(.failure(error)) }
+        self.stamp(&new, changedFrom: old)
+        guard new != old else { return .keep(.success(old)) }
+        guard new.format <= max(self.format, old.format) else {
+            return .keep(.failure(Refusal.olderRelease))
+        }
+
+        let body = new.encoded
+        // A full record still has room for the record of a user who is disabled.
+        let isDisabling = new.identities.disabledUsers > old.identities.disabledUsers
+        let bytesMax = max(Limit.identityBytes, value?.body?.count ?? 0) + (isDisabling ? 256 : 0)
+        guard body.count <= bytesMax else { return .keep(.failure(Refusal.tooLarge)) }
+        assert((try? AccessKeysRecord(decoding: body)) == new, "The written record can be decoded.")
+        return .write(
+            body: new == AccessKeysRecord() ? nil : body,
+            hasGarbage: false,
+            .success(old)
+        )
+    }
+
+    /// Sets the times of new keys, and the epochs that end sessions (rule ID-3).
+    private func stamp(_ new: inout AccessKeysRecord, changedFrom old: AccessKeysRecord) {
+        new.keys = new.keys.map { key in
+            var key = key
+            if key.created.microseconds == 0 { key.created = self.now }
+            return key
+        }
+        func epoch(after last: UInt64) -> UInt64 { max(last &+ 1, self.now.microseconds) }
+        for (name, user) in new.identities.users {
+            let before = old.identities.users[name] ?? UserRecord(user.user)
+            let last = max(before.epoch, user.epoch)
+            new.identities.users[name]?.epoch =
+                user.isDisabled == before.isDisabled ? last : epoch(after: last)
+        }
+        for (name, role) in new.identities.roles {
+            let before = old.identities.roles[name]
+            let issuer = role.trust.issuer
+            let isSame =
+                role.trust == before?.trust && role.isDisabled == before?.isDisabled
+                && new.identities.issuers[issuer]?.url == old.identities.issuers[issuer]?.url
+            let last = before?.epoch ?? 0
+            new.identities.roles[name]?.epoch = isSame ? last : epoch(after: last)
         }
     }
+}
 
-    /// Writes the list; an empty list has no record.
-    private static func write(_ keys: [AccessKey], outcome: Outcome) -> ChangeDecision<Outcome> {
-        let body = keys.isEmpty ? nil : AccessKeysRecord(keys).encoded
-        assert(
-            body.map { (try? AccessKeysRecord(decoding: $0))?.keys.count == keys.count } ?? true,
-            "The written record can be decoded."
-        )
-        return .write(body: body, hasGarbage: false, outcome)
+extension AccessKeysRecord {
+    fileprivate func checkUniqueness() throws(AccessKeysChange.Refusal) {
+        for (key, next) in zip(self.keys, self.keys.dropFirst()) where key.id == next.id {
+            throw .idTaken(key.id)
+        }
+        guard self.keys.count <= Limit.accessKeys else { throw .tooManyKeys }
+        let users = self.users
+        for field in [\KeyUser.id, \.name, \.account] {
+            var seen: [String: KeyUser] = [:]
+            for user in users {
+                if let other = seen.updateValue(user, forKey: user[keyPath: field]), other != user {
+                    throw .userDiffers(other)
+                }
+            }
+        }
     }
 }
 
-extension KeyUser {
-    fileprivate func clashes(with other: KeyUser) -> Bool {
-        self.id == other.id || self.name == other.name || self.account == other.account
+extension Identities {
+    fileprivate var disabledUsers: Int { self.users.values.count(where: \.isDisabled) }
+
+    fileprivate func checkReferences() throws(AccessKeysChange.Refusal) {
+        let policies = self.allPolicies
+        func check(_ attached: [String], of holder: String) throws(AccessKeysChange.Refusal) {
+            guard attached.count <= Limit.attachedPolicies else {
+                throw .tooManyPolicies(holder: holder)
+            }
+            for name in attached where policies[name] == nil {
+                throw .missing(target: "policy \(name)", holder: holder)
+            }
+        }
+        for (name, user) in self.users.sortedByName { try check(user.policies, of: "user \(name)") }
+        for (name, group) in self.groups.sortedByName {
+            try check(group.policies, of: "group \(name)")
+            for member in group.members where self.users[member] == nil {
+                throw .missing(target: "user \(member)", holder: "group \(name)")
+            }
+        }
+        for (name, role) in self.roles.sortedByName {
+            try check(role.policies, of: "role \(name)")
+            guard self.issuers[role.trust.issuer] != nil else {
+                throw .missing(target: "issuer \(role.trust.issuer)", holder: "role \(name)")
+            }
+        }
     }
 }
 
-/// Replaces access keys by the same ones with newly encrypted secrets, unless they have changed.
+/// Replaces keys and issuers by the same ones with newly encrypted secrets, unless they changed.
 package struct ReencryptAccessKeysChange: RegisterChange {
-    private let replacements: [AccessKey: AccessKey]
+    private let keys: [AccessKey: AccessKey]
+    private let issuers: [IssuerRecord: IssuerRecord]
 
-    /// `replacements` has the new form of each key under the form that was read.
-    package init(_ replacements: [AccessKey: AccessKey]) { self.replacements = replacements }
+    /// Both have the new form of each record under the form that was read.
+    package init(keys: [AccessKey: AccessKey], issuers: [IssuerRecord: IssuerRecord]) {
+        self.keys = keys
+        self.issuers = issuers
+    }
 
     package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError)
         -> ChangeDecision<Void>
     {
         guard let body = value?.body else { return .keep(()) }
-        let keys = try AccessKeysRecord(decoding: body).keys.map { self.replacements[$0] ?? $0 }
-        return .write(body: AccessKeysRecord(keys).encoded, hasGarbage: false, ())
+        var record = try AccessKeysRecord(decoding: body)
+        record.keys = record.keys.map { self.keys[$0] ?? $0 }
+        record.identities.issuers = record.identities.issuers.mapValues { self.issuers[$0] ?? $0 }
+        return .write(body: record.encoded, hasGarbage: false, ())
     }
 }

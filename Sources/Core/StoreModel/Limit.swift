@@ -151,8 +151,14 @@ package enum Limit {
     ///
     /// Dropping an entry never makes a record longer.
     package static let objectRecordBytes = registerValueBytes - (256 << 10)
-    /// Access keys created while the cluster runs: one value of at most 500 KB.
+    /// Access keys created while the cluster runs.
     package static let accessKeys = 1_000
+    /// Keys, users, groups, policies, issuers and roles together, in bytes: they are one value.
+    package static let identityBytes = 2 << 20
+    /// Policies that are attached to one user, group or role.
+    package static let attachedPolicies = 32
+    /// Longest validity of a temporary key, in seconds (12 hours).
+    package static let sessionSeconds: Int64 = 12 * 3_600
 
     /// Buckets and users with a quota: one value of at most 90 KB, which each node reads every
     /// second.
@@ -168,7 +174,7 @@ package enum Limit {
     ///
     /// Source: AWS Identity and Access Management, CreateUser.
     package static let userNameBytes = 64
-    /// Jobs that the cluster remembers, active ones included: 26 KB each at most, 3.3 MB in all.
+    /// Jobs that the cluster remembers, active ones included: 30 KB each at most, 3.9 MB in all.
     package static let jobs = 128
 
     /// Jobs that have not ended.

@@ -11,48 +11,52 @@ struct AccessKeysChangeTests {
         AccessKey(id: id, secret: SecretText("long-enough"), user: user)
     }
 
-    private static func value(_ keys: [AccessKey]) -> RegisterValue {
-        RegisterValue(
-            changeNumber: 1,
-            recentOperations: [],
-            body: AccessKeysRecord(keys).encoded,
-            hasGarbage: false
-        )
-    }
+    /// A register, whose clock stands still.
+    private final class Subject {
+        var body: [UInt8]?
+        var format = ClusterFormat.newest
 
-    /// The keys after the change; nil if nothing is written.
-    private static func apply(
-        _ change: AccessKeysChange,
-        to value: RegisterValue?
-    ) throws -> (keys: [AccessKey]?, outcome: AccessKeysChange.Outcome) {
-        switch try change.apply(to: value, ballot: Self.ballot) {
-        case .write(let body, _, _, _, let outcome):
-            (try body.map { try AccessKeysRecord(decoding: $0).keys } ?? [], outcome)
-        case .keep(let outcome): (nil, outcome)
-        case .retry: throw RecordError.invalid("unexpected retry")
+        var identities: Identities {
+            get throws { try AccessKeysRecord(body: self.body).identities }
+        }
+
+        @discardableResult
+        func refusal(_ edit: @escaping AccessKeysChange.Edit) throws -> AccessKeysChange.Refusal? {
+            let value = RegisterValue(
+                changeNumber: 1,
+                recentOperations: [],
+                body: self.body,
+                hasGarbage: false
+            )
+            let change = AccessKeysChange(
+                at: HybridTime(microseconds: 7),
+                format: self.format,
+                edit: edit
+            )
+            switch try change.apply(to: value, ballot: AccessKeysChangeTests.ballot) {
+            case .write(let body, _, _, _, _): self.body = body
+            case .keep(.failure(let error)): return error as? AccessKeysChange.Refusal
+            case .keep, .retry: break
+            }
+            return nil
         }
     }
+
+    private let register = Subject()
 
     @Test("A key is created once, and deleting the last one leaves no record")
     func life() throws {
-        let (first, second) = (Self.key("AKIA1"), Self.key("AKIA2"))
-        #expect(try Self.apply(.create(second), to: nil) == ([second], .created))
         #expect(
-            try Self.apply(.create(first), to: Self.value([second])) == ([first, second], .created)
+            try self.register.refusal { $0.keys += [Self.key("AKIA2"), Self.key("AKIA1")] } == nil
         )
-        let taken = Self.key("AKIA2", KeyUser(id: "b", name: "bob", account: "000000000002"))
-        #expect(try Self.apply(.create(taken), to: Self.value([second])) == (nil, .idTaken))
         #expect(
-            try Self.apply(.delete(id: "AKIA1"), to: Self.value([first, second]))
-                == ([second], .deleted(first))
+            try AccessKeysRecord(body: self.register.body).keys.map(\.id) == ["AKIA1", "AKIA2"]
         )
-        #expect(try Self.apply(.delete(id: "AKIA3"), to: Self.value([first])) == (nil, .absent))
-        let last = try AccessKeysChange.delete(id: "AKIA1")
-            .apply(to: Self.value([first]), ballot: Self.ballot)
-        guard case .write(body: nil, _, _, _, .deleted) = last else {
-            Issue.record("\(last)")
-            return
-        }
+        #expect(
+            try self.register.refusal { $0.keys.append(Self.key("AKIA1")) } == .idTaken("AKIA1")
+        )
+        try self.register.refusal { $0.keys = [] }
+        #expect(self.register.body == nil)
     }
 
     @Test(
@@ -64,28 +68,78 @@ struct AccessKeysChangeTests {
         ]
     )
     func users(other: KeyUser) throws {
-        let value = Self.value([Self.key("AKIA1")])
+        try self.register.refusal { $0.keys = [Self.key("AKIA1")] }
         #expect(
-            try Self.apply(.create(Self.key("AKIA2", other)), to: value)
-                == (nil, .userDiffers(Self.alice))
+            try self.register.refusal { $0.keys.append(Self.key("AKIA2", other)) }
+                == .userDiffers(Self.alice)
+        )
+        #expect(
+            try self.register.refusal { $0.identities.users[other.name] = UserRecord(other) }
+                == .userDiffers(Self.alice)
         )
     }
 
-    @Test("There are at most 1,000 keys, and a deleted one makes room")
+    @Test("There are at most 1,000 keys")
     func bound() throws {
-        let keys = (0..<Limit.accessKeys).map { Self.key("KEY\(10_000 + $0)") }
-        #expect(try Self.apply(.create(Self.key("AKIA1")), to: Self.value(keys)) == (nil, .full))
-        let fewer = Self.value(Array(keys.dropLast()))
-        #expect(try Self.apply(.create(Self.key("AKIA1")), to: fewer).outcome == .created)
+        #expect(
+            try self.register.refusal {
+                $0.keys = (0..<Limit.accessKeys).map { Self.key("KEY\($0)") }
+            } == nil
+        )
+        #expect(try self.register.refusal { $0.keys.append(Self.key("AKIA1")) } == .tooManyKeys)
     }
 
-    @Test("The text form of a change contains no secret")
-    func secrets() {
-        let key = Self.key("AKIA1")
-        var dumped = ""
-        dump(key, to: &dumped)
-        for text in ["\(key)", "\(AccessKeysChange.create(key))", String(reflecting: key), dumped] {
-            #expect(!text.contains("long-enough") && text.contains("AKIA1"))
+    @Test("A full record takes no further user, but one can still be disabled")
+    func full() throws {
+        let text = String(repeating: " ", count: Limit.identityBytes - 40)
+        #expect(
+            try self.register.refusal { $0.identities.policies["p"] = StoredPolicy(text) } == nil
+        )
+        for isDisabled in [false, true] {
+            let refusal = try self.register.refusal {
+                $0.identities.users["alice"] = UserRecord(Self.alice)
+                $0.identities.users["alice"]?.isDisabled = isDisabled
+            }
+            #expect(refusal == (isDisabled ? nil : .tooLarge))
         }
+    }
+
+    @Test("While a node runs release 0.2.0 the record keeps version 1, and takes no restriction")
+    func olderRelease() throws {
+        self.register.format = .first
+        try self.register.refusal { $0.keys = [Self.key("AKIA1")] }
+        #expect(try self.register.refusal { $0.keys[0].expiry = 1 } == .olderRelease)
+        #expect(try self.register.refusal { $0.keys[0].policy = .readWrite } == .olderRelease)
+        #expect(
+            try self.register.refusal { $0.identities.groups["g"] = GroupRecord() } == .olderRelease
+        )
+        #expect(self.register.body?.first == 1)
+    }
+
+    @Test("An epoch grows with each change of status or trust, also if the clock stands still")
+    func epochs() throws {
+        let edits: [AccessKeysChange.Edit] = [
+            {
+                $0.identities.users["alice"] = UserRecord(Self.alice)
+                $0.identities.issuers["i"] = IssuerRecord(url: "https://a")
+                $0.identities.roles["r"] = RoleRecord(
+                    trust: RoleTrust(issuer: "i", audience: "a", conditions: [])
+                )
+            },
+            { $0.identities.users["alice"]?.isDisabled = true },
+            { $0.identities.users["alice"] = UserRecord(Self.alice) },
+            { $0.identities.roles["r"]?.policies = ["readonly"] },
+            { $0.identities.roles["r"]?.trust.conditions = ["sub=b"] },
+            { $0.identities.roles["r"]?.isDisabled = true },
+            { $0.identities.issuers["i"] = IssuerRecord(url: "https://b") },
+        ]
+        let epochs = try edits.map { edit in
+            try self.register.refusal(edit)
+            return try [
+                self.register.identities.users["alice"]?.epoch,
+                self.register.identities.roles["r"]?.epoch,
+            ]
+        }
+        #expect(epochs == [[0, 7], [7, 7], [8, 7], [8, 7], [8, 8], [8, 9], [8, 10]])
     }
 }

@@ -86,6 +86,27 @@ extension SplitMix64 {
     }
 
     mutating func accessKeysRecord() -> AccessKeysRecord {
+        var record = self.firstAccessKeysRecord()
+        guard self.flip() else { return record }
+        for index in record.keys.indices where self.flip() {
+            record.keys[index].expiry = self.number(0...UInt64.max)
+            record.keys[index].policy = StoredPolicy("{}", isWidened: self.flip())
+        }
+        var group = GroupRecord()
+        group.members = ["alice"]
+        var role = RoleRecord(trust: RoleTrust(issuer: "i", audience: "a", conditions: ["sub=s"]))
+        role.epoch = self.number(0...UInt64.max)
+        record.identities.policies = ["p": StoredPolicy("{}"), "q": StoredPolicy("")]
+        record.identities.users["alice"] = UserRecord(
+            KeyUser(id: "id", name: "alice", account: "012345678901")
+        )
+        record.identities.groups["g"] = group
+        record.identities.issuers["i"] = IssuerRecord(url: "https://i")
+        record.identities.roles["r"] = role
+        return record
+    }
+
+    private mutating func firstAccessKeysRecord() -> AccessKeysRecord {
         AccessKeysRecord(
             (0..<Int(self.number(0...3))).map { number in
                 AccessKey(

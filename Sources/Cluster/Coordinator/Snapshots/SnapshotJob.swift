@@ -14,8 +14,11 @@ extension SnapshotJob {
     static func basis(of job: JobRecord, operations: ClientOperations, authority: any JobAuthority)
         async throws(ClusterError) -> Result<JobBasis, JobProblem>
     {
-        // Rollbacks and forks are authorized once, when they start.
-        try await operations.buckets.buckets(of: job, job.restoredSnapshot).map {
+        // Rollbacks and forks are authorized once, when they start, but end with their key.
+        if job.sender != .administrator, try await !authority.accepts(job.sender) {
+            return .failure(.accessKeyDeleted)
+        }
+        return try await operations.buckets.buckets(of: job, job.restoredSnapshot).map {
             JobBasis(buckets: $0, rights: AllRights())
         }
     }

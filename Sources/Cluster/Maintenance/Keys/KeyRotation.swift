@@ -105,26 +105,33 @@ struct KeyRotation: MaintenancePart {
         if let failure { throw failure }
     }
 
-    /// Encrypts the secrets of access keys that are plain or under an old version.
+    /// Encrypts the secrets of access keys and issuers that are plain or under an old version.
     private func encryptSecrets() async throws(ClusterError) {
         guard let body = try await self.metadata.read(.accessKeys).body,
             let wrapper = try await self.keyring.defaultWrapper()
         else { return }
-        let keys = self.keyring.keys
-        var replacements: [AccessKey: AccessKey] = [:]
-        for key in try self.metadata.records.decoding(
-            .accessKeys,
-            { try AccessKeysRecord(decoding: body) }
-        )
-        .keys
-        where key.encryptedSecret?.key.keyID != wrapper.id {
-            guard let plain = key.decrypted(with: keys) else { throw ClusterError(.keyUnavailable) }
-            replacements[key] = plain.encrypted(by: wrapper, self.environment.random)
+        func replacements<Holder: SecretHolder>(of holders: [Holder]) throws(ClusterError)
+            -> [Holder: Holder]
+        {
+            var replacements: [Holder: Holder] = [:]
+            for old in holders where old.encryptedSecret?.key.keyID != wrapper.id {
+                guard let plain = old.decrypted(with: self.keyring.keys) else {
+                    throw ClusterError(.keyUnavailable)
+                }
+                let new = plain.encrypted(by: wrapper, self.environment.random)
+                if new != old { replacements[old] = new }
+            }
+            return replacements
         }
-        guard !replacements.isEmpty else { return }
+        let record = try self.metadata.records.decoding(.accessKeys) {
+            try AccessKeysRecord(decoding: body)
+        }
+        let keys = try replacements(of: record.keys)
+        let issuers = try replacements(of: record.identities.issuers.sortedByName.map(\.value))
+        guard !keys.isEmpty || !issuers.isEmpty else { return }
         _ = try await self.metadata.writer.change(
             .accessKeys,
-            ReencryptAccessKeysChange(replacements)
+            ReencryptAccessKeysChange(keys: keys, issuers: issuers)
         )
     }
 

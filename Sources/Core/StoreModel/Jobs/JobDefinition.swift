@@ -177,7 +177,7 @@ package struct JobSnapshot: Hashable, Sendable, BinaryRecord {
 ///
 ///     access key: text | user: text | context: u32 count, each name and value: text
 package struct JobSender: Hashable, Sendable, BinaryRecord {
-    /// The value of a condition key of policies, such as `aws:SourceIp`.
+    /// The value of a condition key of policies, such as `aws:SourceIp`, or a session's token.
     package struct Attribute: Hashable, Sendable {
         package let name: String
         package let value: String
@@ -200,7 +200,7 @@ package struct JobSender: Hashable, Sendable, BinaryRecord {
     /// Attributes of one sender.
     package static let attributesMax = 32
     /// Names and values of all attributes, in bytes, together with the access key and the user.
-    package static let textBytesMax = 4 << 10
+    package static let textBytesMax = 8 << 10
 
     package let accessKey: String
     /// The user's canonical id; empty for the root user.

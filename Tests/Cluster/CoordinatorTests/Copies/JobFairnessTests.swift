@@ -19,6 +19,8 @@ struct JobFairnessTests {
         let hasPolicy: Bool
         let access = AccessList()
 
+        func accepts(_ sender: JobSender) -> Bool { true }
+
         func rights(of job: JobRecord, source: BucketSummary, target: BucketSummary) -> Result<
             any JobRights, JobProblem
         > { .success(self) }

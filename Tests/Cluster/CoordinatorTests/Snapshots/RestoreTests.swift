@@ -131,6 +131,8 @@ struct RestoreTests {
 
     /// Marks a restored object with whether its bucket had a public access block.
     private struct MarkingAuthority: JobAuthority {
+        func accepts(_ sender: JobSender) -> Bool { true }
+
         func rights(of job: JobRecord, source: BucketSummary, target: BucketSummary) -> Result<
             any JobRights, JobProblem
         > { .success(AllRights()) }

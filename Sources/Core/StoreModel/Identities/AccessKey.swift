@@ -1,8 +1,6 @@
 /// The user that an access key belongs to.
 ///
 ///     canonical id text | name text | account text (12 digits)
-///
-/// Users have no record of their own: a user exists as long as one of its keys does.
 package struct KeyUser: Hashable, Sendable, BinaryRecord {
     /// The canonical id that access lists and policies use.
     package let id: String
@@ -11,6 +9,9 @@ package struct KeyUser: Hashable, Sendable, BinaryRecord {
 
     /// Records use these ids for requests without a signature and for a group, so no user gets one.
     package static let reservedIDs = ["anonymous", Grantee.logDeliveryID]
+
+    /// The user of root's service accounts, which policies bind like any other key.
+    package static let root = KeyUser(id: "root", name: "root", account: "000000000000")
 
     /// - Precondition: all three are valid.
     package init(id: String, name: String, account: String) {
@@ -59,17 +60,25 @@ package struct KeyUser: Hashable, Sendable, BinaryRecord {
 ///
 ///     id text | secret text | user | label text | created u64
 ///     | encrypted secret, if the secret is empty
-package struct AccessKey: Hashable, Sendable, BinaryRecord {
+///
+/// ``AccessKeysRecord`` stores the expiry and the policy.
+package struct AccessKey: Hashable, Sendable, BinaryRecord, SecretHolder {
     /// The access key id in requests.
     package let id: String
     /// The key that signs requests; empty while it is encrypted.
-    package private(set) var secret: SecretText
+    package var secret: SecretText
     /// The stored form of the secret in a cluster with keys.
-    package private(set) var encryptedSecret: EncryptedSecret?
+    package var encryptedSecret: EncryptedSecret?
     package let user: KeyUser
     /// A description for operators; may be empty.
     package let label: String
     package var created: HybridTime
+    /// From this time on the key is refused, in seconds since 1970.
+    package var expiry: UInt64?
+    /// The key may do only what both this policy and the rights of its user allow.
+    package var policy: StoredPolicy?
+
+    package var secretLabel: String { self.id }
 
     /// - Precondition: id, secret and label are valid.
     package init(
@@ -124,14 +133,6 @@ package struct AccessKey: Hashable, Sendable, BinaryRecord {
         if secret.isEmpty { self.encryptedSecret = try EncryptedSecret(from: &reader) }
     }
 
-    /// The key with its secret in encrypted form.
-    package func with(_ encrypted: EncryptedSecret) -> AccessKey {
-        var key = self
-        key.secret = SecretText("")
-        key.encryptedSecret = encrypted
-        return key
-    }
-
     package func encode(into writer: inout ByteWriter) {
         writer.writeString(self.id)
         writer.writeString(self.secret.revealed)
@@ -142,35 +143,11 @@ package struct AccessKey: Hashable, Sendable, BinaryRecord {
     }
 }
 
-/// All access keys created while the cluster runs: the record of the register `access keys`.
-///
-///     version u8 = 1 | keys: u32 count, each, in the order of their ids
-///
-/// Source: docs/protocol/registers.md, "Access keys".
-package struct AccessKeysRecord: Hashable, Sendable, BinaryRecord {
-    /// Sorted by id, without duplicates; at most ``Limit/accessKeys``.
-    package private(set) var keys: [AccessKey]
-
-    /// - Precondition: at most ``Limit/accessKeys`` keys with distinct ids.
-    package init(_ keys: [AccessKey] = []) {
-        self.keys = keys.sorted { $0.id < $1.id }
-        precondition(keys.count <= Limit.accessKeys, "Access keys are bounded.")
-        precondition(Self.areOrdered(self.keys), "Key ids are distinct.")
-    }
-
-    private static func areOrdered(_ keys: [AccessKey]) -> Bool {
-        zip(keys, keys.dropFirst()).allSatisfy { $0.id < $1.id }
-    }
-
-    package init(from reader: inout ByteReader) throws(RecordError) {
-        let version: UInt8 = try reader.read()
-        guard version == 1 else { throw .unsupportedVersion(version) }
-        self.keys = try reader.readList(limit: Limit.accessKeys, AccessKey.init(from:))
-        guard Self.areOrdered(self.keys) else { throw .invalid("order of access keys") }
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(UInt8(1))
-        writer.writeList(self.keys) { $1.encode(into: &$0) }
-    }
+/// A record with a secret, which is stored encrypted in a cluster with keys.
+package protocol SecretHolder: Hashable, Sendable {
+    /// The name to which the ciphertext is bound; no two records have the same one.
+    var secretLabel: String { get }
+    /// Empty while it is encrypted, and if there is none.
+    var secret: SecretText { get set }
+    var encryptedSecret: EncryptedSecret? { get set }
 }
