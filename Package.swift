@@ -82,7 +82,7 @@ let package = Package(
         ),
         .target(
             name: "Cryptography",
-            dependencies: ["CLibcrypto", "CXxhash"],
+            dependencies: ["CArgon2", "CLibcrypto", "CXxhash"],
             path: "Sources/Base/Cryptography"
         ),
         .target(
@@ -203,7 +203,7 @@ let package = Package(
         // A coordinator: from the API that the gateway calls down to the nodes.
         .target(
             name: "ObjectStore",
-            dependencies: ["Content", "Encryption", "StoreModel", .nioCore],
+            dependencies: ["Encryption", "StoreModel", .nioCore],
             path: "Sources/Cluster/ObjectStore"
         ),
         .target(
@@ -345,8 +345,8 @@ let package = Package(
         .testTarget(
             name: "AdminAPITests",
             dependencies: [
-                "AdminAPI", "HTTPServer", "OutgoingHTTP", "TestSupport", .nioCore, .nioPosix,
-                .nioHTTP1, .logging, .coreMetrics,
+                "AdminAPI", "HTTPServer", "OutgoingHTTP", "Platform", "TestSupport", .nioCore,
+                .nioPosix, .nioHTTP1, .logging, .coreMetrics,
             ],
             path: "Tests/API/AdminAPITests"
         ),
@@ -383,7 +383,7 @@ let package = Package(
                 "Encryption", "HTTPServer", "Maintenance", "Membership", "MetadataClient", "Node",
                 "NodeSettings", "ObjectStore", "PeerProtocol", "Placement", "Platform", "Runtime",
                 "S3Gateway", "S3Protocol", "StorageNode", "StoreModel", .nioHTTP1, .logging,
-                .metrics,
+                .metrics, .nioCore,
             ],
             path: "Sources/Program/Administration"
         ),
@@ -392,9 +392,10 @@ let package = Package(
             dependencies: [
                 "AdminAPI", "Administration", "ChunkStore", "Console", "Coordinator", "Encryption",
                 "HTTPServer", "MetadataClient", "MetadataStore", "Node", "NodeSettings",
-                "ObjectStore", "PeerCertificates", "PeerProtocol", "Peering", "Placement",
-                "Platform", "Runtime", "S3Gateway", "S3Protocol", "StorageNode", "StoreModel",
-                .nioCore, .nioPosix, .nioSSL, .logging, .metrics, .lifecycle, .unixSignals,
+                "ObjectStore", "OutgoingHTTP", "PeerCertificates", "PeerProtocol", "Peering",
+                "Placement", "Platform", "Runtime", "S3Gateway", "S3Protocol", "StorageNode",
+                "StoreModel", .nioCore, .nioPosix, .nioSSL, .logging, .metrics, .lifecycle,
+                .unixSignals, .nioHTTP1,
             ],
             path: "Sources/Program/NodeProcess"
         ),
@@ -511,6 +512,11 @@ let package = Package(
             path: "Sources/C/CXxhash",
             pkgConfig: "libxxhash",
             providers: [.apt(["libxxhash-dev"])]
+        ),
+        .systemLibrary(
+            name: "CArgon2",
+            path: "Sources/C/CArgon2",
+            providers: [.apt(["libargon2-dev"])]
         ),
         .systemLibrary(name: "CZstd", path: "Sources/C/CZstd", providers: [.apt(["libzstd-dev"])]),
         .systemLibrary(

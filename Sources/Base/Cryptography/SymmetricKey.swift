@@ -7,7 +7,7 @@ import CLibcrypto
 package struct SymmetricKey: Hashable, Sendable, CustomStringConvertible, CustomReflectable {
     package static let byteCount = 32
     /// Bytes of a tag of GCM.
-    private static let tagBytes = 16
+    package static let tagBytes = 16
 
     private let bytes: [UInt8]
 
@@ -44,13 +44,10 @@ package struct SymmetricKey: Hashable, Sendable, CustomStringConvertible, Custom
         nonce: UInt64,
         authenticating data: [UInt8]
     ) -> [UInt8] {
-        let context = CipherContext(.gcm, key: self.bytes, iv: Self.iv(nonce), encrypts: true)
-        var tag = [UInt8](repeating: 0, count: Self.tagBytes)
-        let isDone =
-            unsafe context.authenticate(data) && context.update(.init(bytes), into: bytes)
-            && context.finish() && context.control(EVP_CTRL_AEAD_GET_TAG, &tag)
-        precondition(isDone, "libcrypto does not encrypt.")
-        return tag
+        unsafe CipherContext(.gcm, key: self.bytes, iv: Self.iv(nonce), encrypts: true).seal(
+            bytes,
+            authenticating: data
+        )
     }
 
     /// Decrypts bytes into the beginning of `target`, which may be the same memory.
@@ -64,11 +61,64 @@ package struct SymmetricKey: Hashable, Sendable, CustomStringConvertible, Custom
         authenticating data: [UInt8],
         tag: [UInt8]
     ) -> Bool {
-        let context = CipherContext(.gcm, key: self.bytes, iv: Self.iv(nonce), encrypts: false)
-        var tag = tag
-        return unsafe tag.count == Self.tagBytes && context.authenticate(data)
-            && context.update(source, into: target) && context.control(EVP_CTRL_AEAD_SET_TAG, &tag)
-            && context.finish()
+        unsafe CipherContext(.gcm, key: self.bytes, iv: Self.iv(nonce), encrypts: false).open(
+            source,
+            into: target,
+            authenticating: data,
+            tag: tag
+        )
+    }
+
+    // MARK: Messages of other programs
+
+    /// An authenticated cipher with nonces of 12 bytes.
+    package enum AEAD: Sendable {
+        case aesGCM, chaCha20Poly1305
+    }
+
+    /// Returns the ciphertext of a message, followed by its tag.
+    package func seal(
+        _ message: [UInt8],
+        by cipher: AEAD,
+        nonce: [UInt8],
+        authenticating data: [UInt8]
+    ) -> [UInt8] {
+        let context = self.context(cipher, nonce: nonce, encrypts: true)
+        var bytes = message
+        let tag = unsafe bytes.withUnsafeMutableBytes {
+            unsafe context.seal($0, authenticating: data)
+        }
+        return bytes + tag
+    }
+
+    /// Returns the message of a ciphertext with its tag; nil if that is not authentic.
+    package func open(
+        _ sealed: [UInt8],
+        by cipher: AEAD,
+        nonce: [UInt8],
+        authenticating data: [UInt8]
+    ) -> [UInt8]? {
+        let context = self.context(cipher, nonce: nonce, encrypts: false)
+        var bytes = Array(sealed.dropLast(Self.tagBytes))
+        let isAuthentic = unsafe bytes.withUnsafeMutableBytes {
+            unsafe context.open(
+                .init($0),
+                into: $0,
+                authenticating: data,
+                tag: sealed.suffix(Self.tagBytes)
+            )
+        }
+        return isAuthentic ? bytes : nil
+    }
+
+    private func context(_ cipher: AEAD, nonce: [UInt8], encrypts: Bool) -> CipherContext {
+        precondition(nonce.count == 12, "libcrypto reads 12 bytes.")
+        return CipherContext(
+            cipher == .aesGCM ? .gcm : .chaCha,
+            key: self.bytes,
+            iv: nonce,
+            encrypts: encrypts
+        )
     }
 
     // MARK: AES key wrap (RFC 3394)
@@ -109,6 +159,7 @@ package struct SymmetricKey: Hashable, Sendable, CustomStringConvertible, Custom
 @safe
 private struct Cipher: @unchecked Sendable {
     static let gcm = Cipher("AES-256-GCM")
+    static let chaCha = Cipher("ChaCha20-Poly1305")
     static let wrap = Cipher("AES-256-WRAP")
     static let block = Cipher("AES-256-ECB")
 
@@ -141,6 +192,29 @@ private final class CipherContext {
     }
 
     deinit { unsafe EVP_CIPHER_CTX_free(self.context) }
+
+    /// Encrypts bytes in place, and returns their tag.
+    func seal(_ bytes: UnsafeMutableRawBufferPointer, authenticating data: [UInt8]) -> [UInt8] {
+        var tag = [UInt8](repeating: 0, count: SymmetricKey.tagBytes)
+        let isDone =
+            unsafe self.authenticate(data) && self.update(.init(bytes), into: bytes)
+            && self.finish() && self.control(EVP_CTRL_AEAD_GET_TAG, &tag)
+        precondition(isDone, "libcrypto does not encrypt.")
+        return tag
+    }
+
+    /// Decrypts bytes, and returns whether they are authentic.
+    func open(
+        _ source: UnsafeRawBufferPointer,
+        into target: UnsafeMutableRawBufferPointer,
+        authenticating data: [UInt8],
+        tag: [UInt8]
+    ) -> Bool {
+        var tag = tag
+        return unsafe tag.count == SymmetricKey.tagBytes && self.authenticate(data)
+            && self.update(source, into: target) && self.control(EVP_CTRL_AEAD_SET_TAG, &tag)
+            && self.finish()
+    }
 
     func authenticate(_ data: [UInt8]) -> Bool {
         var count: Int32 = 0

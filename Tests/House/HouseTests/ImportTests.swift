@@ -11,7 +11,7 @@ struct ImportTests {
 
     /// Further libraries of single modules.
     static let own: [String: Set<String>] = [
-        "Cryptography": ["CLibcrypto", "CXxhash"],
+        "Cryptography": ["CArgon2", "CLibcrypto", "CXxhash"],
         "Wire": ["CChecksum", "CErasure", "CLibdeflate", "CZstd"],
         "MetadataStore": ["CRocksDB", "CRocksReads", "NIOPosix"],
         "Peering": ["NIOPosix"],
