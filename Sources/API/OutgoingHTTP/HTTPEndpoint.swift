@@ -128,7 +128,8 @@ package struct HTTPEndpoint: Sendable {
             default: .broken(error.shortDescription)
             }
         case NIOSSLError.handshakeFailed, is NIOSSLExtraError: return .untrusted(self.origin)
-        case is HTTPParserError: return .broken("the response is incomplete, or it is not HTTP")
+        case is HTTPParserError, NIOSSLError.uncleanShutdown:
+            return .broken("the response is incomplete, or it is not HTTP")
         default: return nil
         }
     }

@@ -14,6 +14,7 @@ extension S3Error {
         case conditionalRequestConflict = "ConditionalRequestConflict"
         case entityTooLarge = "EntityTooLarge"
         case entityTooSmall = "EntityTooSmall"
+        case expiredToken = "ExpiredToken"
         case idempotencyParameterMismatch = "IdempotencyParameterMismatch"
         case illegalLocationConstraint = "IllegalLocationConstraintException"
         case illegalVersioningConfiguration = "IllegalVersioningConfigurationException"
@@ -36,6 +37,7 @@ extension S3Error {
         case invalidRetentionPeriod = "InvalidRetentionPeriod"
         case invalidStorageClass = "InvalidStorageClass"
         case invalidTag = "InvalidTag"
+        case invalidToken = "InvalidToken"
         case invalidURI = "InvalidURI"
         case keyTooLong = "KeyTooLongError"
         case malformedACLError = "MalformedACLError"
@@ -88,7 +90,8 @@ extension S3Error {
             switch self {
             case .notModified: 304
             case .accessDenied, .accessForbidden, .invalidAccessKeyId, .requestTimeTooSkewed,
-                .signatureDoesNotMatch, .quotaExceeded, .rollbackInProgress:
+                .signatureDoesNotMatch, .quotaExceeded, .rollbackInProgress, .expiredToken,
+                .invalidToken:
                 403
             case .noSuchBucket, .noSuchBucketPolicy, .noSuchCORSConfiguration, .noSuchJob,
                 .noSuchKey,
@@ -150,6 +153,8 @@ extension S3Error {
                 "You did not provide the number of bytes specified by the Content-Length HTTP "
                     + "header"
             case .internalError: "We encountered an internal error. Please try again."
+            case .expiredToken: "The provided token has expired."
+            case .invalidToken: "The provided token is malformed or altered, or it was revoked."
             case .invalidAccessKeyId:
                 "The AWS Access Key Id you provided does not exist in our records."
             case .invalidArgument: "Invalid Argument"

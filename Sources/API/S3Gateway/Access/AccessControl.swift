@@ -47,6 +47,7 @@ final class AccessControl: StoreClient {
         if Authorizer.isUnrestricted(user) { return request }
         var access = await BucketAccess(
             try await self.bucket(request),
+            for: user,
             credentials: self.credentials
         )
         if request.snapshot != nil {
@@ -103,7 +104,7 @@ final class AccessControl: StoreClient {
                 throw ClusterError(.sourceBucketNotFound)
             }
         }
-        return await BucketAccess(bucket, credentials: self.credentials)
+        return await BucketAccess(bucket, for: request.sender.user, credentials: self.credentials)
     }
 
     /// Authorizes the deletion of one key: in a DeleteObjects, or as the source of a rename.
@@ -190,12 +191,28 @@ final class AccessControl: StoreClient {
             return AccessList(owner: settings.access.owner)
         case .preferred, .writer: break
         }
+        let isByPolicy =
+            request.access?.isWrittenByPolicy(
+                of: request.sender.user,
+                context: request.authorization.context
+            ) == true
         list = try await self.list(
             headers,
-            owner: list.owner,
+            owner: isByPolicy ? settings.access.owner : list.owner,
             bucketOwner: settings.access.owner
         )
         guard !list.isBlocked(by: settings) else { throw S3Error(.accessDenied) }
+        if !list.grants.isEmpty, isByPolicy || request.access?.rules.boundaries.isEmpty == false {
+            // With a grant the sender could give itself, or the public, what its policy withholds.
+            try request.authorize(
+                .init(
+                    name: "s3:PutObjectAcl",
+                    authority: isByPolicy ? .bucketOwner : .authenticatedUsers
+                ),
+                key: request.resource.key,
+                context: request.authorization.context
+            )
+        }
         return list
     }
 

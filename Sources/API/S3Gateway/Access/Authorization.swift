@@ -158,3 +158,20 @@ extension AccessList {
 extension Grant {
     var isPublic: Bool { self.grantee == .allUsers || self.grantee == .authenticated }
 }
+
+extension ObjectSummary {
+    /// An object that does not exist yet, with all that an ``Authorization`` reads of it.
+    init(privateTo owner: String, tags: [Tag] = []) {
+        self.init(
+            version: VersionID(high: 0, low: 0),
+            etag: "",
+            size: 0,
+            storageClass: .standard,
+            modified: HybridTime(microseconds: 0),
+            metadata: ObjectMetadata(),
+            checksums: [],
+            tags: tags,
+            access: AccessList(owner: owner)
+        )
+    }
+}

@@ -8,10 +8,12 @@ import StoreModel
 /// path that decides for itself misses a rule. Idea: each of them only describes what it wants, and
 /// ``authorize(_:_:on:context:)`` applies the rules in this order:
 ///
-///     1. the root user may do everything
-///     2. a Deny of the bucket's policy refuses, except the owner's changes of that policy
-///     3. an Allow of that policy permits, within the bucket's public access block
-///     4. otherwise the access list of the bucket or the object decides, or ownership
+///     1. the root key may do everything
+///     2. the policy of a key or a session refuses all that it does not allow
+///     3. a Deny of any policy refuses, except the owner's changes of its bucket's policy
+///     4. an Allow of the user's policies permits
+///     5. an Allow of the bucket's policy permits, within the bucket's public access block
+///     6. otherwise the access list of the bucket or the object decides, or ownership
 ///
 /// Invariant: any identity other than root is refused unless a rule allows the action. Only this
 /// type knows who is exempt; callers ask ``isUnrestricted(_:)`` to skip reads that no decision
@@ -33,7 +35,7 @@ enum Authorizer {
         case service
         /// A bucket or one of its snapshots, or a key in it; nil if the bucket has not been read.
         case bucket(BucketAccess?, key: ObjectKey? = nil)
-        /// What no policy and no access list can grant, such as a job or the snapshots of a bucket.
+        /// What no policy and no access list can grant, such as a job.
         ///
         /// `owner` is the user's id in stored records.
         case property(of: String)
@@ -126,7 +128,10 @@ enum Authorizer {
         let isOwner = access.isOwned(by: identity)
         switch decision {
         case .allowed: authorization.verdict = .allowed
-        case .denied where isOwner && Self.ofPolicies.contains(action.name): break
+        case .denied where isOwner && Self.ofPolicies.contains(action.name):
+            guard access.withBudget({ access.rules.isWithinBoundaries(request, &$0) }) else {
+                throw access.denial
+            }
         case .denied: throw access.denial
         case .silent: break
         }

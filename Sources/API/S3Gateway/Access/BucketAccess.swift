@@ -5,7 +5,8 @@ import Synchronization
 
 /// The rules of one bucket as one request has read them: access list, policy and settings.
 ///
-/// ``Authorizer`` decides by them. The value also has the request's budget of policy steps.
+/// ``Authorizer`` decides by them. The value also has the sender's own policies, and the request's
+/// budget of policy steps.
 final class BucketAccess: Sendable {
     let bucket: BucketSummary
     let block: PublicAccessBlock
@@ -13,25 +14,29 @@ final class BucketAccess: Sendable {
     let dependsOnTags: Bool
     /// Set if a snapshot of the bucket is read, and not the bucket itself.
     let snapshot: SnapshotFacts?
-    private let policy: BucketPolicy?
+    let policy: BucketPolicy?
+    let rules: IdentityRules
     /// The account of the bucket's owner; nil without a policy.
     private let account: String?
     /// Whether the policy is public, and so applies only to users of the owner's account.
     private let isRestricted: Bool
     private let stepsLeft = Atomic(PolicyBudget.requestSteps)
 
-    /// The users of `credentials` are read only if the bucket has a policy.
-    init(_ bucket: BucketSummary, credentials: any Credentials) async {
+    /// The users of `credentials` are read only if a policy applies.
+    init(_ bucket: BucketSummary, for sender: S3User?, credentials: any Credentials) async {
         self.bucket = bucket
         self.snapshot = nil
+        let rules = sender?.rules ?? IdentityRules()
+        self.rules = rules
         self.block = PublicAccessBlock(of: bucket.settings)
         self.policy = bucket.settings[.policy].map {
             BucketPolicy(stored: $0, bucket: bucket.name.text)
         }
-        self.dependsOnTags = self.policy?.dependsOnTags ?? false
+        self.dependsOnTags =
+            self.policy?.dependsOnTags == true || rules.hasCondition(on: \.dependsOnTags)
         self.isRestricted = self.block.restrictsPublicBuckets && self.policy?.isPublic == true
         self.account =
-            self.policy == nil
+            self.policy == nil && !rules.hasPolicy
             ? nil : await credentials.users().account(of: bucket.settings.access.owner)
     }
 
@@ -39,6 +44,7 @@ final class BucketAccess: Sendable {
         self.snapshot = snapshot
         self.bucket = other.bucket
         self.policy = other.policy
+        self.rules = other.rules
         self.block = other.block
         self.account = other.account
         self.dependsOnTags = other.dependsOnTags
@@ -57,11 +63,11 @@ final class BucketAccess: Sendable {
         BucketAccess(self, snapshot: facts)
     }
 
-    var hasPolicy: Bool { self.policy != nil }
+    var hasPolicy: Bool { self.policy != nil || self.rules.hasPolicy }
 
-    /// Whether the policy has a condition on such a key.
+    /// Whether a policy has a condition on such a key.
     func hasCondition(on matches: (PolicyConditionKey) -> Bool) -> Bool {
-        self.policy?.hasCondition(on: matches) ?? false
+        self.policy?.hasCondition(on: matches) == true || self.rules.hasCondition(on: matches)
     }
 
     /// The steps of ``PolicyBudget`` that the decisions have taken so far.
@@ -69,12 +75,8 @@ final class BucketAccess: Sendable {
 
     /// The error for a request that the policy has denied.
     var denial: S3Error {
-        guard self.stepsSpent > PolicyBudget.requestSteps else { return S3Error(.accessDenied) }
-        return S3Error(
-            .accessDenied,
-            "The bucket policy takes too many steps for this request. Send fewer keys or "
-                + "shorter headers, or simplify the policy."
-        )
+        self.stepsSpent > PolicyBudget.requestSteps
+            ? PolicyBudget.exhaustion : S3Error(.accessDenied)
     }
 
     var ownership: ObjectOwnership { ObjectOwnership(of: self.bucket.settings) }
@@ -84,8 +86,35 @@ final class BucketAccess: Sendable {
 
     func isOwned(by user: S3User?) -> Bool { user?.recordID == self.owner }
 
-    /// The policy's decision, limited by the bucket's public access block.
+    /// Whether a policy of the sender lets it write objects into a bucket that it does not own.
+    ///
+    /// Such objects belong to the bucket's owner, as within one account of AWS. Otherwise a user
+    /// who may only write could read them, also after its policy is detached.
+    func isWrittenByPolicy(of user: S3User?, context: PolicyContext) -> Bool {
+        guard !self.rules.policies.isEmpty, !self.isOwned(by: user) else { return false }
+        let request = self.request(.init(.putObject), of: user, key: nil, context: context)
+        var budget = PolicyBudget()
+        return self.rules.policies.contains { policy in
+            policy.parsed.statements.contains {
+                $0.isAllowing && $0.mayMatchAnObject(request, &budget)
+            }
+        }
+    }
+
+    /// The decision of the sender's policies and of the bucket's: any Deny wins.
     func decision(on request: BucketPolicy.DecisionRequest, of user: S3User?)
+        -> BucketPolicy.Decision
+    {
+        let own =
+            self.rules.hasPolicy
+            ? self.withBudget { self.rules.decision(on: request, &$0) } : .silent
+        guard own != .denied else { return .denied }
+        let ofBucket = self.bucketDecision(on: request, of: user)
+        return ofBucket == .silent ? own : ofBucket
+    }
+
+    /// The decision of the bucket's policy, limited by its public access block.
+    func bucketDecision(on request: BucketPolicy.DecisionRequest, of user: S3User?)
         -> BucketPolicy.Decision
     {
         guard let policy = self.policy else { return .silent }
@@ -96,14 +125,18 @@ final class BucketAccess: Sendable {
         return self.isOwned(by: user) || isOfOwnersAccount ? .allowed : .silent
     }
 
-    /// Whether the policy denies a request whatever tags the object has.
+    /// Whether a policy denies a request whatever tags the object has.
     func deniesRegardlessOfTags(_ request: BucketPolicy.DecisionRequest) -> Bool {
-        guard let policy = self.policy else { return false }
-        return self.withBudget { policy.deniesRegardlessOfTags(request, budget: &$0) }
+        var open = request
+        open.context.pending.insert(.tags)
+        return self.withBudget { budget in
+            self.rules.decision(on: open, &budget) == .denied
+                || self.policy?.deniesRegardlessOfTags(request, budget: &budget) == true
+        }
     }
 
     /// Runs one evaluation; one that exceeds its budget uses up that of the request.
-    private func withBudget<Value>(_ evaluate: (inout PolicyBudget) -> Value) -> Value {
+    func withBudget<Value>(_ evaluate: (inout PolicyBudget) -> Value) -> Value {
         let left = self.stepsLeft.load(ordering: .relaxed)
         let granted = min(left, PolicyBudget.decisionSteps)
         var budget = PolicyBudget(steps: granted)

@@ -10,22 +10,17 @@ extension GatewayRequest {
     /// one to be read or deleted. Source: IAM User Guide, "AWS global condition context keys"; S3
     /// API Reference, "Amazon S3 Signature Version 4 Authentication Specific Policy Keys".
     func policyContext(version: String?) throws(S3Error) -> PolicyContext {
-        var context = PolicyContext()
-        context["aws:CurrentTime"] = [self.received.iso8601]
-        context["aws:EpochTime"] = [String(self.received.seconds)]
-        context["aws:SourceIp"] = self.exchange.client.socket?.ipAddress.map { [$0] }
-        context["aws:SecureTransport"] = [String(self.exchange.isSecure)]
+        var context = PolicyContext(of: self.sender.user, at: self.received)
+        context.set(self.exchange.client, isSecure: self.exchange.isSecure)
         context["s3:TlsVersion"] = self.exchange.tlsVersion.map { [$0] }
         context["aws:RequestedRegion"] = [self.region]
         context["aws:UserAgent"] = self.headers.first("user-agent").map { [$0] }
         context["aws:Referer"] = self.headers.first("referer").map { [$0] }
-        context["aws:ViaAWSService"] = ["false"]
-        context["aws:PrincipalType"] = [self.sender.user == nil ? "Anonymous" : "User"]
         for header in self.headers.reversed() where header.name.hasPrefix("x-amz-") {
             context["s3:\(header.name)"] = [header.value]
         }
-        if case .user(let verified, let user) = self.sender {
-            self.add(verified, user: user, to: &context)
+        if case .user(let verified, _) = self.sender {
+            self.add(verified, to: &context)
         }
         for name in ["prefix", "delimiter"] {
             context["s3:\(name)"] = self.target[name].map { [$0] }
@@ -95,12 +90,7 @@ extension GatewayRequest {
             && self.headers.first("x-amz-tagging-directive") != "REPLACE" ? [.tags] : []
     }
 
-    private func add(_ verified: VerifiedSignature, user: S3User, to context: inout PolicyContext) {
-        context["aws:userid"] = [user.id]
-        context["aws:username"] = [user.displayName]
-        context["aws:PrincipalAccount"] = [user.account]
-        context["aws:PrincipalArn"] = ["arn:aws:iam::\(user.account):user/\(user.displayName)"]
-        context["aws:PrincipalIsAWSService"] = ["false"]
+    private func add(_ verified: VerifiedSignature, to context: inout PolicyContext) {
         context["s3:signatureversion"] = [verified.isVersion2 ? "AWS" : "AWS4-HMAC-SHA256"]
         let type = verified.isPresigned ? "REST-QUERY-STRING" : "REST-HEADER"
         context["s3:authType"] = [self.isForm ? "POST" : type]
@@ -111,5 +101,32 @@ extension GatewayRequest {
         guard verified.isPresigned else { return }
         let seconds = self.received.seconds - verified.signedAt.seconds
         context["s3:signatureAge"] = [String(seconds * 1_000)]
+    }
+}
+
+extension PolicyContext {
+    /// The condition keys of the time and of the sender, who is nil without a signature.
+    init(of user: S3User?, at now: CalendarTime) {
+        self.init()
+        self["aws:CurrentTime"] = [now.iso8601]
+        self["aws:EpochTime"] = [String(now.seconds)]
+        self["aws:ViaAWSService"] = ["false"]
+        self["aws:PrincipalType"] = [
+            user.map { $0.role == nil ? "User" : "AssumedRole" } ?? "Anonymous"
+        ]
+        guard let user else { return }
+        self["aws:userid"] = [user.id]
+        self["aws:username"] = [user.displayName]
+        self["aws:PrincipalAccount"] = [user.account]
+        self["aws:PrincipalArn"] = [user.arn]
+        self["aws:PrincipalIsAWSService"] = ["false"]
+        guard let session = user.session else { return }
+        self["aws:TokenIssueTime"] = [session.claims.issued.iso8601]
+        self["aws:FederatedProvider"] = user.role.map { [$0.issuerURL] }
+    }
+
+    mutating func set(_ client: ClientAddress, isSecure: Bool) {
+        self["aws:SourceIp"] = client.socket?.ipAddress.map { [$0] }
+        self["aws:SecureTransport"] = [String(isSecure)]
     }
 }

@@ -32,7 +32,21 @@ extension S3User {
         BucketPolicy.Principal(
             canonicalID: self.id,
             name: self.displayName,
-            account: self.account
+            account: self.account,
+            role: self.role?.name
         )
+    }
+
+    /// The value of `aws:PrincipalArn`.
+    var arn: String {
+        self.role.map { AssumedRole.arn(of: $0.name) }
+            ?? "arn:aws:iam::\(self.account):user/\(self.displayName)"
+    }
+
+    /// What the user's own policies are asked for an action that no bucket decides.
+    func request(_ action: String, on resource: String, context: PolicyContext)
+        -> BucketPolicy.DecisionRequest
+    {
+        .init(principal: self.principal, action: action, resource: resource, context: context)
     }
 }

@@ -97,6 +97,7 @@ struct PostForm: Sendable {
     private static let signature: Set<String> = [
         "x-amz-algorithm", "x-amz-credential", "x-amz-date", "x-amz-signature", "x-amz-tagging",
         "x-amz-trailer", "x-amz-content-sha256", "x-amz-acl", "x-amz-copy-source",
+        SecurityToken.header,
     ]
     /// Headers of the POST request that stay in effect.
     private static let kept: Set<String> = [

@@ -21,23 +21,41 @@ package struct JobAccessControl: JobAuthority {
         self.time = gateway.environment.time
     }
 
+    package func accepts(_ sender: JobSender) async throws(ClusterError) -> Bool {
+        try await self.user(of: sender) != nil
+    }
+
+    /// The sender with its present policies; a job outlasts the expiry of its session.
+    private func user(of sender: JobSender) async throws(ClusterError) -> S3User? {
+        guard
+            let credential = try await self.credentials.credential(
+                for: sender.accessKey,
+                token: sender.sessionToken
+            ),
+            credential.revocation(at: self.time.calendarTime) == nil,
+            credential.owner.recordID == sender.user
+        else { return nil }
+        return credential.owner
+    }
+
     package func rights(of job: JobRecord, source: BucketSummary, target: BucketSummary)
         async throws(ClusterError) -> Result<any JobRights, JobProblem>
     {
-        guard let user = try await self.credentials.credential(for: job.sender.accessKey)?.owner,
-            user.recordID == job.sender.user
-        else {
+        guard let user = try await self.user(of: job.sender) else {
             return .failure(.accessKeyDeleted)
         }
         if Authorizer.isUnrestricted(user) { return .success(AllRights()) }
-        let isEnforced = ObjectOwnership(of: target.settings) == .enforced
+        let context = PolicyContext(of: job.sender, as: user, at: self.time.calendarTime)
+        let written = await BucketAccess(target, for: user, credentials: self.credentials)
+        let isForOwner =
+            written.ownership == .enforced || written.isWrittenByPolicy(of: user, context: context)
         let rights = UserRights(
             user: user,
             definition: job.definition,
-            context: PolicyContext(of: job.sender, at: self.time.calendarTime),
-            source: await BucketAccess(source, credentials: self.credentials),
-            target: await BucketAccess(target, credentials: self.credentials),
-            access: AccessList(owner: isEnforced ? target.settings.access.owner : user.recordID),
+            context: context,
+            source: await BucketAccess(source, for: user, credentials: self.credentials),
+            target: written,
+            access: AccessList(owner: isForOwner ? written.owner : user.recordID),
             defaultEncryption: PolicyEncryption(defaultOf: target, encryptsAll: self.encryptsAll),
             store: self.store
         )
@@ -191,14 +209,12 @@ extension JobDefinition {
 }
 
 extension PolicyContext {
-    /// The condition keys that describe the sender and its connection, not what a request asks for.
+    /// The condition keys that describe the sender's connection, not what a request asks for.
     ///
     /// Only these are kept for a job: a header that the job ignores must satisfy no condition.
     private static let ofSender = [
-        "aws:SourceIp", "aws:SecureTransport", "aws:UserAgent", "aws:Referer", "aws:ViaAWSService",
-        "aws:PrincipalType", "aws:userid", "aws:username", "aws:PrincipalAccount",
-        "aws:PrincipalArn",
-        "aws:PrincipalIsAWSService", "s3:signatureversion", "s3:authType", "s3:signatureAge",
+        "aws:SourceIp", "aws:SecureTransport", "aws:UserAgent", "aws:Referer",
+        "s3:signatureversion", "s3:authType", "s3:signatureAge",
         "s3:x-amz-content-sha256", "s3:TlsVersion", "aws:RequestedRegion",
     ]
 
@@ -210,10 +226,22 @@ extension PolicyContext {
     }
 
     /// The context of what a job does at this time.
-    init(of sender: JobSender, at now: CalendarTime) {
-        self.init()
+    init(of sender: JobSender, as user: S3User, at now: CalendarTime) {
+        self.init(of: user, at: now)
         for attribute in sender.context { self[attribute.name] = [attribute.value] }
-        self["aws:CurrentTime"] = [now.iso8601]
-        self["aws:EpochTime"] = [String(now.seconds)]
+    }
+}
+
+extension JobSender {
+    /// Also keeps the token of a session, which signs nothing without its secret key.
+    init?(accessKey: String, of user: S3User, context: [Attribute] = []) {
+        let token = user.session.map {
+            [Attribute(name: SecurityToken.header, value: $0.token.revealed)]
+        }
+        self.init(accessKey: accessKey, user: user.recordID, context: context + (token ?? []))
+    }
+
+    fileprivate var sessionToken: String? {
+        self.context.first { $0.name == SecurityToken.header }?.value
     }
 }

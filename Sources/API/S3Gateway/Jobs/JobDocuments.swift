@@ -172,7 +172,8 @@ extension JobProblem {
         case .quotaExceeded: ("QuotaExceeded", "A quota of the target is used up.")
         case .storageFull: ("StorageFull", "Too few nodes have free disk space.")
         case .noSuchBucket: ("NoSuchBucket", "A bucket of the job was deleted.")
-        case .accessKeyDeleted: ("AccessKeyDeleted", "The access key of the job was deleted.")
+        case .accessKeyDeleted:
+            ("AccessKeyDeleted", "The key of the job was deleted, disabled, or has expired.")
         case .writtenLater: ("WrittenLater", "The key was written after the rollback had started.")
         case .noSuchSnapshot: ("NoSuchSnapshot", "The snapshot of the job was deleted.")
         case .rollbackInProgress: ("RollbackInProgress", "A rollback restores keys of the job.")

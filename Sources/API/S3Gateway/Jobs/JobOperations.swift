@@ -63,7 +63,7 @@ final class JobOperations: StoreClient {
         guard
             let sender = JobSender(
                 accessKey: verified.accessKey,
-                user: user.recordID,
+                of: user,
                 context: attributes
             )
         else {
@@ -72,7 +72,7 @@ final class JobOperations: StoreClient {
         try definition.authorizeListing(
             for: user,
             in: request.access,
-            context: PolicyContext(of: sender, at: request.received)
+            context: PolicyContext(of: sender, as: user, at: request.received)
         )
 
         let subject = ErrorSubject(
@@ -126,8 +126,11 @@ final class JobOperations: StoreClient {
         let all = try await self.withS3Errors(ErrorSubject()) { () throws(ClusterError) in
             try await jobs.jobs()
         }
+        guard case .user(let verified, let user) = request.sender else { return [] }
+        // The other jobs of the user may concern keys that are outside the sender's boundaries.
         return all.filter {
-            Authorizer.allows(request.sender.user, .getJobs, onPropertyOf: $0.sender.user)
+            Authorizer.allows(user, .getJobs, onPropertyOf: $0.sender.user)
+                && (user.rules.boundaries.isEmpty || $0.sender.accessKey == verified.accessKey)
         }
     }
 

@@ -174,16 +174,6 @@ extension GatewayRequest {
 extension UploadSummary {
     /// The future object, for authorization: private to the initiator.
     fileprivate var object: ObjectSummary {
-        ObjectSummary(
-            version: VersionID(high: 0, low: 0),
-            etag: "",
-            size: 0,
-            storageClass: self.storageClass,
-            modified: self.initiated,
-            metadata: ObjectMetadata(),
-            checksums: [],
-            tags: self.attributes.tags,
-            access: AccessList(owner: self.owner)
-        )
+        ObjectSummary(privateTo: self.owner, tags: self.attributes.tags)
     }
 }

@@ -27,14 +27,20 @@ final class BucketOperations: StoreClient {
 
     func listBuckets(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
         let page = try BucketPage(request.target)
-        let buckets = try await self.withS3Errors(ErrorSubject()) { () throws(ClusterError) in
+        let all = try await self.withS3Errors(ErrorSubject()) { () throws(ClusterError) in
             try await self.store.buckets()
         }
-        // Only the root user sees the buckets of other users.
-        .filter { $0.isOwned(by: request.sender.user) }
+        guard let user = request.sender.user else { throw S3Error(.accessDenied) }
+        var visibility = try BucketVisibility(
+            for: user,
+            context: try request.policyContext(version: nil),
+            time: request.record.time
+        )
+        var buckets: [BucketSummary] = []
+        for bucket in all where try await visibility.shows(bucket) { buckets.append(bucket) }
         let (shown, next) = page.select(from: buckets)
         let document = XMLWriter.document("ListAllMyBucketsResult") { writer in
-            writer.owner(request.sender.user ?? self.credentials.root)
+            writer.owner(user)
             writer.element("Buckets") { writer in
                 for bucket in shown {
                     writer.element("Bucket") { writer in
@@ -67,13 +73,22 @@ final class BucketOperations: StoreClient {
         try self.checkLocation(document.region)
         var settings = try await self.newBucketSettings(request)
         settings[.tagging] = try document.tagging()
+        let isByPolicy = try Authorizer.authorizeCreation(
+            of: request.bucket,
+            by: request.sender.user,
+            isShared: !settings.access.grants.isEmpty,
+            context: try request.policyContext(version: nil).with(
+                "s3:LocationConstraint",
+                document.region
+            )
+        )
         do throws(S3Error) {
             try await self.withS3Errors(request.subject) { [settings] () throws(ClusterError) in
                 try await self.store.createBucket(request.bucket, settings: settings)
             }
         } catch  where error.code == .bucketAlreadyOwnedByYou {
             let existing = try await self.bucket(request).settings
-            guard existing.access.owner == request.sender.recordID else {
+            guard isByPolicy || existing.access.owner == request.sender.recordID else {
                 throw S3Error(.bucketAlreadyExists, nil, error.elements)
             }
             guard document.tags.isEmpty, try existing.has(settings, statedBy: request) else {

@@ -1,4 +1,3 @@
-import FoundationEssentials
 import S3Protocol
 package import StoreModel
 
@@ -71,14 +70,12 @@ package struct BucketGrants: Equatable, Sendable {
         guard !self.statements.isEmpty else { return nil }
         var frame = self.frame
         frame["Statement"] = .list(self.statements)
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-        guard let data = try? encoder.encode(JSONValue.object(frame)) else { throw .unreadable }
+        guard let data = JSONValue.object(frame).encoded else { throw .unreadable }
         guard data.count <= BucketPolicy.bytesMax else { throw .tooLong }
         do throws(S3Error) {
-            _ = try BucketPolicy(parsing: Array(data), bucket: bucket.text)
+            _ = try BucketPolicy(parsing: data, bucket: bucket.text)
         } catch { throw .unreadable }
-        return Array(data)
+        return data
     }
 
     /// The permissions that a user has been granted.

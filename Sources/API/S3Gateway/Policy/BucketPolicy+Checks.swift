@@ -7,6 +7,17 @@ extension BucketPolicy.Statement {
     /// Source: S3 User Guide, "Amazon S3 condition keys" ("Not all conditions make sense for all
     /// actions").
     func check() throws(S3Error) {
+        try self.checkQuantifiers()
+        let kinds = [PolicyAction.Resource.bucket, .object].filter(self.mayMatch)
+        // Keys with the same actions pass or fail together, and there are few such groups.
+        var groups: Set<Set<String>> = []
+        let keys = self.conditions.map(\.key).filter {
+            !$0.actions.isEmpty && groups.insert($0.actions).inserted
+        }
+        for pattern in self.actions.patterns { try self.check(pattern, on: kinds, with: keys) }
+    }
+
+    func checkQuantifiers() throws(S3Error) {
         for condition in self.conditions where condition.key.isMultivalued {
             guard condition.comparison.quantifier != .one || condition.comparison.kind == .null
             else {
@@ -16,13 +27,6 @@ extension BucketPolicy.Statement {
                 )
             }
         }
-        let kinds = [PolicyAction.Resource.bucket, .object].filter(self.mayMatch)
-        // Keys with the same actions pass or fail together, and there are few such groups.
-        var groups: Set<Set<String>> = []
-        let keys = self.conditions.map(\.key).filter {
-            !$0.actions.isEmpty && groups.insert($0.actions).inserted
-        }
-        for pattern in self.actions.patterns { try self.check(pattern, on: kinds, with: keys) }
     }
 
     private func check(

@@ -7,10 +7,24 @@ extension BucketPolicy {
     /// Source: S3 User Guide, "Bucket policies".
     static let bytesMax = 20 << 10
 
+    /// What a policy is attached to.
+    enum Holder {
+        case bucket(String)
+        /// A user, group, role, key or session: the policy names any buckets, and no principal.
+        case identity(isWidened: Bool)
+    }
+
+    static let denial = BucketPolicy(statements: [.denial])
+
     /// Parses the body of a PutBucketPolicy.
     ///
     /// - Throws: `MalformedPolicy` for what S3 rejects, and for what cannot be evaluated as in S3.
     init(parsing bytes: [UInt8], bucket: String) throws(S3Error) {
+        try self.init(parsing: bytes, of: .bucket(bucket))
+    }
+
+    /// - Throws: `MalformedPolicy`.
+    init(parsing bytes: [UInt8], of holder: Holder) throws(S3Error) {
         guard bytes.count <= Self.bytesMax else {
             throw .malformedPolicy("Policies must be at most \(Self.bytesMax) bytes.")
         }
@@ -19,9 +33,9 @@ extension BucketPolicy {
         self.statements = []
         for (index, elements) in document.statements.enumerated() {
             do throws(S3Error) {
-                let statement = try Statement(elements, bucket, document.hasVariables)
-                try statement.check()
-                self.statements.append(statement)
+                self.statements.append(
+                    try Statement(elements, of: holder, hasVariables: document.hasVariables)
+                )
             } catch {
                 throw .malformedPolicy("Statement \(index + 1): \(error.message)")
             }
@@ -30,11 +44,7 @@ extension BucketPolicy {
 
     /// Parses the stored policy of a bucket; one that is invalid denies everything.
     init(stored bytes: [UInt8], bucket: String) {
-        if let policy = try? Self(parsing: bytes, bucket: bucket) {
-            self = policy
-        } else {
-            self.statements = [.denial]
-        }
+        self = (try? Self(parsing: bytes, bucket: bucket)) ?? .denial
     }
 }
 
@@ -111,11 +121,11 @@ extension BucketPolicy.Statement {
 
     fileprivate init(
         _ elements: PolicyElements,
-        _ bucket: String,
-        _ hasVariables: Bool
+        of holder: BucketPolicy.Holder,
+        hasVariables: Bool
     ) throws(S3Error) {
         try elements.check(valid: Self.elements)
-        _ = try elements.text("Sid")
+        self.id = try elements.text("Sid") ?? ""
         switch try elements.text("Effect") {
         case "Allow": self.isAllowing = true
         case "Deny": self.isAllowing = false
@@ -123,19 +133,35 @@ extension BucketPolicy.Statement {
         case let effect?:
             throw .malformedPolicy("Invalid effect: \(effect) (valid: Allow, Deny)")
         }
-        self.principals = try elements.principals()
-        guard !self.isAllowing || !self.principals.isNegated else {
-            throw .malformedPolicy(
-                "NotPrincipal is valid with Effect Deny only. With Allow, list users in Principal."
+        switch holder {
+        case .bucket(let bucket):
+            self.principals = try elements.principals()
+            guard !self.isAllowing || !self.principals.isNegated else {
+                throw .malformedPolicy(
+                    "NotPrincipal is valid with Effect Deny only. With Allow, list users in "
+                        + "Principal."
+                )
+            }
+            self.actions = try elements.actions()
+            self.resources = try elements.resources(of: bucket, hasVariables: hasVariables)
+            self.conditions = try elements.conditions(hasVariables: hasVariables)
+            try self.check()
+        case .identity(let isWidened):
+            try elements.checkNoPrincipal()
+            self.principals = .all
+            self.actions = try elements.identityActions()
+            self.resources = try elements.identityResources(
+                for: self.actions,
+                hasVariables: hasVariables
             )
+            self.conditions = try elements.conditions(hasVariables: hasVariables)
+            try self.checkQuantifiers()
+            if isWidened { try self.widenAsMinIO(hasVariables: hasVariables) }
         }
-        self.actions = try elements.actions()
-        self.resources = try elements.resources(of: bucket, hasVariables: hasVariables)
-        self.conditions = try elements.conditions(hasVariables: hasVariables)
     }
 }
 
 extension BucketPolicy.PatternSet {
     /// The negation of no pattern: everything.
-    fileprivate static let everything = Self(patterns: [], isNegated: true)
+    static let everything = Self(patterns: [], isNegated: true)
 }

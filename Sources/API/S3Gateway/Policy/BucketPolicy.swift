@@ -34,6 +34,8 @@ struct BucketPolicy: Hashable, Sendable {
         let canonicalID: String
         let name: String
         let account: String
+        /// The name of the role that a web identity has assumed.
+        var role: String?
     }
 
     /// The elements of one statement, all of which have to match.
@@ -44,6 +46,8 @@ struct BucketPolicy: Hashable, Sendable {
         var actions: PatternSet
         var resources: PatternSet
         var conditions: [PolicyCondition]
+        /// The `Sid`; it may be empty.
+        var id = ""
     }
 
     /// Value of `Action` or `Resource`: one pattern has to match, or none if it is negated.
@@ -79,10 +83,19 @@ struct BucketPolicy: Hashable, Sendable {
     ///
     /// - Returns: `denied` also if the budget is exceeded.
     func decision(on request: DecisionRequest, _ budget: inout PolicyBudget) -> Decision {
-        if Self.denies(request, by: self.statements, budget: &budget) { return .denied }
+        Self.decision(of: self.statements, on: request, &budget)
+    }
+
+    /// The same for the statements of any number of policies.
+    static func decision(
+        of statements: some Collection<Statement>,
+        on request: DecisionRequest,
+        _ budget: inout PolicyBudget
+    ) -> Decision {
+        if Self.denies(request, by: statements, budget: &budget) { return .denied }
         let isAllowed = Self.matches(
             request,
-            statements: self.statements.lazy.filter(\.isAllowing),
+            statements: statements.lazy.filter(\.isAllowing),
             budget: &budget
         )
         return budget.isExceeded ? .denied : isAllowed ? .allowed : .silent
@@ -90,7 +103,7 @@ struct BucketPolicy: Hashable, Sendable {
 
     private static func denies(
         _ request: DecisionRequest,
-        by statements: [Statement],
+        by statements: some Collection<Statement>,
         budget: inout PolicyBudget
     ) -> Bool {
         ([request.action] + request.furtherActions).contains { action in

@@ -1,5 +1,8 @@
-/// A JSON value of a policy; written again, it differs only in whitespace and the order of names.
-enum JSONValue: Hashable, Sendable, Encodable {
+import FoundationEssentials
+import StoreModel
+
+/// A JSON value; written again, it differs only in whitespace and the order of names.
+package enum JSONValue: Hashable, Sendable, Encodable {
     case null
     case flag(Bool)
     case integer(Int64)
@@ -11,7 +14,7 @@ enum JSONValue: Hashable, Sendable, Encodable {
     case repeated
 
     /// - Throws: `EncodingError` for a repeated name: it is undefined which value counts.
-    func encode(to encoder: any Encoder) throws {
+    package func encode(to encoder: any Encoder) throws {
         var container = encoder.singleValueContainer()
         switch self {
         case .null: try container.encodeNil()
@@ -32,7 +35,7 @@ enum JSONValue: Hashable, Sendable, Encodable {
 
 extension JSONValue: CustomStringConvertible {
     /// As JSON, for errors; strings are not escaped.
-    var description: String {
+    package var description: String {
         switch self {
         case .null: "null"
         case .flag(let flag): "\(flag)"
@@ -48,7 +51,7 @@ extension JSONValue: CustomStringConvertible {
 
     /// The strings of an element that takes one or a list of them; nil for anything else, and for
     /// an empty list.
-    var texts: [String]? {
+    package var texts: [String]? {
         switch self {
         case .text(let text): return [text]
         case .list(let list) where !list.isEmpty:
@@ -71,5 +74,39 @@ extension JSONValue: CustomStringConvertible {
             return !list.isEmpty && scalars.count == list.count ? scalars : nil
         default: return self.texts
         }
+    }
+}
+
+extension JSONValue {
+    /// Parses an object from outside; nil if it is invalid or has too much text beyond ASCII.
+    package init?(object bytes: [UInt8]) {
+        var budget = TextBudget(of: "the document", bytesMax: TextBudget.headBytes)
+        guard (try? budget.charge(json: bytes, valuesUpTo: Limit.keyBytes)) != nil,
+            let value = try? JSONReader.value(of: bytes), case .object = value
+        else { return nil }
+        self = value
+    }
+
+    package subscript(name: String) -> JSONValue? {
+        if case .object(let members) = self { members[name] } else { nil }
+    }
+
+    package var text: String? {
+        if case .text(let text) = self { text } else { nil }
+    }
+
+    var number: Double? {
+        switch self {
+        case .integer(let integer): Double(integer)
+        case .number(let number): number
+        default: nil
+        }
+    }
+
+    /// The text without whitespace; nil if a name is repeated.
+    package var encoded: [UInt8]? {
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+        return try? Array(encoder.encode(self))
     }
 }

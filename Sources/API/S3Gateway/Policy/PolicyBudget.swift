@@ -1,3 +1,5 @@
+import S3Protocol
+
 /// The work that evaluating a policy may still do, in steps of about one compared character.
 ///
 /// A sender chooses both the policy of its bucket and the values of its request, and matching costs
@@ -6,8 +8,15 @@
 struct PolicyBudget: Sendable {
     /// Steps for one decision.
     static let decisionSteps = 1 << 20
-    /// Steps for all decisions that one bucket's policy makes about one request.
+    /// Steps for all decisions about one request in one bucket.
     static let requestSteps = 32 << 20
+
+    /// The error of a request that has run out of steps.
+    static let exhaustion = S3Error(
+        .accessDenied,
+        "A policy takes too many steps for this request. Send fewer keys or shorter headers, or "
+            + "simplify the policy."
+    )
 
     /// Negative once more was needed than there was.
     private(set) var steps: Int

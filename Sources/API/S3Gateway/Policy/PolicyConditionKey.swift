@@ -1,7 +1,7 @@
 /// A condition key whose value is defined for requests to this server.
 ///
-/// Some have values only in AWS and are absent here: no request comes from a VPC, from a service or
-/// with temporary credentials. Policies with other keys are rejected.
+/// Some have values only in AWS and are absent here: no request comes from a VPC or a service.
+/// Policies with other keys are rejected.
 /// Source: IAM User Guide, "AWS global condition context keys"; Service Authorization Reference,
 /// "Actions, resources, and condition keys for Amazon S3".
 struct PolicyConditionKey: Hashable, Sendable {
@@ -91,14 +91,15 @@ struct PolicyConditionKey: Hashable, Sendable {
                 "aws:username", "aws:ViaAWSService", "s3:authType", "s3:signatureAge",
                 "s3:signatureversion", "s3:x-amz-content-sha256", "s3:TlsVersion",
                 "aws:RequestedRegion", "aws:ResourceAccount", "s3:ResourceAccount",
+                "aws:FederatedProvider", "aws:TokenIssueTime",
             ], []
         ),
         (
             // Never in a request here.
             [
-                "aws:FederatedProvider", "aws:MultiFactorAuthAge", "aws:MultiFactorAuthPresent",
+                "aws:MultiFactorAuthAge", "aws:MultiFactorAuthPresent",
                 "aws:PrincipalOrgID", "aws:PrincipalTag/", "aws:SourceAccount", "aws:SourceArn",
-                "aws:SourceOrgID", "aws:SourceVpc", "aws:SourceVpce", "aws:TokenIssueTime",
+                "aws:SourceOrgID", "aws:SourceVpc", "aws:SourceVpce",
                 "aws:VpcSourceIp", "aws:AssumedRoot", "aws:CalledVia", "aws:CalledViaFirst",
                 "aws:CalledViaLast", "aws:Ec2InstanceSourcePrivateIPv4", "aws:Ec2InstanceSourceVpc",
                 "aws:PrincipalOrgPaths", "aws:PrincipalServiceName",

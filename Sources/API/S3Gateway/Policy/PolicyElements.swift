@@ -101,7 +101,7 @@ struct PolicyElements {
         }
     }
 
-    private func patterns(
+    func patterns(
         _ name: String,
         _ pattern: (String) throws(S3Error) -> PolicyPattern
     ) throws(S3Error) -> BucketPolicy.PatternSet {

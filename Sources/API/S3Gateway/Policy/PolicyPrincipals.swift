@@ -12,9 +12,11 @@ struct PolicyPrincipals: Hashable, Sendable {
         /// A user by name or canonical id; of any account if that is nil.
         case user(String, account: String?)
         case canonicalUser(String)
+        /// The web identities that have assumed a role of this cluster.
+        case role(String)
         /// A role, a session or a service of AWS, none of which sends requests to this server.
         case absent
-        /// Users of an identity provider: none here, but the public in S3.
+        /// Users of an identity provider of AWS: none here, but the public in S3.
         case federated
     }
 
@@ -49,6 +51,7 @@ extension PolicyPrincipals.Name {
                 && (name.hasSameBytes(as: principal.name)
                     || name.hasSameBytes(as: principal.canonicalID))
         case .canonicalUser(let id): id.hasSameBytes(as: principal.canonicalID)
+        case .role(let name): principal.role?.hasSameBytes(as: name) == true
         case .absent, .federated: false
         }
     }
@@ -78,6 +81,8 @@ extension PolicyPrincipals.Name {
         case ("iam", "root", 1) where hasAccount: self = .account(String(parts[4]))
         case ("iam", "user", 2) where hasAccount || parts[4].isEmpty:
             self = .user(String(resource[1]), account: hasAccount ? String(parts[4]) : nil)
+        case ("iam", "role", 2) where parts[4] == KeyUser.root.account:
+            self = .role(String(resource[1]))
         case ("iam", "role", 2) where hasAccount: self = .absent
         // An origin access identity.
         case ("iam", "user", 2) where parts[4] == "cloudfront": self = .absent

@@ -31,8 +31,11 @@ extension GatewayRequest {
         guard self.recognizesRetries, !self.isForm, let text = self.headers.first(header),
             !text.isEmpty
         else { return nil }
+        // A client may renew its temporary key between two tries.
         let accessKey =
-            if case .user(let verified, _) = self.sender { verified.accessKey } else { "" }
+            if case .user(let verified, let user) = self.sender {
+                user.session == nil ? verified.accessKey : "session of \(user.id)"
+            } else { "" }
         let conditions = self.headers.filter(\.isCondition).map { "\($0.name):\($0.value)" }
         return ClientToken(
             text,

@@ -9,7 +9,7 @@ import Synchronization
 /// The cache is valid for ``ageMax`` from the beginning of the read that filled it, so that
 /// requests do not wait for the cluster: after that time a deleted key is rejected. An unknown key
 /// is looked up in the cluster at once, but at most once per ``searchPause``. Source:
-/// docs/protocol/registers.md, "Access keys".
+/// docs/protocol/identities.md.
 package final class KeyDirectory: Credentials {
     /// Maximum age of the cache.
     package static let ageMax = Duration.seconds(5)
@@ -23,8 +23,7 @@ package final class KeyDirectory: Credentials {
     /// The result of a read.
     private struct Snapshot {
         let begun: MonotonicInstant
-        let credentials: [String: Credential]
-        let users: UserDirectory
+        let index: IdentityIndex
     }
 
     /// A read in flight.
@@ -38,11 +37,16 @@ package final class KeyDirectory: Credentials {
         var reading: Reading?
         /// When an unknown key was last looked up.
         var searched: MonotonicInstant?
+        /// When this node has last learned of a change; earlier reads do not count.
+        var changed: MonotonicInstant?
     }
 
+    /// Returns the valid secrets of the cluster, never none; the first one signs new tokens.
+    package let clusterSecrets: @Sendable () -> [SecretKey]
+    let sessions = SessionCache()
     private let fixed: FixedCredentials
-    private let readKeys: @Sendable () async throws(ClusterError) -> [AccessKey]
-    private let environment: Environment
+    private let readKeys: @Sendable () async throws(ClusterError) -> AccessKeysRecord
+    let environment: Environment
     private let state = Mutex(State())
     /// The root user's credential if it differs from that of ``fixed``, and the last use of its
     /// previous secret.
@@ -54,9 +58,11 @@ package final class KeyDirectory: Credentials {
     package init(
         fixed: FixedCredentials,
         environment: Environment,
-        readKeys: @escaping @Sendable () async throws(ClusterError) -> [AccessKey]
+        clusterSecrets: @escaping @Sendable () -> [SecretKey],
+        readKeys: @escaping @Sendable () async throws(ClusterError) -> AccessKeysRecord
     ) {
         self.fixed = fixed
+        self.clusterSecrets = clusterSecrets
         self.readKeys = readKeys
         self.environment = environment
     }
@@ -66,27 +72,39 @@ package final class KeyDirectory: Credentials {
     package func credential(
         for accessKey: String
     ) async throws(ClusterError) -> Credential? {
-        if let fixed = self.fixed.known(accessKey) { return self.rotated(fixed) }
-        let now = self.now
-        let snapshot = try await self.current(now)
-        if let known = snapshot.credentials[accessKey] { return known }
-        guard self.maySearch(now) else { return nil }
-        return try await self.snapshot(begunFrom: now).credentials[accessKey]
+        if let root = self.rootCredential(for: accessKey) { return root }
+        return try await self.find { $0.credentials[accessKey] }
     }
+
+    /// Searches the cache, and then the cluster unless that has just happened.
+    func find<Value>(_ search: (IdentityIndex) -> Value?) async throws(ClusterError) -> Value? {
+        let now = self.now
+        if let known = search(try await self.current(now).index) { return known }
+        guard self.maySearch(now) else { return nil }
+        return search(try await self.snapshot(begunFrom: now).index)
+    }
+
+    /// The keys and identities of the cache.
+    func index() async throws(ClusterError) -> IdentityIndex {
+        try await self.current(self.now).index
+    }
+
+    /// Makes all later requests wait for a new read, since the register has changed.
+    package func invalidate() { self.state.withLock { $0.changed = self.now } }
 
     package func users() async -> UserDirectory {
         do throws(ClusterError) {
-            return try await self.current(self.now).users
+            return try await self.index().users
         } catch {
             // Used for display only: an expired cache is better than none.
-            return self.state.withLock { $0.snapshot?.users } ?? self.fixed.directory
+            return self.state.withLock { $0.snapshot?.index.users } ?? self.fixed.directory
         }
     }
 
     package func latestUsers() async throws(ClusterError) -> UserDirectory {
         let now = self.now
-        guard self.maySearch(now) else { return try await self.current(now).users }
-        return try await self.snapshot(begunFrom: now).users
+        guard self.maySearch(now) else { return try await self.current(now).index.users }
+        return try await self.snapshot(begunFrom: now).index.users
     }
 
     // MARK: Rotation of the root user's secret
@@ -116,8 +134,11 @@ package final class KeyDirectory: Credentials {
         self.rotation.withLock { $0.used }.map { self.now.elapsed(since: $0) }
     }
 
-    private func rotated(_ credential: Credential) -> Credential {
-        guard credential.owner == self.root else { return credential }
+    /// Nil for any other key than the root key, which alone needs no read of the cluster.
+    func rootCredential(for accessKey: String) -> Credential? {
+        guard let credential = self.fixed.known(accessKey), credential.owner == self.root else {
+            return nil
+        }
         return self.rotation.withLock { $0.root } ?? credential
     }
 
@@ -135,7 +156,9 @@ package final class KeyDirectory: Credentials {
 
     /// The valid cache for a request that arrives now; refreshes it in time.
     private func current(_ now: MonotonicInstant) async throws(ClusterError) -> Snapshot {
-        let snapshot = try await self.snapshot(begunFrom: now.advanced(by: .zero - Self.ageMax))
+        let oldest = now.advanced(by: .zero - Self.ageMax)
+        let changed = self.state.withLock { $0.changed } ?? oldest
+        let snapshot = try await self.snapshot(begunFrom: max(oldest, changed))
         if snapshot.begun.advanced(by: Self.renewalAge) <= now { _ = self.reading() }
         return snapshot
     }
@@ -177,7 +200,8 @@ package final class KeyDirectory: Credentials {
     private func read(_ reading: Reading) async {
         let outcome: Outcome
         do throws(ClusterError) {
-            outcome = .success(self.snapshot(try await self.readKeys(), begun: reading.begun))
+            let index = await self.index(of: try await self.readKeys())
+            outcome = .success(Snapshot(begun: reading.begun, index: index))
         } catch { outcome = .failure(error) }
         self.state.withLock { state in
             state.reading = nil
@@ -186,20 +210,12 @@ package final class KeyDirectory: Credentials {
         reading.outcome.fulfil(outcome)
     }
 
-    private func snapshot(_ keys: [AccessKey], begun: MonotonicInstant) -> Snapshot {
-        let users = self.fixed.directory.adding(
-            keys.map {
-                S3User(id: $0.user.id, displayName: $0.user.name, account: $0.user.account)
-            }
-        )
-        var credentials: [String: Credential] = [:]
-        for key in keys {
-            guard let owner = users.user(id: key.user.id) else { continue }
-            credentials[key.id] = Credential(
-                secret: SecretKey(key.secret.revealed),
-                owner: owner
-            )
+    /// Keeps the last index while the record is the same; policies are parsed on a worker thread.
+    private func index(of record: AccessKeysRecord) async -> IdentityIndex {
+        let previous = self.state.withLock { $0.snapshot?.index }
+        if let previous, previous.record == record { return previous }
+        return await self.environment.threads.run {
+            IdentityIndex(record, fixed: self.fixed, previous: previous)
         }
-        return Snapshot(begun: begun, credentials: credentials, users: users)
     }
 }

@@ -10,12 +10,32 @@ import StoreModel
 enum MinIOExtensions {
     /// Words in the paths of `mc admin`, and the commands for the same purpose.
     private static let commands: KeyValuePairs<String, String> = [
-        "quota": "triolet quota", "polic": "triolet key grant", "group": "triolet key grant",
-        "user": "triolet key", "account": "triolet key", "access-key": "triolet key",
+        "quota": "triolet quota", "polic": "triolet policy", "group": "triolet group",
+        "idp": "triolet issuer", "user": "triolet user", "account": "triolet key",
+        "access-key": "triolet key",
         "iam": "triolet settings", "bucket-metadata": "triolet settings",
         "config": "triolet config",
         "heal": "triolet repair", "info": "triolet status",
     ]
+
+    /// Whether `mc admin` has sent a request; with a region it is one for the bucket `minio`.
+    static func isOfAdmin(_ method: HTTPMethod, target: RequestTarget, headers: [HeaderField])
+        -> Bool
+    {
+        target.path.starts(with: "/minio/admin/".utf8) && !method.isHead
+            && headers.first("authorization")?.contains("//s3/aws4_request") == true
+    }
+
+    /// The error for a ``MinIOAdminRequest/command`` that is not answered.
+    static func refusal(ofAdmin command: String, isTurnedOn: Bool) -> S3Error {
+        let name = String(command.drop { $0 != " " }.dropFirst())
+        let own = Self.commands.first { name.contains($0.key) }?.value ?? "triolet help"
+        return .ofMinIO(
+            "admin API (\(XMLWriter.printable(name)))",
+            instead: "`\(own)` on a node"
+                + (isTurnedOn ? "" : "; s3.minio_admin turns some commands on")
+        )
+    }
 
     /// - Throws: `NotImplemented`.
     static func check(_ method: HTTPMethod, target: RequestTarget, headers: [HeaderField])
@@ -25,20 +45,6 @@ enum MinIOExtensions {
             try Self.checkReplication(method, of: version, headers: headers)
         }
         guard !method.isHead else { return }
-        // With a region it is a request for an object of the bucket `minio`.
-        if target.path.starts(with: "/minio/admin/".utf8),
-            headers.first("authorization")?.contains("//s3/aws4_request") == true
-        {
-            let name = String(
-                decoding: target.path.dropFirst("/minio/admin/v3/".utf8.count).prefix(60),
-                as: UTF8.self
-            )
-            let command = Self.commands.first { name.contains($0.key) }?.value ?? "triolet help"
-            throw .ofMinIO(
-                "admin API (\(XMLWriter.printable(name)))",
-                instead: "`\(command)` on a node"
-            )
-        }
         if !target.query.isEmpty, target["events"]?.hasPrefix("s3:") == true, method == .GET {
             throw .ofMinIO("ListenBucketNotification", instead: "repeated lists")
         }

@@ -25,7 +25,12 @@ extension S3Authenticator {
             guard self.bodies.take(for: client) else { throw S3Error(.slowDown) }
             defer { self.bodies.release(for: client) }
             let received = try await ReceivedBody.read(exchange.body, time)
-            let sender = try await self.sender(claim.accessKey, scope: claim.scope) {
+            let sender = try await self.sender(
+                claim.accessKey,
+                token: request.sessionToken,
+                scope: claim.scope,
+                at: now
+            ) {
                 key throws(S3Error) in
                 try claim.verify(request, with: key, at: now, body: received.hash)
             }

@@ -1,3 +1,4 @@
+import Cryptography
 import ObjectStore
 import S3Protocol
 
@@ -50,7 +51,12 @@ final class S3Authenticator: Sendable {
             }
             return .anonymous(try Self.payload(request.headers))
         }
-        return try await self.sender(claim.accessKey, scope: claim.scope) { key throws(S3Error) in
+        return try await self.sender(
+            claim.accessKey,
+            token: request.sessionToken,
+            scope: claim.scope,
+            at: now
+        ) { key throws(S3Error) in
             try claim.verify(request, with: key, at: now)
         }
     }
@@ -65,7 +71,8 @@ final class S3Authenticator: Sendable {
             domains: self.domains
         ).bucket
         let claim = try Version2Claim(request, hostBucket: bucket, signing: Self.signedParameters)
-        return try await self.sender(claim.accessKey) { secret throws(S3Error) in
+        return try await self.sender(claim.accessKey, token: request.sessionToken, at: now) {
+            secret throws(S3Error) in
             try claim.verify(with: secret, at: now)
         }
     }
@@ -74,54 +81,117 @@ final class S3Authenticator: Sendable {
     func authenticate(form fields: [HeaderField], at now: CalendarTime) async throws(S3Error)
         -> Principal
     {
+        let token = fields.first(SecurityToken.header)
         if Version2Claim.isUsed(by: fields) {
             guard self.acceptsVersion2 else { throw Version2Claim.refusal }
             let claim = try Version2Claim(form: fields)
-            return try await self.sender(claim.accessKey) { secret throws(S3Error) in
+            return try await self.sender(claim.accessKey, token: token, at: now) {
+                secret throws(S3Error) in
                 try claim.verify(with: secret, at: now)
             }
         }
         guard let claim = try FormClaim.find(in: fields, region: self.region) else {
             return .anonymous(.unsigned)
         }
-        return try await self.sender(claim.accessKey, scope: claim.scope) { key throws(S3Error) in
+        return try await self.sender(claim.accessKey, token: token, scope: claim.scope, at: now) {
+            key throws(S3Error) in
             try claim.verify(with: key)
         }
     }
 
     func sender(
         _ accessKey: String,
+        token: String?,
         scope: CredentialScope,
+        at now: CalendarTime,
         _ verify: (SigningKey) throws(S3Error) -> VerifiedSignature
     ) async throws(S3Error) -> Principal {
-        try await self.sender(accessKey) { secret throws(S3Error) in
+        try await self.sender(accessKey, token: token, at: now) { secret throws(S3Error) in
             try verify(self.cache.key(for: secret, scope))
         }
     }
 
     private func sender(
         _ accessKey: String,
+        token: String?,
+        at now: CalendarTime,
         verify: (SecretKey) throws(S3Error) -> VerifiedSignature
     ) async throws(S3Error) -> Principal {
-        let credential: Credential?
-        do throws(ClusterError) {
-            credential = try await self.credentials.credential(for: accessKey)
-        } catch { throw S3Error(error, about: ErrorSubject()) }
-        let secret = credential?.secret ?? Self.unknownUserSecret
-        do throws(S3Error) {
-            let verified = try verify(secret)
-            if let credential { return .user(verified, credential.owner) }
-        } catch {
-            // The error is that of the present secret.
-            if let credential, let previous = credential.previousSecret,
-                let verified = try? verify(previous)
-            {
-                self.credentials.recordUseOfPreviousSecret()
-                return .user(verified, credential.owner)
-            }
-            if credential != nil { throw error }
+        let (verified, credential) = try await self.signer(
+            accessKey,
+            token: token,
+            at: now,
+            verify: verify
+        )
+        return .user(verified, credential.owner)
+    }
+
+    /// Authenticates a request to another API than S3, whose signature has to cover its whole body.
+    ///
+    /// Any region is accepted, since MinIO's clients send none.
+    ///
+    /// - Returns: the access key, and its credential with the secret that has signed.
+    func authenticate(
+        _ request: SignableRequest,
+        body: [UInt8],
+        for service: CredentialScope.Service,
+        at now: CalendarTime
+    )
+        async throws(S3Error) -> (accessKey: String, credential: Credential)
+    {
+        guard let claim = try SignatureClaim.find(in: request, service: service), !claim.isPresigned
+        else {
+            throw S3Error(
+                .accessDenied,
+                "This request needs a signature of version 4 in its header."
+            )
         }
-        throw S3Error(.invalidAccessKeyId, nil, [.init("AWSAccessKeyId", accessKey)])
+        let (_, credential) = try await self.signer(
+            claim.accessKey,
+            token: request.sessionToken,
+            at: now
+        ) { secret throws(S3Error) in
+            try claim.verify(
+                request,
+                with: self.cache.key(for: secret, claim.scope),
+                at: now,
+                body: .sha256(Digest.sha256(of: body))
+            )
+        }
+        return (claim.accessKey, credential)
+    }
+
+    private func signer(
+        _ accessKey: String,
+        token: String?,
+        at now: CalendarTime,
+        verify: (SecretKey) throws(S3Error) -> VerifiedSignature
+    ) async throws(S3Error) -> (VerifiedSignature, Credential) {
+        let found: Credential?
+        do throws(ClusterError) {
+            found = try await self.credentials.credential(for: accessKey, token: token)
+        } catch { throw S3Error(error, about: ErrorSubject()) }
+        guard var credential = found else {
+            _ = try? verify(Self.unknownUserSecret)
+            let isTemporary = SessionClaims.isTemporary(accessKey)
+            if isTemporary, token != nil { throw S3Error(.invalidToken) }
+            throw S3Error(
+                .invalidAccessKeyId,
+                isTemporary ? "A temporary key needs its session token." : nil,
+                [.init("AWSAccessKeyId", accessKey)]
+            )
+        }
+        let verified: VerifiedSignature
+        do throws(S3Error) { verified = try verify(credential.secret) } catch {
+            // The error is that of the present secret.
+            guard let previous = credential.previousSecret, let earlier = try? verify(previous)
+            else { throw error }
+            self.credentials.recordUseOfPreviousSecret()
+            credential = Credential(secret: previous, owner: credential.owner)
+            verified = earlier
+        }
+        if let refusal = credential.refusal(at: now) { throw refusal }
+        return (verified, credential)
     }
 
     /// The payload hash that an anonymous request declares.
@@ -134,4 +204,12 @@ final class S3Authenticator: Sendable {
     }
 
     private static let unknownUserSecret = SecretKey("")
+}
+
+extension SignableRequest {
+    /// The token of a temporary key; links of signature version 2 name it in lower case.
+    var sessionToken: String? {
+        self.target["X-Amz-Security-Token"] ?? self.target[SecurityToken.header]
+            ?? self.headers.first(SecurityToken.header)
+    }
 }

@@ -22,6 +22,8 @@ package final class S3Service: HTTPResponder {
     let multipart: MultipartOperations
     let jobs: JobOperations
     let snapshots: SnapshotOperations
+    let tokens: SecurityTokenService?
+    let minIOAdmin: (any MinIOAdminHandler)?
     private let instruments: S3Instruments
     private let slots: RequestSlots
     /// Request slots of anonymous clients, counted per address; they use part of ``slots``.
@@ -39,12 +41,16 @@ package final class S3Service: HTTPResponder {
         jobs: (any JobStore)? = nil,
         snapshots: (any SnapshotStore)? = nil,
         credentials: any Credentials,
+        tokens: SecurityTokenService? = nil,
+        minIOAdmin: (any MinIOAdminHandler)? = nil,
         settings: S3Settings,
         environment: Environment,
         logger: Logger,
         requestLog: (any RequestLog)? = nil
     ) {
         self.settings = settings
+        self.tokens = tokens
+        self.minIOAdmin = minIOAdmin
         self.environment = environment
         self.authenticator = S3Authenticator(
             credentials: credentials,
@@ -56,6 +62,7 @@ package final class S3Service: HTTPResponder {
             store: store,
             snapshots: snapshots,
             jobs: jobs,
+            credentials: credentials,
             time: environment.time
         )
         let accessControl = AccessControl(
@@ -234,9 +241,11 @@ package final class S3Service: HTTPResponder {
         let target = try RequestTarget(parsing: head.uri)
         try MinIOExtensions.check(head.method, target: target, headers: headers)
         let received = self.now
+        let isOfOtherAPI =
+            S3Operation.ofOtherAPI(head.method, target: target, headers: headers) != nil
         // Browsers send OPTIONS without credentials.
         let (sender, receivedBody): (Principal, ReceivedBody?) =
-            head.method.isOptions
+            head.method.isOptions || isOfOtherAPI
             ? (.anonymous(.unsigned), nil)
             : try await self.authenticator.authenticate(
                 SignableRequest(
@@ -253,11 +262,14 @@ package final class S3Service: HTTPResponder {
         if case .user(let verified, _) = sender {
             record.update { $0.accessKey = verified.accessKey }
         }
-        let resource = try RequestResource(
-            path: target.path,
-            host: headers.first("host"),
-            domains: self.settings.domains
-        )
+        let resource =
+            isOfOtherAPI
+            ? .service
+            : try RequestResource(
+                path: target.path,
+                host: headers.first("host"),
+                domains: self.settings.domains
+            )
         record.update {
             $0.bucket = resource.bucket?.text
             $0.key = resource.key?.description

@@ -1,7 +1,7 @@
 /// All users, by canonical id and email address.
 package struct UserDirectory: Sendable {
     package let root: S3User
-    private let byID: [String: S3User]
+    let byID: [String: S3User]
     private let byEmail: [String: String]
 
     /// If several users have one id, the first counts; `emails` by canonical id.

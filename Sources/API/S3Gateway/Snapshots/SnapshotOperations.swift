@@ -29,7 +29,7 @@ extension S3Operation {
     ) { gateway, request, _ throws(S3Error) in try await gateway.snapshots.fork(request) }
 }
 
-/// Creates, lists and deletes snapshots, and creates forks: for a bucket's owner, and for root.
+/// Creates, lists and deletes snapshots, and creates forks.
 final class SnapshotOperations: StoreClient {
     /// How long the request for a fork waits for its job; clients wait for 60 s.
     private static let forkWaitMax = Duration.seconds(30)
@@ -37,14 +37,17 @@ final class SnapshotOperations: StoreClient {
     let store: any ObjectStore
     let snapshots: (any SnapshotStore)?
     private let jobs: (any JobStore)?
+    private let credentials: any Credentials
     private let time: any TimeSource
 
     init(
         store: any ObjectStore,
         snapshots: (any SnapshotStore)?,
         jobs: (any JobStore)?,
+        credentials: any Credentials,
         time: any TimeSource
     ) {
+        self.credentials = credentials
         self.store = store
         self.snapshots = snapshots
         self.jobs = jobs
@@ -122,7 +125,7 @@ final class SnapshotOperations: StoreClient {
             for: request
         )
         guard case .user(let verified, let user) = request.sender,
-            let sender = JobSender(accessKey: verified.accessKey, user: user.recordID)
+            let sender = JobSender(accessKey: verified.accessKey, of: user)
         else { throw S3Error(.accessDenied) }
         try await Self.checkSettings(ofFork: request, source: source)
         let label = request.snapshotParameter(SnapshotHeaders.forkVersion)
@@ -194,7 +197,7 @@ final class SnapshotOperations: StoreClient {
         throw ClusterError(.forkInProgress)
     }
 
-    /// - Throws: `AccessDenied` unless the sender owns the bucket, or is root.
+    /// - Throws: `AccessDenied`, or `NoSuchBucket`.
     private func authorize(
         _ operation: S3Operation,
         of name: BucketName,
@@ -206,11 +209,22 @@ final class SnapshotOperations: StoreClient {
         let bucket = try await self.withS3Errors(ErrorSubject(bucket: name.text)) {
             () throws(ClusterError) in try await self.store.bucket(name)
         }
-        try Authorizer.authorize(
-            request.sender.user,
-            .init(operation),
-            on: .property(of: bucket.settings.access.owner)
+        let user = request.sender.user
+        let access = await BucketAccess(bucket, for: user, credentials: self.credentials)
+        // These operations ignore the parameters of a list, which must then satisfy no condition.
+        let context = try request.policyContext(version: nil).with("s3:prefix", nil).with(
+            "s3:delimiter",
+            nil
         )
+        try Authorizer.authorizeSnapshots(
+            operation == .createFork ? .createSnapshot : operation,
+            of: access,
+            by: user,
+            context: context
+        )
+        if operation == .createFork {
+            try Authorizer.authorizeFork(of: access, as: request.bucket, by: user, context: context)
+        }
         return (snapshots, bucket)
     }
 }

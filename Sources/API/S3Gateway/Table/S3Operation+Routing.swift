@@ -29,6 +29,11 @@ extension S3Operation {
         headers: borrowing [HeaderField]
     ) throws(S3Error) -> S3Operation {
         if method.isOptions { return .preflight }
+        if case .service = resource,
+            let operation = Self.ofOtherAPI(method, target: target, headers: headers)
+        {
+            return operation
+        }
         let copySource = headers.first("x-amz-copy-source")
         var route = Route(
             resource: resource.kind,
@@ -65,6 +70,17 @@ extension S3Operation {
             try operation.check(item, method: method)
         }
         return operation
+    }
+
+    /// The operation of a request to STS or MinIO's admin API, whose handler authenticates it.
+    static func ofOtherAPI(_ method: HTTPMethod, target: RequestTarget, headers: [HeaderField])
+        -> S3Operation?
+    {
+        if STSRequest.isMeant(by: method, target: target, headers: headers) {
+            return .securityToken
+        }
+        return MinIOExtensions.isOfAdmin(method, target: target, headers: headers)
+            ? .minIOAdmin : nil
     }
 
     private static func find(_ route: Route) -> S3Operation? {

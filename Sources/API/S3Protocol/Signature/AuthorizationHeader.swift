@@ -61,7 +61,11 @@ struct CredentialField {
             rest.equals("aws4_request")
         else { return nil }
         self.accessKey = accessKey.string
-        self.scope = CredentialScope(date: date.string, region: region.string)
+        self.scope = CredentialScope(
+            date: date.string,
+            region: region.string,
+            service: service.equals("sts") ? .sts : .s3
+        )
         self.service = service.string
     }
 }

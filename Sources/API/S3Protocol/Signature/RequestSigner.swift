@@ -5,8 +5,11 @@ package struct RequestSigner: Sendable {
     package let accessKey: String
     private let secret: SecretKey
     private let region: String
+    private let token: SecretText?
 
-    package init(accessKey: String, secret: SecretKey, region: String) {
+    /// `token` is the session token of a temporary key.
+    package init(accessKey: String, secret: SecretKey, token: String? = nil, region: String) {
+        self.token = token.map(SecretText.init)
         self.accessKey = accessKey
         self.secret = secret
         self.region = region
@@ -25,6 +28,7 @@ package struct RequestSigner: Sendable {
         var headers = headers.filter { !Self.ours.contains($0.name) }
         headers.append(HeaderField("x-amz-date", time.basic))
         headers.append(HeaderField("x-amz-content-sha256", payload.text))
+        headers += self.tokenFields
         let scope = self.scope(at: time)
         let names = SignedHeaders(headers.map(\.name))
         let canonical = CanonicalRequest(
@@ -45,7 +49,13 @@ package struct RequestSigner: Sendable {
         return headers
     }
 
-    private static let ours: Set<String> = ["authorization", "x-amz-date", "x-amz-content-sha256"]
+    private static let ours: Set<String> = [
+        "authorization", "x-amz-date", "x-amz-content-sha256", "x-amz-security-token",
+    ]
+
+    private var tokenFields: [HeaderField] {
+        self.token.map { [HeaderField("x-amz-security-token", $0.revealed)] } ?? []
+    }
 
     /// Creates a presigned target: its holder may use it with `method` until it expires.
     ///
@@ -60,7 +70,9 @@ package struct RequestSigner: Sendable {
     ) -> RequestTarget {
         let scope = self.scope(at: time)
         let names = SignedHeaders(headers.map(\.name))
-        var query = target.query
+        var query =
+            target.query
+            + self.tokenFields.map { .init(name: "X-Amz-Security-Token", value: $0.value) }
         for (name, value) in [
             ("X-Amz-Algorithm", "AWS4-HMAC-SHA256"),
             ("X-Amz-Credential", "\(self.accessKey)/\(scope)"),
@@ -101,7 +113,7 @@ package struct RequestSigner: Sendable {
             HeaderField("x-amz-credential", "\(self.accessKey)/\(scope)"),
             HeaderField("x-amz-date", time.basic),
             HeaderField("x-amz-signature", Hexadecimal.text(signature)),
-        ]
+        ] + self.tokenFields
     }
 
     private func scope(at time: CalendarTime) -> CredentialScope {

@@ -6,7 +6,7 @@ package import Cryptography
 package struct SecretKey: Hashable, Sendable, CustomStringConvertible, CustomDebugStringConvertible,
     CustomReflectable
 {
-    let bytes: [UInt8]
+    package let bytes: [UInt8]
 
     package init(_ text: String) { self.bytes = Array(text.utf8) }
 

@@ -2,7 +2,11 @@ import StoreModel
 
 extension SignatureClaim {
     /// Parses `AWS4-HMAC-SHA256 Credential=…, SignedHeaders=…, Signature=…`.
-    convenience init(header text: TextSlice, _ request: SignableRequest) throws(S3Error) {
+    convenience init(
+        header text: TextSlice,
+        _ request: SignableRequest,
+        service: CredentialScope.Service
+    ) throws(S3Error) {
         let header: AuthorizationHeader
         do throws(AuthorizationHeader.Problem) { header = try AuthorizationHeader(text) } catch {
             if error == .otherAlgorithm { throw Self.unsupported }
@@ -14,9 +18,9 @@ extension SignatureClaim {
                     + "\"<YOUR-AKID>/YYYYMMDD/REGION/SERVICE/aws4_request\"."
             )
         }
-        guard pair.service == CredentialScope.service else {
+        guard pair.service == service.rawValue else {
             throw Self.malformed(
-                "incorrect service \"\(pair.service)\". This endpoint belongs to \"s3\"."
+                "incorrect service \"\(pair.service)\". This endpoint belongs to \"\(service)\"."
             )
         }
         guard let digest = header.signature.hexadecimalBytes, digest.count == 32 else {
@@ -56,7 +60,7 @@ extension SignatureClaim {
         }
         guard
             let pair = CredentialField.parse(target["X-Amz-Credential"] ?? ""),
-            pair.service == CredentialScope.service
+            pair.service == CredentialScope.Service.s3.rawValue
         else {
             throw Self.wrong(
                 "Error parsing the X-Amz-Credential parameter; the Credential is mal-formed; "
@@ -100,7 +104,7 @@ extension SignatureClaim {
     /// Parses the signature fields of a form.
     convenience init(formCredential: String, time: String, signature: String) throws(S3Error) {
         guard let pair = CredentialField.parse(formCredential),
-            pair.service == CredentialScope.service
+            pair.service == CredentialScope.Service.s3.rawValue
         else {
             throw .invalidArgument(
                 "Error parsing the X-Amz-Credential parameter; the Credential is mal-formed; "

@@ -55,10 +55,11 @@ package final class SignatureClaim: Sendable {
     /// Parses the signature of a request.
     ///
     /// Returns nil for a request without a signature. `region` is the only valid one; nil accepts
-    /// any.
+    /// any. `service` is that of a signature in the header; a presigned request is one for S3.
     package static func find(
         in request: SignableRequest,
-        region: String? = nil
+        region: String? = nil,
+        service: CredentialScope.Service = .s3
     ) throws(S3Error) -> SignatureClaim? {
         let authorization = request.headers.first("authorization")
         let inQuery =
@@ -67,7 +68,9 @@ package final class SignatureClaim: Sendable {
         let claim: SignatureClaim
         if let authorization {
             claim = try authorization.withBytes { text in
-                Result { () throws(S3Error) in try SignatureClaim(header: text, request) }
+                Result { () throws(S3Error) in
+                    try SignatureClaim(header: text, request, service: service)
+                }
             }.get()
         } else if inQuery {
             claim = try SignatureClaim(query: request)

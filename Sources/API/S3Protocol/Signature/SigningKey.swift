@@ -15,7 +15,7 @@ package final class SigningKey: Sendable, CustomStringConvertible, CustomReflect
         }
         var key = step(Array("AWS4".utf8) + secret.bytes, scope.date)
         key = step(key, scope.region)
-        key = step(key, CredentialScope.service)
+        key = step(key, scope.service.rawValue)
         self.key = AuthenticationKey(step(key, CredentialScope.terminator))
         self.scope = scope
     }

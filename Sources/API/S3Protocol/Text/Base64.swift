@@ -44,6 +44,30 @@ package enum Base64 {
         return bits & unused == 0 ? bytes : nil
     }
 
+    /// The form for URLs, without padding (RFC 4648, section 5).
+    package static func urlText(_ bytes: [UInt8]) -> String {
+        let digits = Self.text(bytes).utf8.filter { $0 != 0x3D }
+        return String(decoding: digits.map(Self.swappingAlphabet), as: UTF8.self)
+    }
+
+    /// Decodes; nil for anything that ``urlText(_:)`` does not produce.
+    package static func bytes(ofURLText text: some Collection<UInt8>) -> [UInt8]? {
+        guard !text.contains(0x3D) else { return nil }
+        let padded = text.map(Self.swappingAlphabet) + repeatElement(0x3D, count: -text.count & 3)
+        return Self.bytes(String(decoding: padded, as: UTF8.self))
+    }
+
+    /// Exchanges `+` with `-`, and `/` with `_`.
+    private static func swappingAlphabet(_ digit: UInt8) -> UInt8 {
+        switch digit {
+        case 0x2B: 0x2D
+        case 0x2D: 0x2B
+        case 0x2F: 0x5F
+        case 0x5F: 0x2F
+        default: digit
+        }
+    }
+
     private static func value(of digit: UInt8) -> UInt32? {
         switch digit {
         case 0x41...0x5A: UInt32(digit - 0x41)

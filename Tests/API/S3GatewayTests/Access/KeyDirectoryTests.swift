@@ -25,6 +25,7 @@ struct KeyDirectoryTests {
                     background: self.background,
                     threads: InlineThreadPool()
                 ),
+                clusterSecrets: { [SecretKey("the cluster secret")] },
                 readKeys: { [store] () async throws(ClusterError) in try await store.accessKeys() }
             )
         }
@@ -175,7 +176,7 @@ struct KeyDirectoryTests {
 /// The access keys of a cluster, in memory.
 final class MemoryKeys: Sendable {
     private struct State {
-        var keys: [AccessKey] = []
+        var record = AccessKeysRecord()
         var reads = 0
         /// Of the last read.
         var context: RequestContext?
@@ -197,10 +198,12 @@ final class MemoryKeys: Sendable {
             secret: SecretText(TestServer.secretText),
             user: KeyUser(id: "\(user)-id", name: user, account: account)
         )
-        self.state.withLock { $0.keys.append(key) }
+        self.state.withLock { $0.record.keys.append(key) }
     }
 
-    func remove(_ id: String) { self.state.withLock { $0.keys.removeAll { $0.id == id } } }
+    func remove(_ id: String) { self.state.withLock { $0.record.keys.removeAll { $0.id == id } } }
+
+    func edit(_ edit: (inout AccessKeysRecord) -> Void) { self.state.withLock { edit(&$0.record) } }
 
     func fail(_ code: ClusterError.Code) { self.state.withLock { $0.failure = code } }
 
@@ -222,12 +225,12 @@ final class MemoryKeys: Sendable {
         }?.fulfil(())
     }
 
-    func accessKeys() async throws(ClusterError) -> [AccessKey] {
+    func accessKeys() async throws(ClusterError) -> AccessKeysRecord {
         let (keys, failure, gate, held) = self.state.withLock { state in
             state.reads += 1
             state.context = RequestContext.current
             defer { state.held = nil }
-            return (state.keys, state.failure, state.gate, state.held)
+            return (state.record, state.failure, state.gate, state.held)
         }
         held?.fulfil(())
         await gate?.value

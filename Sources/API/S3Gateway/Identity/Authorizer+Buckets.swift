@@ -1,0 +1,95 @@
+import ObjectStore
+import S3Protocol
+import StoreModel
+
+/// The decisions on buckets as a whole: their creation, their snapshots and their forks.
+///
+/// Source: docs/operate/policies.md, "Who may do what".
+extension Authorizer {
+    /// Authorizes the creation of a bucket, which `isShared` if its access list has grants.
+    ///
+    /// - Returns: whether a policy of the user allows it.
+    @discardableResult
+    static func authorizeCreation(
+        of bucket: BucketName,
+        by identity: S3User?,
+        isShared: Bool = false,
+        context: PolicyContext
+    ) throws(S3Error) -> Bool {
+        guard let identity else { throw S3Error(.accessDenied) }
+        var budget = PolicyBudget()
+        let decisions = (["s3:CreateBucket"] + (isShared ? ["s3:PutBucketAcl"] : [])).map {
+            identity.rules.decision(
+                on: identity.request($0, on: bucket.arn, context: context),
+                &budget
+            )
+        }
+        guard !decisions.contains(.denied),
+            decisions[0] == .allowed || identity.rules.createsBuckets
+        else { throw S3Error(.accessDenied) }
+        return decisions[0] == .allowed
+    }
+
+    /// Authorizes an operation on the snapshots of a bucket, which no bucket policy can allow.
+    static func authorizeSnapshots(
+        _ operation: S3Operation,
+        of access: BucketAccess,
+        by identity: S3User?,
+        context: PolicyContext
+    ) throws(S3Error) {
+        if Self.isUnrestricted(identity) { return }
+        let request = access.request(Action(operation), of: identity, key: nil, context: context)
+        let own = access.withBudget { access.rules.decision(on: request, &$0) }
+        let isAllowed =
+            access.isOwned(by: identity)
+            ? own != .denied
+            : own == .allowed && access.decision(on: request, of: identity) != .denied
+        guard isAllowed else { throw access.denial }
+    }
+
+    /// Authorizes a fork, in which no policy that names its source protects an object any more.
+    ///
+    /// So every boundary has to allow reading all objects, and no Deny may concern any of them. The
+    /// bucket's own policy does not bind its owner here, who could replace it.
+    static func authorizeFork(
+        of access: BucketAccess,
+        as fork: BucketName,
+        by identity: S3User?,
+        context: PolicyContext
+    ) throws(S3Error) {
+        if Self.isUnrestricted(identity) { return }
+        let isOwner = access.isOwned(by: identity)
+        guard isOwner || identity?.recordID == "" else { throw S3Error(.accessDenied) }
+        try Self.authorizeCreation(of: fork, by: identity, context: context)
+        let rules = access.rules
+        let binding =
+            (rules.policies + rules.boundaries).map(\.parsed)
+            + [isOwner ? nil : access.policy].compactMap(\.self)
+        let denials = binding.flatMap(\.statements).filter { !$0.isAllowing }
+        var request = access.request(
+            Action(.listObjectsV2),
+            of: identity,
+            key: nil,
+            context: context
+        )
+        let readsAll = access.withBudget { budget in
+            rules.decision(on: request, &budget) != .denied
+                && ["s3:GetObject", "s3:GetObjectVersion", "s3:GetObjectTagging"].allSatisfy {
+                    action in
+                    request.action = action
+                    return !denials.contains { $0.mayMatchAnObject(request, &budget) }
+                        && rules.boundaries.allSatisfy {
+                            $0.parsed.statements.contains {
+                                $0.isAllowing && $0.matchesAllObjects(request, &budget)
+                            }
+                        }
+                }
+        }
+        guard readsAll else {
+            throw S3Error(
+                .accessDenied,
+                "A fork needs the right to list and read all objects of its source."
+            )
+        }
+    }
+}

@@ -1,0 +1,77 @@
+package import S3Protocol
+package import StoreModel
+
+/// A parsed policy of a user, group, role, key or session.
+final class IdentityPolicy: Sendable {
+    /// What the sessions and service accounts of root have in place of its exemption.
+    static let ofRoot = IdentityPolicy(.readWrite, origin: "the rights of root")
+
+    /// Names the policy in explanations: `the policy readonly`.
+    let origin: String
+    let stored: StoredPolicy
+    let parsed: BucketPolicy
+    let conditionKeys: Set<PolicyConditionKey>
+
+    /// A policy that is invalid denies everything.
+    init(_ stored: StoredPolicy, origin: String) {
+        self.origin = origin
+        self.stored = stored
+        self.parsed = (try? stored.parsed()) ?? .denial
+        self.conditionKeys = Set(self.parsed.statements.flatMap(\.conditions).map(\.key))
+    }
+}
+
+extension StoredPolicy {
+    /// - Throws: `MalformedPolicy`, whose message names the statement and the valid values.
+    package func check() throws(S3Error) { _ = try self.parsed() }
+
+    fileprivate func parsed() throws(S3Error) -> BucketPolicy {
+        try BucketPolicy(parsing: Array(self.text.utf8), of: .identity(isWidened: self.isWidened))
+    }
+}
+
+/// The policies that a sender brings to every bucket.
+///
+/// Source: IAM User Guide, "Policy evaluation logic" and "Session policies".
+struct IdentityRules: Sendable {
+    /// The policies of the user and its groups, or of the role: an Allow of any one permits.
+    var policies: [IdentityPolicy] = []
+    /// The policies of the key and the session: they permit nothing, and each has to allow.
+    var boundaries: [IdentityPolicy] = []
+    /// See `UserRecord.createsBuckets`.
+    var createsBuckets = true
+
+    var hasPolicy: Bool { !self.policies.isEmpty || !self.boundaries.isEmpty }
+
+    func hasCondition(on matches: (PolicyConditionKey) -> Bool) -> Bool {
+        self.policies.contains { $0.conditionKeys.contains(where: matches) }
+            || self.boundaries.contains { $0.conditionKeys.contains(where: matches) }
+    }
+
+    func isWithinBoundaries(_ request: BucketPolicy.DecisionRequest, _ budget: inout PolicyBudget)
+        -> Bool
+    {
+        self.boundaries.allSatisfy { $0.parsed.decision(on: request, &budget) == .allowed }
+    }
+
+    /// The decision of all policies; a request outside a boundary is denied.
+    func decision(on request: BucketPolicy.DecisionRequest, _ budget: inout PolicyBudget)
+        -> BucketPolicy.Decision
+    {
+        guard self.isWithinBoundaries(request, &budget) else { return .denied }
+        guard !self.policies.isEmpty else { return .silent }
+        return BucketPolicy.decision(
+            of: self.policies.lazy.flatMap { $0.parsed.statements },
+            on: request,
+            &budget
+        )
+    }
+
+    /// Whether a Deny statement matches, for the actions that need no Allow.
+    func hasDenial(of request: BucketPolicy.DecisionRequest) -> Bool {
+        var budget = PolicyBudget()
+        return (self.policies + self.boundaries).contains {
+            $0.parsed.decision(on: request, &budget) == .denied
+        }
+    }
+}

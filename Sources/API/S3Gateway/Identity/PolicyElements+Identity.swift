@@ -1,0 +1,95 @@
+import S3Protocol
+
+/// The elements in which a policy of an identity differs from that of a bucket.
+///
+/// Source: docs/operate/policies.md, "The language".
+extension PolicyElements {
+    /// Services whose actions a policy may name; of these only `sts:AssumeRole` is ever requested.
+    private static let otherServices = ["admin:", "iam:", "kms:", "sts:"]
+
+    /// The actions that no bucket policy has: those of the service, of snapshots, and of MinIO.
+    private static let furtherActions = [
+        "ListAllMyBuckets", "CreateSnapshot", "ListSnapshots", "DeleteSnapshot",
+        "ForceDeleteBucket", "HeadBucket", "ListenBucketNotification", "ListenNotification",
+        "DeleteBucketCors", "PutObjectFanOut", "ResetBucketReplicationState",
+    ].map { Wildcard.characters("s3:" + $0.lowercased()) }
+
+    /// Accepts the principal `*`, which changes nothing, and which many published examples have.
+    func checkNoPrincipal() throws(S3Error) {
+        guard self["Principal"] != nil || self["NotPrincipal"] != nil, try self.principals() != .all
+        else { return }
+        throw .malformedPolicy("This policy applies to its holder: remove the Principal.")
+    }
+
+    func identityActions() throws(S3Error) -> BucketPolicy.PatternSet {
+        try self.patterns("Action") { text throws(S3Error) in
+            let pattern = text.lowercased()
+            let elements = Wildcard.elements(pattern)
+            guard
+                Self.otherServices.contains(where: pattern.hasPrefix)
+                    || !PolicyAction.matching(pattern).isEmpty
+                    || Self.furtherActions.contains(where: { Wildcard.matches(elements, $0) })
+            else {
+                throw .malformedPolicy(
+                    "Policy has invalid action: \"\(text)\" (valid: s3:*, s3:GetObject, s3:List*)"
+                )
+            }
+            return try PolicyPattern(pattern, hasVariables: false)
+        }
+    }
+
+    /// The resources of a statement; those of other services are not evaluated.
+    func identityResources(for actions: BucketPolicy.PatternSet, hasVariables: Bool) throws(S3Error)
+        -> BucketPolicy.PatternSet
+    {
+        let isForeign = actions.patterns.allSatisfy {
+            Self.otherServices.contains(where: $0.text.hasPrefix)
+        }
+        if isForeign, !actions.isNegated { return .everything }
+        return try self.patterns("Resource") { text throws(S3Error) in
+            guard text == "*" || text.hasPrefix("arn:aws:s3:::") else {
+                throw .malformedPolicy(
+                    "Policy has invalid resource: \"\(text)\" (valid: arn:aws:s3:::BUCKET, "
+                        + "arn:aws:s3:::BUCKET/*, *)"
+                )
+            }
+            guard hasVariables || !text.contains("${") else {
+                throw .malformedPolicy("A variable needs \"Version\": \"2012-10-17\".")
+            }
+            return try PolicyPattern(text, hasVariables: hasVariables)
+        }
+    }
+}
+
+extension BucketPolicy.Statement {
+    /// In MinIO the first action of each pair includes the second one.
+    private static let includedInMinIO: KeyValuePairs = [
+        "s3:getobject": "s3:getobjectversion",
+        "s3:deleteobject": "s3:deleteobjectversion",
+        "s3:listbucket": "s3:listbucketversions",
+        "s3:getobjecttagging": "s3:getobjectversiontagging",
+        "s3:putobjecttagging": "s3:putobjectversiontagging",
+        "s3:deleteobjecttagging": "s3:deleteobjectversiontagging",
+    ]
+
+    /// Gives an Allow or a Deny the meaning that it has in MinIO.
+    ///
+    /// There an action also covers old versions, and `BUCKET/*` also names the bucket itself.
+    mutating func widenAsMinIO(hasVariables: Bool) throws(S3Error) {
+        let patterns = self.actions.patterns.map { Wildcard.elements($0.text) }
+        for (action, included) in Self.includedInMinIO
+        where patterns.contains(where: { Wildcard.matches($0, Wildcard.characters(action)) }) {
+            self.actions.patterns.append(try PolicyPattern(included, hasVariables: false))
+        }
+        for text in self.resources.patterns.map(\.text) where text.hasSuffix("/*") {
+            let bucket = text.dropLast(2)
+            // With an inner wildcard the shorter pattern would match further objects.
+            guard !bucket.contains(where: "/?".contains), !bucket.dropLast().contains("*") else {
+                continue
+            }
+            self.resources.patterns.append(
+                try PolicyPattern(String(bucket), hasVariables: hasVariables)
+            )
+        }
+    }
+}

@@ -1,0 +1,176 @@
+import Runtime
+import StoreModel
+import Synchronization
+
+/// What the discovery of an issuer has returned (OpenID Connect Discovery 1.0).
+struct IssuerMetadata: Sendable {
+    let keys: WebKeySet
+    /// The two addresses of the code flow; an issuer for programs has none.
+    let authorization: IssuerURL?
+    let token: IssuerURL?
+    /// Whether a client secret belongs into the form, and not into a header.
+    let takesSecretInForm: Bool
+}
+
+/// Fetches and caches the keys of issuers.
+///
+/// Any client can send a token, so no token may cause unbounded work. One fetch per issuer runs at
+/// a time, and ``pause`` lies between two. While an issuer fails, only one request waits for it.
+/// Source: docs/protocol/identities.md, "Issuers".
+final class IssuerCache: Sendable {
+    /// The age at which keys are fetched again, so that a withdrawn one stops counting.
+    static let renewalAge = Duration.seconds(300)
+    /// The age up to which keys count while their issuer fails.
+    static let ageMax = Duration.seconds(3_600)
+    static let pause = Duration.seconds(5)
+
+    private final class Entry: Sendable {
+        struct State {
+            var known: (metadata: IssuerMetadata, since: MonotonicInstant)?
+            /// When the last fetch has ended, and its error.
+            var last: (end: MonotonicInstant, error: STSError?)?
+            var fetch: AsyncPromise<Void>?
+        }
+
+        let state = Mutex(State())
+    }
+
+    private let transport: any IssuerTransport
+    private let environment: Environment
+    private let entries = Mutex(BoundedCache<IssuerRecord, Entry>(countMax: 1_024))
+
+    init(transport: any IssuerTransport, environment: Environment) {
+        self.transport = transport
+        self.environment = environment
+    }
+
+    /// Verifies the signature of a token; fetches the keys again if none of them has signed it.
+    func verify(_ token: WebToken, by issuer: IssuerRecord) async throws(STSError) {
+        for isRetry in [false, true] {
+            let keys = try await self.metadata(of: issuer, needsNew: isRetry).keys
+            if await self.environment.threads.run({ keys.verifies(token) }) { return }
+        }
+        throw .token("is altered, or no present key of its issuer has signed it")
+    }
+
+    /// With `needsNew` the result is that of the last fetch, which is at most ``pause`` old.
+    func metadata(of issuer: IssuerRecord, needsNew: Bool = false) async throws(STSError)
+        -> IssuerMetadata
+    {
+        let entry = self.entries.withLock { entries in
+            let entry = entries.value(for: issuer) ?? Entry()
+            entries.insert(entry, for: issuer)
+            return entry
+        }
+        func known(within age: Duration) -> IssuerMetadata? {
+            guard let known = entry.state.withLock({ $0.known }),
+                self.environment.time.now.elapsed(since: known.since) < age
+            else { return nil }
+            return known.metadata
+        }
+        if !needsNew, let metadata = known(within: Self.renewalAge) { return metadata }
+        await self.refresh(entry, of: issuer)
+        let error = entry.state.withLock { $0.last?.error }
+        if !needsNew || error == nil, let metadata = known(within: Self.ageMax) { return metadata }
+        throw error ?? .issuer("its keys are not known yet")
+    }
+
+    private func refresh(_ entry: Entry, of issuer: IssuerRecord) async {
+        let own = AsyncPromise<Void>()
+        let awaited: AsyncPromise<Void>? = entry.state.withLock { state in
+            if let fetch = state.fetch { return state.last?.error == nil ? fetch : nil }
+            if let last = state.last,
+                self.environment.time.now.elapsed(since: last.end) < Self.pause
+            {
+                return nil
+            }
+            state.fetch = own
+            return own
+        }
+        if awaited === own {
+            // The fetch runs in the background, since the request that begins it may be cancelled.
+            self.environment.background.run {
+                var state = entry.state.withLock { $0 }
+                do throws(STSError) {
+                    state.known = (try await self.discover(issuer), self.environment.time.now)
+                    state.last = (self.environment.time.now, nil)
+                } catch { state.last = (self.environment.time.now, error) }
+                state.fetch = nil
+                entry.state.withLock { $0 = state }
+                own.fulfil(())
+            }
+        }
+        await awaited?.value
+    }
+
+    /// Reads the discovery document and the keys, without the cache.
+    func discover(_ issuer: IssuerRecord) async throws(STSError) -> IssuerMetadata {
+        let base = issuer.url.hasSuffix("/") ? issuer.url : issuer.url + "/"
+        guard let url = IssuerURL(base + ".well-known/openid-configuration") else {
+            throw .issuer("its URL is invalid")
+        }
+        let proof = try await self.authorization(for: issuer)
+        let document = try await self.document(
+            IssuerRequest(url: url, caFile: issuer.caFile, authorization: proof)
+        )
+        guard document["issuer"]?.text == issuer.url else {
+            throw .issuer(
+                "its discovery names the issuer \(document["issuer"]?.text?.prefix(200) ?? "-")"
+            )
+        }
+        // A remote issuer must not direct requests to the plain ports of this machine.
+        func address(_ name: String) -> IssuerURL? {
+            document[name]?.text.flatMap(IssuerURL.init).flatMap {
+                $0.isSecure || url.isLoopback ? $0 : nil
+            }
+        }
+        guard let location = address("jwks_uri") else {
+            throw .issuer("it has no jwks_uri with HTTPS")
+        }
+        guard
+            let keys = WebKeySet(
+                try await self.document(
+                    IssuerRequest(url: location, caFile: issuer.caFile, authorization: proof)
+                )
+            )
+        else { throw .issuer("it has no key for signatures") }
+        return IssuerMetadata(
+            keys: keys,
+            authorization: address("authorization_endpoint"),
+            token: address("token_endpoint"),
+            takesSecretInForm: document["token_endpoint_auth_methods_supported"]?.texts?.contains(
+                "client_secret_basic"
+            ) == false
+        )
+    }
+
+    /// Sends a request whose answer is a JSON object.
+    func document(_ request: IssuerRequest) async throws(STSError) -> JSONValue {
+        let response: (status: Int, text: String)
+        do { response = try await self.transport.send(request) } catch { throw .issuer("\(error)") }
+        let document = await self.environment.threads.run {
+            JSONValue(object: Array(response.text.utf8))
+        }
+        guard response.status == 200 else {
+            let code = request.form == nil ? nil : document?["error"]?.text?.prefix(40)
+            throw .issuer(
+                "it answers with the status \(response.status)" + (code.map { " (\($0))" } ?? "")
+            )
+        }
+        guard let document else { throw .issuer("its answer is no JSON object") }
+        return document
+    }
+
+    /// The header with the token of the issuer's file.
+    ///
+    /// An issuer gets only its own token. Otherwise the admin token could read any file of a node.
+    private func authorization(for issuer: IssuerRecord) async throws(STSError) -> String? {
+        guard !issuer.tokenFile.isEmpty else { return nil }
+        let line = (try? await self.transport.read(file: issuer.tokenFile))?.prefix { $0 > 0x20 }
+        let text = String(decoding: line ?? [], as: UTF8.self)
+        guard (try? WebToken(parsing: text))?.issuer == issuer.url else {
+            throw .issuer("its token file is unreadable, or has no token of this issuer")
+        }
+        return "Bearer " + text
+    }
+}

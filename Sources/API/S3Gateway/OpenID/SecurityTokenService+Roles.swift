@@ -1,0 +1,105 @@
+import HTTPServer
+import ObjectStore
+import Runtime
+import S3Protocol
+package import StoreModel
+
+/// A web identity whose token a role has accepted.
+struct AcceptedIdentity: Sendable {
+    let identity: WebIdentity
+    let role: RoleRecord
+    let credential: Credential
+}
+
+extension SecurityTokenService {
+    /// Verifies a token, and finds the one role that accepts it.
+    ///
+    /// Without a name every role is considered. So is, for an unknown name, every role that takes
+    /// policies from a claim: clients of MinIO send any name then, because boto3 insists on one.
+    /// All that needs no key is checked first, so that most wrong tokens never reach an issuer.
+    func accept(_ token: WebToken, as name: String?, event: inout AuditEvent) async throws(STSError)
+        -> AcceptedIdentity
+    {
+        try token.checkValidity(at: self.keys.environment.time.calendarTime)
+        let index = try await self.index()
+        let identities = index.record.identities
+        guard
+            let (issuerName, issuer) = identities.issuers.first(where: {
+                $0.value.url.hasSameBytes(as: token.issuer)
+            })
+        else { throw .token("is from an issuer that no administrator has named") }
+        let isKnown = name.flatMap { identities.roles[$0] } != nil
+        let named = identities.roles.filter { other, role in
+            role.trust.issuer == issuerName && !role.isDisabled
+                && (isKnown ? other == name : name == nil || !role.trust.policyClaim.isEmpty)
+        }
+        event.target = isKnown ? name ?? "" : ""
+        guard !named.isEmpty else {
+            throw .denied("The role does not exist, is disabled, or has another issuer.")
+        }
+        let audiences = Set(token.values(of: "aud").map(ExactText.init))
+        let roles = named.filter { audiences.contains(ExactText($0.value.trust.audience)) }
+        guard !roles.isEmpty else { throw .token("is for another audience than the role") }
+
+        try await self.issuers.verify(token, by: issuer)
+        event.actor = "\(issuerName):\(token.subject)"
+        let (identity, role) = try Self.match(token, among: roles)
+        event.target = identity.role
+        guard let credential = index.credential(of: identity) else {
+            throw .denied("A local user has the name of this identity.")
+        }
+        return AcceptedIdentity(identity: identity, role: role, credential: credential)
+    }
+
+    private static func match(_ token: WebToken, among roles: [String: RoleRecord]) throws(STSError)
+        -> (WebIdentity, RoleRecord)
+    {
+        var matches: [(WebIdentity, RoleRecord)] = []
+        var unmatched = ""
+        var budget = PolicyBudget()
+        for (name, role) in roles.sortedByName where !budget.isExceeded {
+            var identity = WebIdentity(role: name, subject: token.subject)
+            let claim = role.trust.policyClaim
+            if !claim.isEmpty {
+                let claimed = token.values(of: claim).flatMap { $0.split(separator: ",") }.map {
+                    ExactText(String($0.drop { $0 == " " }))
+                }
+                identity.policies = role.policies.filter { claimed.contains(ExactText($0)) }
+            }
+            if let claim = token.unmatchedClaim(of: role.trust, &budget)
+                ?? (identity.policies == [] ? claim : nil)
+            {
+                unmatched = claim
+            } else {
+                matches.append((identity, role))
+            }
+        }
+        guard let match = matches.first, !budget.isExceeded else {
+            throw .denied("The role does not accept the token's claim \(unmatched).")
+        }
+        guard matches.count == 1 else {
+            throw .invalid("Several roles accept the token: name one in RoleArn.")
+        }
+        return match
+    }
+
+    func issue(to accepted: AcceptedIdentity, seconds: Int64, policy: String?) -> TemporaryKey {
+        self.keys.issue(
+            to: .web(accepted.identity),
+            as: accepted.credential,
+            seconds: min(seconds, max(1, Int64(accepted.role.sessionSecondsMax))),
+            policy: policy
+        )
+    }
+
+    func index() async throws(STSError) -> IdentityIndex {
+        do throws(ClusterError) { return try await self.keys.index() } catch {
+            throw STSError(error)
+        }
+    }
+
+    /// Fetches the keys of an issuer now, and returns their number.
+    package func check(_ issuer: IssuerRecord) async throws(STSError) -> Int {
+        try await self.issuers.discover(issuer).keys.count
+    }
+}

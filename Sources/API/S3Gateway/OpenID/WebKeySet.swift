@@ -1,0 +1,49 @@
+import Cryptography
+import S3Protocol
+
+/// The public keys of an issuer: a JSON Web Key Set (JWKS, RFC 7517).
+struct WebKeySet: Sendable {
+    /// The keys that are tried for one token, which may name none.
+    private static let attemptsMax = 4
+
+    private let keys: [(id: String?, algorithm: String?, key: PublicKey)]
+
+    /// Skips keys of unknown kinds, and those for encryption; nil if no key is left.
+    init?(_ document: JSONValue) {
+        guard case .list(let entries)? = document["keys"] else { return nil }
+        self.keys = entries.compactMap { entry in
+            guard entry["use"]?.text ?? "sig" == "sig", let key = Self.key(of: entry) else {
+                return nil
+            }
+            return (entry["kid"]?.text, entry["alg"]?.text, key)
+        }
+        if self.keys.isEmpty { return nil }
+    }
+
+    var count: Int { self.keys.count }
+
+    /// Whether one of the keys has signed the token.
+    func verifies(_ token: WebToken) -> Bool {
+        self.keys.filter { id, algorithm, key in
+            (token.keyID == nil || token.keyID == id) && key.supports(token.algorithm)
+                && (algorithm == nil || algorithm == token.algorithm.rawValue)
+        }.prefix(Self.attemptsMax).contains {
+            $0.key.isSignature(token.signature, of: token.signedText, by: token.algorithm)
+        }
+    }
+
+    private static func key(of entry: JSONValue) -> PublicKey? {
+        func bytes(_ name: String) -> [UInt8] {
+            entry[name]?.text.flatMap {
+                Base64.bytes(ofURLText: $0.utf8.prefix { $0 != UInt8(ascii: "=") })
+            } ?? []
+        }
+        return switch (entry["kty"]?.text, entry["crv"]?.text) {
+        case ("RSA", _): .rsa(modulus: bytes("n"), exponent: bytes("e"))
+        case ("EC", "P-256"), ("EC", "P-384"), ("EC", "P-521"):
+            .elliptic(x: bytes("x"), y: bytes("y"))
+        case ("OKP", "Ed25519"): .ed25519(bytes("x"))
+        default: nil
+        }
+    }
+}

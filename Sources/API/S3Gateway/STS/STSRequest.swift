@@ -1,0 +1,95 @@
+import NIOHTTP1
+import S3Protocol
+import StoreModel
+
+/// The parameters of a request to STS, from its query and its form.
+///
+/// Source: docs/reference/sts.md.
+struct STSRequest: Sendable {
+    enum Action: String, Sendable, CaseIterable {
+        case assumeRole = "AssumeRole"
+        case assumeRoleWithWebIdentity = "AssumeRoleWithWebIdentity"
+        case getCallerIdentity = "GetCallerIdentity"
+    }
+
+    /// The longest form, in bytes.
+    static let bytesMax = 32 << 10
+
+    let action: Action
+    private var values: [ExactText: String] = [:]
+
+    /// Whether a request is for STS: it has the path `/`, and a form or the parameter `Action`.
+    static func isMeant(by method: HTTPMethod, target: RequestTarget, headers: [HeaderField])
+        -> Bool
+    {
+        guard target.path.count == 1, method == .POST || method == .GET else { return false }
+        return target.contains("Action")
+            || method == .POST && target.query.isEmpty
+                && headers.first("content-type")?.utf8.starts(
+                    with: "application/x-www-form-urlencoded".utf8
+                ) == true
+    }
+
+    init(query: [RequestTarget.Item], form: [UInt8]) throws(STSError) {
+        guard let items = try? RequestTarget.items(ofQuery: form[...]) else {
+            throw .invalid("The body is no URL-encoded form.")
+        }
+        var budget = TextBudget(of: "the parameters", bytesMax: SessionClaims.policyBytesMax)
+        for item in query + items {
+            do throws(TextBudget.Exceeded) {
+                try budget.charge(item.value, named: "a parameter", upTo: .max)
+            } catch { throw .invalid("\(error)") }
+            guard self.values.updateValue(item.value, forKey: ExactText(item.name)) == nil else {
+                throw .invalid("A parameter occurs twice.")
+            }
+            // A session would get more rights than its client expects if these were ignored.
+            guard !item.name.utf8.starts(with: "PolicyArns.".utf8) else {
+                throw .invalid("PolicyArns is not implemented: pass the document as Policy.")
+            }
+        }
+        guard let action = self.values[ExactText("Action")].flatMap(Action.init) else {
+            let valid = Action.allCases.map(\.rawValue).joined(separator: ", ")
+            throw STSError(code: "InvalidAction", message: "Action must be one of \(valid).")
+        }
+        self.action = action
+    }
+
+    subscript(name: String) -> String? { self.values[ExactText(name)] }
+
+    /// The last segment of `RoleArn`; partition, account and path may be any.
+    var role: String? {
+        self["RoleArn"]?.utf8.split(separator: UInt8(ascii: "/")).last.map {
+            String(decoding: $0.prefix(2 * Limit.userNameBytes), as: UTF8.self)
+        }
+    }
+
+    /// The name that the client gives its session; only the answer and the audit log have it.
+    var sessionName: String {
+        XMLWriter.printable(
+            String(decoding: (self["RoleSessionName"] ?? "session").utf8.prefix(64), as: UTF8.self)
+        )
+    }
+
+    /// The duration that the client asks for; an hour by default.
+    func seconds() throws(STSError) -> Int64 {
+        guard let seconds = Int64(self["DurationSeconds"] ?? "3600"), seconds > 0 else {
+            throw .invalid("DurationSeconds must be a positive number.")
+        }
+        return seconds
+    }
+
+    /// The checked session policy, without whitespace.
+    func policy() throws(STSError) -> String? {
+        guard let text = self["Policy"] else { return nil }
+        do throws(S3Error) { try StoredPolicy(text).check() } catch { throw STSError(error) }
+        guard let packed = try? JSONReader.value(of: Array(text.utf8)).encoded,
+            packed.count <= SessionClaims.policyBytesMax
+        else {
+            throw STSError(
+                code: "PackedPolicyTooLarge",
+                message: "A session policy has at most \(SessionClaims.policyBytesMax) bytes."
+            )
+        }
+        return String(decoding: packed, as: UTF8.self)
+    }
+}

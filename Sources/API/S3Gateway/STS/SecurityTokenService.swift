@@ -1,0 +1,199 @@
+package import HTTPServer
+import NIOCore
+import NIOHTTP1
+import ObjectStore
+import Runtime
+import S3Protocol
+import StoreModel
+
+// swift-format-ignore
+extension S3Operation {
+    /// Every action of STS; the handler authenticates it, since the signature covers its form.
+    static let securityToken = S3Operation(
+        "STS", route: Route(resource: .service, method: .POST),
+        action: "sts:AssumeRole", authority: .allUsers, effect: .none
+    ) { gateway, request, identity throws(S3Error) in
+        guard let tokens = gateway.tokens else { throw .notImplemented("STS") }
+        return await tokens.answer(request, id: identity.requestID, in: gateway)
+    }
+}
+
+/// The Security Token Service (STS): issues temporary keys, and writes nothing to the cluster.
+///
+/// Source: docs/reference/sts.md.
+package final class SecurityTokenService: Sendable {
+    private typealias Content = (inout XMLWriter) -> Void
+    private static let namespace = "https://sts.amazonaws.com/doc/2011-06-15/"
+
+    package let keys: KeyDirectory
+    package let audit: AuditLog
+    let issuers: IssuerCache
+
+    package init(keys: KeyDirectory, transport: any IssuerTransport, audit: AuditLog) {
+        self.keys = keys
+        self.audit = audit
+        self.issuers = IssuerCache(transport: transport, environment: keys.environment)
+    }
+
+    func answer(_ request: GatewayRequest, id: String, in gateway: S3Service) async
+        -> GatewayResponse
+    {
+        var event = AuditEvent("STS", from: request.exchange.client)
+        let document: [UInt8]
+        do throws(STSError) {
+            let content = try await self.perform(request, in: gateway, event: &event)
+            document = XMLWriter.document(event.action + "Response", namespace: Self.namespace) {
+                writer in
+                writer.element(event.action + "Result") { content(&$0) }
+                writer.element("ResponseMetadata") { $0.element("RequestId", id) }
+            }
+        } catch {
+            event.status = error.status
+            event.error = error.message
+            request.record.update { $0.error = error.code }
+            document = XMLWriter.document("ErrorResponse", namespace: Self.namespace) { writer in
+                writer.element("Error") { writer in
+                    writer.element("Type", error.status < 500 ? "Sender" : "Receiver")
+                    writer.element("Code", error.code)
+                    writer.element("Message", XMLWriter.printable(error.message))
+                }
+                writer.element("RequestId", id)
+            }
+        }
+        if event.action != STSRequest.Action.getCallerIdentity.rawValue { self.audit.record(event) }
+        return .whole(
+            HTTPResponse(
+                .init(statusCode: event.status),
+                headers: ["Content-Type": "text/xml", "Cache-Control": "no-store"],
+                body: .bytes(ByteBuffer(bytes: document))
+            )
+        )
+    }
+
+    private func perform(_ request: GatewayRequest, in gateway: S3Service, event: inout AuditEvent)
+        async throws(STSError) -> Content
+    {
+        let form: [UInt8]
+        do throws(S3Error) {
+            form = try await gateway.unauthenticatedBody(of: request, bytesMax: STSRequest.bytesMax)
+        } catch { throw STSError(error) }
+        let call = try STSRequest(query: request.target.query, form: form)
+        event.action = call.action.rawValue
+        event.detail = call["RoleSessionName"] == nil ? "" : call.sessionName
+        if call.action == .assumeRoleWithWebIdentity {
+            return try await self.assumeRole(withWebIdentity: call, event: &event)
+        }
+
+        let signer: (accessKey: String, credential: Credential)
+        do throws(S3Error) {
+            signer = try await gateway.authenticate(request, body: form, for: .sts)
+        } catch { throw STSError(error) }
+        let user = signer.credential.owner
+        if call.action == .getCallerIdentity {
+            return { writer in
+                writer.element("Arn", XMLWriter.printable(user.callerARN))
+                writer.element("UserId", user.id)
+                writer.element("Account", user.account)
+            }
+        }
+        event.actor = user.displayName
+        event.target = signer.accessKey
+        guard user.session == nil else { throw .denied("A temporary key cannot call AssumeRole.") }
+        var context = PolicyContext(of: user, at: request.received)
+        context.set(request.exchange.client, isSecure: request.exchange.isSecure)
+        guard !user.rules.hasDenial(of: user.request("sts:AssumeRole", on: "*", context: context))
+        else {
+            throw .denied("A policy denies sts:AssumeRole.")
+        }
+        let key = self.keys.issue(
+            to: .key(signer.accessKey),
+            as: signer.credential,
+            seconds: try call.seconds(),
+            policy: try call.policy()
+        )
+        event.accessKey = key.accessKey
+        return key.write
+    }
+
+    private func assumeRole(withWebIdentity call: STSRequest, event: inout AuditEvent)
+        async throws(STSError) -> Content
+    {
+        let token = try WebToken(parsing: call["WebIdentityToken"] ?? "")
+        let accepted = try await self.accept(token, as: call.role, event: &event)
+        let key = self.issue(to: accepted, seconds: try call.seconds(), policy: try call.policy())
+        event.accessKey = key.accessKey
+        return { writer in
+            key.write(to: &writer)
+            writer.element("SubjectFromWebIdentityToken", XMLWriter.printable(token.subject))
+            writer.element("Provider", token.issuer)
+            writer.element("Audience", accepted.role.trust.audience)
+        }
+    }
+}
+
+extension TemporaryKey {
+    fileprivate func write(to writer: inout XMLWriter) {
+        writer.element("Credentials") { writer in
+            writer.element("AccessKeyId", self.accessKey)
+            writer.element("SecretAccessKey", self.secret.revealed)
+            writer.element("SessionToken", self.token.revealed)
+            writer.element("Expiration", self.expiry.iso8601)
+        }
+        writer.element("AssumedRoleUser") { writer in
+            writer.element("Arn", XMLWriter.printable(self.user.callerARN))
+            writer.element("AssumedRoleId", self.user.id)
+        }
+    }
+}
+
+extension S3User {
+    fileprivate var callerARN: String {
+        self.role.map { "arn:aws:sts::\(self.account):assumed-role/\($0.name)/\(self.displayName)" }
+            ?? self.arn
+    }
+}
+
+/// For the operations whose handlers authenticate their requests.
+extension S3Service {
+    /// Reads a short body of an unknown sender, which loses its connection if it stalls.
+    ///
+    /// It needs no declared length: `mc admin` sends an empty body in chunks.
+    func unauthenticatedBody(of request: GatewayRequest, bytesMax: Int) async throws(S3Error)
+        -> [UInt8]
+    {
+        try await self.forms.pending(request.exchange) { () throws(S3Error) in
+            var bytes: [UInt8] = []
+            do {
+                while let part = try await request.exchange.body.next() {
+                    bytes += part.readableBytesView
+                    guard bytes.count <= bytesMax else { throw S3Error.tooLong(bytesMax: bytesMax) }
+                }
+            } catch { throw S3Error(bodyFailure: error) }
+            return bytes
+        }
+    }
+
+    /// Verifies the signature over the request and its body, and records the key for the log.
+    func authenticate(
+        _ request: GatewayRequest,
+        body: [UInt8],
+        for service: CredentialScope.Service
+    )
+        async throws(S3Error) -> (accessKey: String, credential: Credential)
+    {
+        let signable = SignableRequest(
+            method: request.method.rawValue,
+            target: request.target,
+            headers: request.headers,
+            sentTarget: request.exchange.head?.uri
+        )
+        let signer = try await self.authenticator.authenticate(
+            signable,
+            body: body,
+            for: service,
+            at: request.received
+        )
+        request.record.update { $0.accessKey = signer.accessKey }
+        return signer
+    }
+}
