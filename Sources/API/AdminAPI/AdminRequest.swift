@@ -20,11 +20,13 @@ package struct AdminRequest: Sendable {
     package let scheme: String
     /// The path segments that match a `{name}` of the route, in order.
     package var parameters: [String] = []
+    package let audit: AuditNote
     private let body: HTTPRequestBody
 
     /// - Throws: ``AdminError`` if the head is ambiguous, so that a proxy could parse it otherwise
     ///   (request smuggling).
-    init(_ head: HTTPRequestHead, _ exchange: HTTPExchange) throws(AdminError) {
+    init(_ head: HTTPRequestHead, _ exchange: HTTPExchange, audit: AuditNote) throws(AdminError) {
+        self.audit = audit
         guard !head.hasUnclearLength else {
             throw AdminError(.invalid, "ambiguous body length (valid: one Content-Length header)")
         }

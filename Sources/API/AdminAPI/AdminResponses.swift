@@ -35,7 +35,7 @@ extension HTTPResponse {
 }
 
 extension AdminError {
-    var status: HTTPResponseStatus {
+    package var status: HTTPResponseStatus {
         switch self.kind {
         case .invalid: .badRequest
         case .unauthorized: .unauthorized

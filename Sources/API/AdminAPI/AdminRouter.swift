@@ -9,29 +9,44 @@ import StoreModel
 /// HTTP router of the admin port: method and path select the handler.
 ///
 /// A known path with another method gives status 405 and `Allow`. `HEAD` gives the response of
-/// `GET` without its body. Every change is logged with its client and its status.
+/// `GET` without its body. Every change has a line in the audit log.
 package struct AdminRouter: HTTPResponder {
     private let routes: [AdminRoute]
     private let logger: Logger
+    private let audit: AuditLog?
     private let authorize: @Sendable (AdminRequest, AdminRoute.Access) async throws -> Void
 
     /// `authorize` throws an ``AdminError`` to refuse a request; open routes skip it.
     package init(
         routes: [AdminRoute],
         logger: Logger,
+        audit: AuditLog?,
         authorize: @escaping @Sendable (AdminRequest, AdminRoute.Access) async throws -> Void
     ) {
         self.routes = routes
         self.logger = logger
+        self.audit = audit
         self.authorize = authorize
     }
 
     package func answer(_ exchange: HTTPExchange) async {
         guard let head = exchange.head else { return }
         var response: HTTPResponse
+        let note = AuditNote(AuditEvent(head.method.rawValue, from: exchange.client))
+        note.event.target = head.loggedTarget
+        var isAudited = head.method.isChange
         do {
-            response = try await self.respond(to: AdminRequest(head, exchange))
+            var request = try AdminRequest(head, exchange, audit: note)
+            let route = try self.route(&request)
+            if let description = route.description {
+                note.event.action = description.id
+                isAudited = isAudited || description.revealsSecrets
+            }
+            if route.access != .open { try await self.authorize(request, route.access) }
+            response = try await route.handler(request)
         } catch let error as AdminError {
+            // The message of an invalid request may quote a secret of its body.
+            note.event.error = error.kind == .invalid ? "invalid request" : error.message
             response = .error(error)
         } catch let end as HTTPConnectionError {
             // Without a response the connection is reset.
@@ -44,28 +59,12 @@ package struct AdminRouter: HTTPResponder {
             )
             response = HTTPResponse(.internalServerError)
         }
-        if head.method.isChange { self.log(head, response.status, exchange) }
+        note.event.status = Int(response.status.code)
+        if isAudited { self.audit?.record(note.event) }
         let now = CalendarTime(seconds: Int64(Date().timeIntervalSince1970))
         response.headers.add(name: "Date", value: now.httpDate)
         // Fails only if the client has closed the connection.
         _ = try? await exchange.send(response)
-    }
-
-    /// The audit trail of changes; their bodies, which may have secrets, are not logged.
-    private func log(
-        _ head: HTTPRequestHead,
-        _ status: HTTPResponseStatus,
-        _ exchange: HTTPExchange
-    ) {
-        self.logger.info(
-            "admin request",
-            metadata: [
-                "method": "\(head.method.rawValue)",
-                "path": "\(head.loggedTarget)",
-                "status": "\(status.code)",
-                "remote": "\(exchange.client.socket?.ipAddress ?? "unknown")",
-            ]
-        )
     }
 
     package func refusal(of end: HTTPConnectionError, from _: ClientAddress) -> HTTPResponse? {
@@ -78,7 +77,8 @@ package struct AdminRouter: HTTPResponder {
         }
     }
 
-    private func respond(to request: AdminRequest) async throws -> HTTPResponse {
+    /// Finds the route of a request, and sets the parameters of its path.
+    private func route(_ request: inout AdminRequest) throws(AdminError) -> AdminRoute {
         let path = String(decoding: request.target.path, as: UTF8.self)
         let segments = request.segments
         let found = self.routes.filter { $0.matches(segments) }
@@ -92,12 +92,10 @@ package struct AdminRouter: HTTPResponder {
                 "invalid method \(request.method.rawValue) for \(path) (valid: \(allowed))"
             )
         }
-        if route.access != .open { try await self.authorize(request, route.access) }
-        var request = request
         request.parameters = zip(segments, route.path).filter { $1.isParameter }.map {
             String($0.0)
         }
-        return try await route.handler(request)
+        return route
     }
 }
 

@@ -1,4 +1,4 @@
-import HTTPServer
+package import HTTPServer
 package import Logging
 import NIOHTTP1
 import Runtime
@@ -35,6 +35,7 @@ package struct AdminServer: Service {
     private let refreshMetrics: @Sendable () async -> Void
     private let registry: MetricsRegistry
     private let logger: Logger
+    private let audit: AuditLog?
     private let listening: @Sendable (_ port: Int) async -> Void
 
     /// Serves `routes`, besides health checks and metrics.
@@ -48,6 +49,7 @@ package struct AdminServer: Service {
         refreshMetrics: @escaping @Sendable () async -> Void,
         registry: MetricsRegistry,
         logger: Logger,
+        audit: AuditLog? = nil,
         listening: @escaping @Sendable (_ port: Int) async -> Void = { _ in }
     ) {
         self.settings = settings
@@ -60,6 +62,7 @@ package struct AdminServer: Service {
         self.refreshMetrics = refreshMetrics
         self.registry = registry
         self.logger = logger
+        self.audit = audit
         self.listening = listening
     }
 
@@ -94,11 +97,13 @@ package struct AdminServer: Service {
             },
         ]
         let browsers = BrowserRequests(hosts: Set(self.settings.hosts.map { $0.lowercased() }))
-        return AdminRouter(routes: builtIn + self.routes, logger: self.logger) { request, access in
+        return AdminRouter(routes: builtIn + self.routes, logger: self.logger, audit: self.audit) {
+            request,
+            access in
             try browsers.check(request)
             try BearerAuthentication(token: self.settings.token, guardsReads: access == .token)
                 .check(request)
+            request.audit.event.actor = self.settings.token == nil ? "local client" : "admin token"
         }
-
     }
 }

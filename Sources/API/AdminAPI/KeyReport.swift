@@ -30,6 +30,10 @@ package struct KeyReport: Hashable, Sendable, Codable {
     package var source: Source
     /// In seconds since 1970; null for keys from settings.
     package var created: Double?
+    /// From this time on the key is refused, in seconds since 1970.
+    package var expires: UInt64?
+    /// The JSON text of the policy that narrows the key.
+    package var policy: String?
     /// Bucket grants of the user; null in lists.
     package var grants: [GrantReport]?
 
@@ -79,7 +83,7 @@ package struct NewKey: Hashable, Sendable, Codable, CustomStringConvertible,
 /// Body of `POST /v1/keys`.
 ///
 /// The secret is redacted in descriptions and mirrors.
-package struct KeyRequest: Hashable, Sendable, Codable, CustomStringConvertible,
+package struct KeyRequest: Hashable, Sendable, Codable, AuditedBody, CustomStringConvertible,
     CustomDebugStringConvertible, CustomReflectable
 {
     /// Name of the user; nil creates a user with the name of the key.
@@ -89,6 +93,9 @@ package struct KeyRequest: Hashable, Sendable, Codable, CustomStringConvertible,
     /// An existing key pair to import, both halves or neither; nil generates one.
     package var accessKey: String?
     package var secretKey: String?
+    /// As in ``KeyReport``.
+    package var expires: UInt64?
+    package var policy: String?
 
     package init(
         user: String? = nil,
@@ -100,6 +107,12 @@ package struct KeyRequest: Hashable, Sendable, Codable, CustomStringConvertible,
         self.name = name
         self.accessKey = accessKey
         self.secretKey = secretKey
+    }
+
+    package var withoutSecrets: Self {
+        var request = self
+        request.secretKey = nil
+        return request
     }
 
     package var description: String { "key request of user \(self.user ?? "(new)")" }

@@ -1,12 +1,17 @@
 /// All that operators and owners have set in a cluster, without objects: `/v1/settings`.
 ///
 /// It has secret keys, which descriptions and mirrors omit.
-package struct SettingsDocument: Sendable, Codable, CustomStringConvertible, CustomReflectable {
+package struct SettingsDocument: Sendable, Codable, AuditedBody, CustomStringConvertible,
+    CustomReflectable
+{
     package struct Key: Sendable, Codable {
         package var id: String
         package var secret: String
         package var name: String
         package var user: KeyReport.User
+        package var expires: UInt64?
+        /// Its name is empty.
+        package var policy: IdentityDocument.Policy?
 
         package init(id: String, secret: String, name: String, user: KeyReport.User) {
             self.id = id
@@ -27,17 +32,33 @@ package struct SettingsDocument: Sendable, Codable, CustomStringConvertible, Cus
         }
     }
 
-    /// The version of this format.
+    /// The version of this format: 2 if release 0.2.0 would ignore restrictions of keys or users.
     package var format = 1
     package var keys: [Key] = []
+    package var identities: IdentityDocument?
     package var buckets: [Bucket] = []
     /// Users by canonical id.
     package var quotas: [QuotaReport] = []
 
     package init() {}
 
+    package var withoutSecrets: Self {
+        var document = self
+        for index in self.keys.indices { document.keys[index].secret = "" }
+        document.identities = self.identities?.withoutSecrets
+        return document
+    }
+
     package var description: String {
-        "\(self.keys.count) keys, \(self.buckets.count) buckets, \(self.quotas.count) quotas"
+        let counts = [
+            (self.identities?.policies?.count, "policies"),
+            (self.identities?.users?.count, "users"),
+            (self.identities?.groups?.count, "groups"),
+            (self.identities?.issuers?.count, "issuers"),
+            (self.identities?.roles?.count, "roles"),
+        ]
+        return "\(self.keys.count) keys, \(self.buckets.count) buckets, \(self.quotas.count) quotas"
+            + counts.map { count, name in count ?? 0 > 0 ? ", \(count ?? 0) \(name)" : "" }.joined()
     }
 
     package var customMirror: Mirror { Mirror(self, children: []) }

@@ -7,6 +7,7 @@ import Membership
 import NIOHTTP1
 import NodeSettings
 package import Runtime
+import S3Gateway
 import StorageNode
 import StoreModel
 
@@ -25,7 +26,7 @@ package struct Administrator: Sendable {
     /// `certificateExpiry` returns when the TLS certificate expires; nil without TLS.
     package init(
         _ local: NodeAdmin,
-        rootKey: String,
+        access: NodeAccess,
         secrets: [RotatingSecret],
         registry: MetricsRegistry,
         certificateExpiry: @escaping @Sendable () -> Date?
@@ -36,17 +37,12 @@ package struct Administrator: Sendable {
                 secrets: secrets,
                 traffic: TrafficHistory(registry: registry),
                 certificateExpiry: certificateExpiry
-            )
+            ),
+            keys: access.tokens.keys
         )
         self.local = local
         self.registry = registry
-        self.access = NodeAccess(
-            store: local.coordinator,
-            settings: KeyRoster.Settings(
-                rootKey: rootKey,
-                users: local.startup.configuration.users.users
-            )
-        )
+        self.access = access
         self.cluster = ClusterOperations(relay: relay, access: self.access)
         local.node.serve { await relay.answer($0) }
     }
@@ -62,7 +58,8 @@ package struct Administrator: Sendable {
                 self.recordStorage()
             },
             registry: self.registry,
-            logger: Logger(label: "triolet.admin")
+            logger: Logger(label: "triolet.admin"),
+            audit: self.access.tokens.audit
         )
     }
 

@@ -4,6 +4,7 @@ import FoundationEssentials
 import Membership
 import PeerProtocol
 import Placement
+import S3Gateway
 import StorageNode
 import StoreModel
 
@@ -15,6 +16,8 @@ struct NodeRelay: Sendable {
         case status
         /// The sender waits to be added.
         case introduce(address: String)
+        /// Keys or identities have changed, so the receiver drops its cache of them.
+        case accessChanged
         case copies
         case traffic
         /// The ids of the members that respond to the receiver.
@@ -42,6 +45,7 @@ struct NodeRelay: Sendable {
     private static let timeout = Duration.seconds(5)
 
     let monitor: NodeMonitor
+    let keys: KeyDirectory
 
     /// Sends a request to a member, which may be this node.
     ///
@@ -133,6 +137,9 @@ struct NodeRelay: Sendable {
             case .status?: return Self.encode(Reply(value: await self.monitor.status()))
             case .introduce(let address)?:
                 admin.introductions.add(address)
+                return Self.encode(Reply(value: true))
+            case .accessChanged?:
+                self.keys.invalidate()
                 return Self.encode(Reply(value: true))
             case .copies?: return Self.encode(Reply(value: await admin.copies()))
             case .traffic?: return Self.encode(Reply(value: self.monitor.traffic.intervals))

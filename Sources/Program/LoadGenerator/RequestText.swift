@@ -7,8 +7,11 @@ package struct LoadIdentity: Sendable {
     package let accessKey: String
     package let secret: SecretKey
     package let region: String
+    /// The session token of a temporary key.
+    let token: SecretText?
 
-    package init(accessKey: String, secret: SecretKey, region: String) {
+    package init(accessKey: String, secret: SecretKey, token: String? = nil, region: String) {
+        self.token = token.map(SecretText.init)
         self.accessKey = accessKey
         self.secret = secret
         self.region = region
@@ -52,6 +55,9 @@ struct RequestText {
         headers.append((name: "host", value: self.host))
         headers.append((name: "x-amz-content-sha256", value: "UNSIGNED-PAYLOAD"))
         headers.append((name: "x-amz-date", value: self.time))
+        if let token = self.identity.token {
+            headers.append((name: "x-amz-security-token", value: token.revealed))
+        }
         headers.sort { $0.name < $1.name }
         let names = headers.map(\.name).joined(separator: ";")
         var canonical = "\(request.method)\n\(request.path)\n\(request.query)\n"

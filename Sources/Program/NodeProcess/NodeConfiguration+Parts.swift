@@ -83,12 +83,26 @@ extension NodeConfiguration {
 }
 
 extension NodeConfiguration {
-    /// All access keys: those of the settings, and those of the cluster.
-    func keys(root: RootKey, store: any AccessKeyStore, environment: Environment) -> KeyDirectory {
-        KeyDirectory(
-            fixed: self.credentials(root),
-            environment: environment,
-            readKeys: { () async throws(ClusterError) in try await store.accessKeys() }
+    /// The service of temporary keys, with all permanent ones and the audit log.
+    func tokenService(
+        root: RootKey,
+        sessionSecrets: @escaping @Sendable () -> [SecretKey],
+        store: Coordinator,
+        environment: Environment
+    ) throws(Failure) -> SecurityTokenService {
+        SecurityTokenService(
+            keys: KeyDirectory(
+                fixed: self.credentials(root),
+                environment: environment,
+                clusterSecrets: sessionSecrets,
+                readKeys: { () async throws(ClusterError) in try await store.accessKeys() }
+            ),
+            transport: IssuerClient(),
+            audit: try AuditLog(
+                file: self.log.auditFile,
+                node: self.node.name,
+                time: environment.time
+            )
         )
     }
 
@@ -97,7 +111,8 @@ extension NodeConfiguration {
         store: any ObjectStore,
         jobs: any JobStore,
         snapshots: any SnapshotStore,
-        keys: KeyDirectory,
+        tokens: SecurityTokenService,
+        access: NodeAccess,
         environment: Environment,
         group: any EventLoopGroup,
         tls: TLSHandlerFactory?,
@@ -124,7 +139,9 @@ extension NodeConfiguration {
                 store: store,
                 jobs: jobs,
                 snapshots: snapshots,
-                credentials: keys,
+                credentials: tokens.keys,
+                tokens: tokens,
+                minIOAdmin: self.s3.answersMinIOAdmin ? MinIOAdapter(access) : nil,
                 settings: settings,
                 environment: environment,
                 logger: logger,
@@ -144,9 +161,8 @@ extension NodeConfiguration {
     /// The port of the web console; nil if it is turned off.
     func consoleService(
         gateway: S3Server,
-        keys: KeyDirectory,
+        tokens: SecurityTokenService,
         administrator: Administrator,
-        clusterSecret: RotatingSecret?,
         tls: TLSHandlerFactory?,
         time: any TimeSource
     ) -> PortService? {
@@ -162,15 +178,12 @@ extension NodeConfiguration {
         settings.s3Port = self.s3.listen.port
         settings.region = self.s3.region
         settings.version = ProductVersion.text
-        // A single node may have no cluster secret. Its sessions then end with its process.
-        let ownSecret = SecretFile.random(43)
         let server = ConsoleServer(
             settings: settings,
             s3: gateway.service,
-            credentials: keys,
+            tokens: tokens,
             adminRoutes: administrator.routes,
             cluster: administrator,
-            clusterSecrets: { (clusterSecret?.valid ?? [ownSecret]).map { SecretKey($0.text) } },
             time: time,
             logger: Logger(label: "triolet.console")
         )

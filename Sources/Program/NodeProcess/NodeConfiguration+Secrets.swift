@@ -26,6 +26,23 @@ extension NodeConfiguration {
         )
     }
 
+    /// The secrets on which all sessions depend: those of the cluster.
+    ///
+    /// A single node may have none. It combines a random file with its root secret, so that neither
+    /// a reader of its disk nor a guess of the root secret suffices to forge a token.
+    func sessionSecrets(cluster: RotatingSecret?, root: RootKey, in directory: DataDirectory)
+        -> @Sendable () -> [SecretKey]
+    {
+        if let cluster { return { cluster.valid.map { SecretKey($0.text) } } }
+        let path = directory.path + "/session_secret"
+        let stored = try? SecretFile.read(path)
+        let own = stored ?? SecretFile.random(43)
+        // On a full disk the sessions end with the process.
+        if stored == nil { try? SecretFile.create(path, own.text) }
+        let secrets = [SecretKey(own.text + root.secretKey.text)]
+        return { secrets }
+    }
+
     func rootSecret(_ root: RootKey, of keys: KeyDirectory, in directory: DataDirectory)
         throws(Failure) -> RotatingSecret
     {

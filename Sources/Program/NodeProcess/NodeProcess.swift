@@ -105,12 +105,23 @@ package enum NodeProcess {
         // The S3 port.
         let coordinator = clusterNode.coordinator
         let certificate = try configuration.tls.map { try CertificateFiles($0) }
-        let keys = configuration.keys(root: root, store: coordinator, environment: environment)
+        let tokens = try configuration.tokenService(
+            root: root,
+            sessionSecrets: configuration.sessionSecrets(
+                cluster: clusterSecret,
+                root: root,
+                in: directory
+            ),
+            store: coordinator,
+            environment: environment
+        )
+        let access = NodeAccess(startup, tokens: tokens)
         let gateway = configuration.gateway(
             store: coordinator,
             jobs: coordinator.jobs,
             snapshots: coordinator.snapshots,
-            keys: keys,
+            tokens: tokens,
+            access: access,
             environment: environment,
             group: group,
             tls: certificate?.handlers,
@@ -123,18 +134,19 @@ package enum NodeProcess {
                 connections: [gateway.connections, peers.handshakes],
                 diskSpace: { try? directory.space() }
             ),
-            rootKey: root.accessKey,
-            secrets: [clusterSecret, try configuration.rootSecret(root, of: keys, in: directory)]
-                .compactMap(\.self),
+            access: access,
+            secrets: [
+                clusterSecret, try configuration.rootSecret(root, of: tokens.keys, in: directory),
+            ]
+            .compactMap(\.self),
             registry: registry,
             certificateExpiry: { certificate?.expires }
         )
         let admin = administrator.server(configuration.adminServer)
         let console = configuration.consoleService(
             gateway: gateway,
-            keys: keys,
+            tokens: tokens,
             administrator: administrator,
-            clusterSecret: clusterSecret,
             tls: certificate?.handlers,
             time: environment.time
         )

@@ -63,6 +63,7 @@ package struct MinIOOptions: Hashable, Sendable {
     private static let defaults = [
         Setting.variable(of: "s3.cors_origins"): "*",
         Setting.variable(of: "s3.signature_v2"): "true",
+        Setting.variable(of: "s3.minio_admin"): "true",
     ]
 
     private static let flagsWithoutValue: Set = [

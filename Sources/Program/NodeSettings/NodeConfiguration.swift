@@ -42,6 +42,7 @@ package struct NodeConfiguration: Sendable {
         package var acceptsCustomerKeysWithoutTLS: Bool
         package var recognizesRetries: Bool
         package var acceptsSignatureV2: Bool
+        package var answersMinIOAdmin: Bool
         package var corsOrigins: [String]
         package var drainDelay: Duration
         package var stopTimeout: Duration
@@ -86,6 +87,7 @@ package struct NodeConfiguration: Sendable {
     package struct Log: Hashable, Sendable {
         package var level: String
         package var format: String
+        package var auditFile: String?
     }
 
     package var node: Identity
@@ -192,7 +194,7 @@ package struct NodeConfiguration: Sendable {
         self.code = code == "\(ErasureCode.standard)" ? .standard : nil
         if let diskReserve { self.diskReserveBytes = diskReserve }
         if let rowCache { self.rowCacheBytes = Int(rowCache) }
-        self.log = Log(level: level, format: format)
+        self.log = Log(level: level, format: format, auditFile: reader.given("log.audit_file"))
     }
 
     /// Lowers the defaults to a budget; a setting that is given stays.
@@ -228,6 +230,7 @@ package struct NodeConfiguration: Sendable {
         let customerKeys = reader.choice("encryption.customer_keys_without_tls")
         let retries = reader.choice("s3.recognize_retries")
         let signatureV2 = reader.choice("s3.signature_v2")
+        let minIOAdmin = reader.choice("s3.minio_admin")
         let drainDelay = reader.duration("s3.drain_delay")
         let stopTimeout = reader.duration("s3.stop_timeout")
         guard let listen, let drainDelay, let stopTimeout, let connections, let requests,
@@ -248,6 +251,7 @@ package struct NodeConfiguration: Sendable {
             acceptsCustomerKeysWithoutTLS: customerKeys == "true",
             recognizesRetries: retries == "true",
             acceptsSignatureV2: signatureV2 == "true",
+            answersMinIOAdmin: minIOAdmin == "true",
             corsOrigins: reader.list("s3.cors_origins"),
             drainDelay: drainDelay,
             stopTimeout: stopTimeout

@@ -159,6 +159,13 @@ extension Setting {
                 + "With triolet server the default is true."
         ),
         Setting(
+            "s3.minio_admin",
+            .choice(["false", "true"]),
+            "false",
+            "Whether the root key may manage users, policies and keys with mc admin. "
+                + "With triolet server the default is true."
+        ),
+        Setting(
             "s3.cors_origins",
             .list,
             "[none]",
@@ -492,6 +499,12 @@ extension Setting {
             .choice(["auto", "json", "console"]),
             "auto",
             "json for log collectors, console for people; auto selects console on a terminal."
+        ),
+        Setting(
+            "log.audit_file",
+            .text,
+            "[standard error]",
+            "File to which the audit log is appended. It can be renamed or removed at any time."
         ),
     ]
 }

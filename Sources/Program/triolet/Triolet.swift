@@ -50,7 +50,9 @@ struct Triolet: AsyncParsableCommand {
             CommandGroup(
                 name: "Security",
                 subcommands: [
-                    KeyCommand.self, SecretCommand.self, EncryptionCommand.self,
+                    KeyCommand.self, UserCommand.self, GroupCommand.self, PolicyCommand.self,
+                    IssuerCommand.self, RoleCommand.self, SecretCommand.self,
+                    EncryptionCommand.self,
                     DevCertCommand.self,
                 ]
             ),

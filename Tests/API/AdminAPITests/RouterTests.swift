@@ -83,7 +83,7 @@ struct RouterTests {
         }
     }
 
-    @Test("Every change is logged with its status, also if refused; its body is not")
+    @Test("Every change is audited with its actor and its status, also if it is refused")
     func auditTrail() async throws {
         try await TestNode.run { node in
             let headers = ["Host": "localhost", "Content-Type": "application/json"]
@@ -91,13 +91,12 @@ struct RouterTests {
             _ = try await node.status("POST", "/v1/keys", headers, body: #"{"name":"hidden"}"#)
             _ = try await node.status("DELETE", "/v1/buckets/none", headers)
             _ = try await node.status("POST", "/v1/repairs/scrub", ["Host": "localhost"])
-            let lines = node.log.lines.filter { $0.hasPrefix("admin request:") }
             let expected = [
-                "method=POST path=/v1/keys remote=127.0.0.1 status=201",
-                "method=DELETE path=/v1/buckets/none remote=127.0.0.1 status=404",
-                "method=POST path=/v1/repairs/scrub remote=127.0.0.1 status=415",
+                "local client: POST /v1/keys 201",
+                "local client: DELETE /v1/buckets/none 404",
+                "-: POST /v1/repairs/scrub 415",
             ]
-            #expect(lines == expected.map { "admin request: \($0)" })
+            #expect(node.log.lines == expected)
         }
     }
 

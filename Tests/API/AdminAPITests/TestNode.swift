@@ -1,8 +1,10 @@
 import CoreMetrics
+import HTTPServer
 import Logging
 import NIOCore
 import NIOPosix
 import OutgoingHTTP
+import Platform
 import Synchronization
 import Testing
 
@@ -29,7 +31,10 @@ struct TestNode {
             readiness: { source.isReady.withLock { $0 } ? .ready : .notReady("no layout yet") },
             refreshMetrics: {},
             registry: registry,
-            logger: Logger(label: "test") { _ in TestLogHandler(log: log) },
+            logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() },
+            audit: AuditLog(time: SystemTime()) {
+                log.add("\($0.actor ?? "-"): \($0.action) \($0.target) \($0.status)")
+            },
             listening: { port.yield($0) }
         )
         try await withThrowingTaskGroup(of: Void.self) { group in
@@ -77,28 +82,11 @@ struct TestNode {
     }
 }
 
-/// Collects log events from level `info`, as "message: name=value ...".
+/// Collects the events of the audit log.
 final class TestLog: Sendable {
     private let state = Mutex<[String]>([])
 
     var lines: [String] { self.state.withLock { $0 } }
 
     func add(_ line: String) { self.state.withLock { $0.append(line) } }
-}
-
-private struct TestLogHandler: LogHandler {
-    let log: TestLog
-    var metadata: Logger.Metadata = [:]
-    var logLevel = Logger.Level.info
-
-    func log(event: LogEvent) {
-        let fields = (event.metadata ?? [:]).sorted { $0.key < $1.key }
-            .map { " \($0.key)=\($0.value)" }
-        self.log.add("\(event.message):" + fields.joined())
-    }
-
-    subscript(metadataKey key: String) -> Logger.MetadataValue? {
-        get { self.metadata[key] }
-        set { self.metadata[key] = newValue }
-    }
 }

@@ -31,7 +31,7 @@ struct KeyRosterTests {
     }
 
     private static func roster(_ keys: [AccessKey] = []) throws -> KeyRoster {
-        KeyRoster(try Self.settings(), keys)
+        KeyRoster(try Self.settings(), AccessKeysRecord(keys))
     }
 
     private static func new(

@@ -23,9 +23,9 @@ struct KeyTextTests {
         let root = KeyReport(id: "ROOT", name: "", user: self.user, source: .root)
         #expect(
             TextTable.lines(KeyText.table([root, self.key])) == [
-                "key    name    user   from      created",
-                "ROOT   -       alice  root key  -",
-                "TRIO1  laptop  alice  cluster   2023-11-14T22:13:20Z",
+                "key    name    user   from      created               expires",
+                "ROOT   -       alice  root key  -                     -",
+                "TRIO1  laptop  alice  cluster   2023-11-14T22:13:20Z  -",
             ]
         )
         #expect(KeyText.lines(root).last == "may:      everything")

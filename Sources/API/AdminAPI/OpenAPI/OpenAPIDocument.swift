@@ -24,6 +24,8 @@ package struct OperationDescription: Sendable {
     let query: [Parameter]
     /// The statuses of a success.
     package let statuses: [HTTPResponseStatus]
+    /// Whether the audit log has the operation although it changes nothing.
+    let revealsSecrets: Bool
     /// The types of the JSON bodies; nil for none.
     package var request: (any (Decodable & Sendable).Type)?
     package var response: (any (Decodable & Sendable).Type)?
@@ -32,8 +34,10 @@ package struct OperationDescription: Sendable {
         _ id: String,
         _ summary: String,
         query: [Parameter] = [],
-        statuses: [HTTPResponseStatus] = [.ok]
+        statuses: [HTTPResponseStatus] = [.ok],
+        revealsSecrets: Bool = false
     ) {
+        self.revealsSecrets = revealsSecrets
         self.id = id
         self.summary = summary
         self.query = query

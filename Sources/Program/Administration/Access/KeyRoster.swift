@@ -17,8 +17,10 @@ struct KeyRoster {
     private let settings: Settings
     /// The root key, then those of the users file, then those of the cluster, each sorted by id.
     let keys: [KeyReport]
+    /// The users of the users file, root, and the users of the cluster; one may occur twice.
+    let users: [KeyReport.User]
 
-    init(_ settings: Settings, _ clusterKeys: [AccessKey]) {
+    init(_ settings: Settings, _ record: AccessKeysRecord) {
         self.settings = settings
         let root = KeyReport(
             id: settings.rootKey,
@@ -37,8 +39,11 @@ struct KeyRoster {
         filed.sort { $0.id < $1.id }
         let known = Set(filed.map(\.id) + [root.id])
         // Keys of the settings take precedence, as in the gateway.
-        let others = clusterKeys.filter { !known.contains($0.id) }.map(KeyReport.init)
+        let others = record.keys.filter { !known.contains($0.id) }.map(KeyReport.init)
         self.keys = [root] + filed + others
+        self.users =
+            settings.users.map(KeyReport.User.init) + [root.user]
+            + record.users.map(KeyReport.User.init)
     }
 
     private static func root(_ settings: Settings) -> KeyReport.User {
@@ -66,10 +71,6 @@ struct KeyRoster {
         return name
     }
 
-    private var users: [KeyReport.User] {
-        self.settings.users.map(KeyReport.User.init) + self.keys.map(\.user)
-    }
-
     /// The key with this id, or with this unique prefix of its id.
     func key(_ name: String) throws(AdminError) -> KeyReport {
         if let key = self.keys.first(where: { $0.id == name }) { return key }
@@ -89,7 +90,8 @@ struct KeyRoster {
     /// Validates a new key; `generated` is the default of its id and secret.
     func newKey(
         _ request: KeyRequest,
-        generated: (accessKey: String, secretKey: Secret)
+        generated: (accessKey: String, secretKey: Secret),
+        allowsRoot: Bool = false
     ) throws(AdminError) -> AccessKey {
         guard (request.accessKey == nil) == (request.secretKey == nil) else {
             throw AdminError(.invalid, "access_key and secret_key need each other")
@@ -110,7 +112,8 @@ struct KeyRoster {
         return AccessKey(
             id: id,
             secret: SecretText(secret),
-            user: try self.newUser(request, of: id),
+            user: allowsRoot && request.user == KeyUser.root.name
+                ? .root : try self.newUser(request, of: id),
             label: request.name ?? ""
         )
     }
@@ -133,13 +136,23 @@ struct KeyRoster {
         guard name != "root" else {
             throw AdminError(.invalid, "the key of the root user is the setting root.access_key")
         }
+        guard request.user != nil || !self.hasUser(named: name) else {
+            throw AdminError(
+                .conflict,
+                "the user \(name) already exists (pass user for a further key of this user)"
+            )
+        }
+        return try self.user(named: name)
+    }
+
+    func hasUser(named name: String) -> Bool { self.users.contains { $0.name == name } }
+
+    /// The user with a name, or a new one; never root.
+    func user(named name: String) throws(AdminError) -> KeyUser {
+        guard name != "root" else {
+            throw AdminError(.invalid, "no policy, group or status applies to root")
+        }
         if let user = self.users.first(where: { $0.name == name }) {
-            guard request.user != nil else {
-                throw AdminError(
-                    .conflict,
-                    "the user \(name) already exists (pass user for a further key of this user)"
-                )
-            }
             return KeyUser(id: user.id, name: user.name, account: user.account)
         }
         guard Self.isNewName(name) else {
@@ -159,8 +172,8 @@ struct KeyRoster {
     }
 
     /// Source: AWS Identity and Access Management, CreateUser.
-    private static func isNewName(_ name: String) -> Bool {
-        KeyUser.isName(name) && name != "anonymous"
+    static func isNewName(_ name: String) -> Bool {
+        KeyUser.isName(name) && name != "anonymous" && name != "." && name != ".."
             && name.utf8.allSatisfy { byte in
                 switch byte {
                 case 0x30...0x39, 0x41...0x5A, 0x61...0x7A: true
@@ -175,14 +188,18 @@ extension KeyReport {
         self.init(
             id: key.id,
             name: key.label,
-            user: User(id: key.user.id, name: key.user.name, account: key.user.account),
+            user: User(key.user),
             source: .cluster,
             created: Double(key.created.microseconds) / 1e6
         )
+        self.expires = key.expiry
+        self.policy = key.policy?.text
     }
 }
 
 extension KeyReport.User {
+    init(_ user: KeyUser) { self.init(id: user.id, name: user.name, account: user.account) }
+
     init(_ user: UsersFile.User) {
         self.init(id: user.id, name: user.name, account: user.account)
     }

@@ -6,7 +6,7 @@ import MetadataClient
 import ObjectStore
 package import StoreModel
 
-/// Export and import of keys, buckets and quotas.
+/// Export and import of keys, identities, buckets and quotas.
 extension NodeAccess {
     func exportSettings() async throws -> SettingsDocument {
         SettingsDocument(
@@ -18,8 +18,11 @@ extension NodeAccess {
 
     /// Validates keys and buckets before it changes anything.
     func importSettings(_ document: SettingsDocument) async throws {
-        guard document.format == SettingsDocument().format else {
-            throw AdminError(.invalid, "unknown format \(document.format) of settings (valid: 1)")
+        guard [1, 2].contains(document.format) else {
+            throw AdminError(
+                .invalid,
+                "unknown format \(document.format) of settings (valid: 1, 2)"
+            )
         }
         let keys = try document.keys.map(AccessKey.init)
         let buckets = try document.buckets.map { bucket throws(AdminError) in
@@ -32,27 +35,35 @@ extension NodeAccess {
             }
             return (try Self.bucketName(bucket.name, kind: .invalid), settings)
         }
-        for key in keys { try await self.restore(key) }
+        if !keys.isEmpty || document.identities != nil {
+            try await self.set(
+                document.identities ?? IdentityDocument(),
+                adding: try await self.missing(of: keys)
+            )
+        }
         for (name, settings) in buckets {
             try await self.restore(name, settings: settings)
         }
         for quota in document.quotas { try await self.set(quota, isUserKnown: true) }
     }
 
-    private func restore(_ key: AccessKey) async throws {
-        let outcome = try await self.store.change(AccessKeysChange.create(key))
-        let keys = try await self.store.accessKeys()
-        guard
-            !keys.contains(where: {
-                $0.id == key.id && $0.secret == key.secret && $0.user == key.user
-            })
-        else { return }
-        throw AdminError(
-            .conflict,
-            outcome == .full
-                ? "too many keys (at most \(Limit.accessKeys)): delete some"
-                : "the key \(key.id) or its user exists with other values: delete it first"
-        )
+    /// The keys that the cluster lacks.
+    private func missing(of keys: [AccessKey]) async throws -> [AccessKey] {
+        let present = try await self.store.accessKeys().keys
+        return try keys.filter { key in
+            guard let other = present.first(where: { $0.id == key.id }) else { return true }
+            guard
+                (other.secret, other.user, other.expiry, other.policy) == (
+                    key.secret, key.user, key.expiry, key.policy
+                )
+            else {
+                throw AdminError(
+                    .conflict,
+                    "the key \(key.id) exists with other values: delete it first"
+                )
+            }
+            return false
+        }
     }
 
     private func restore(_ name: BucketName, settings: BucketSettings) async throws(ClusterError) {
@@ -82,11 +93,26 @@ extension NodeAccess {
 }
 
 extension SettingsDocument {
-    package init(_ keys: [AccessKey], _ buckets: [(BucketName, BucketSettings)], _ quotas: [Quota])
-    {
+    package init(
+        _ record: AccessKeysRecord,
+        _ buckets: [(BucketName, BucketSettings)],
+        _ quotas: [Quota]
+    ) {
         self.init()
-        self.keys = keys.map {
-            Key(id: $0.id, secret: $0.secret.revealed, name: $0.label, user: KeyReport($0).user)
+        self.keys = record.keys.map {
+            var key = Key(
+                id: $0.id,
+                secret: $0.secret.revealed,
+                name: $0.label,
+                user: .init($0.user)
+            )
+            key.expires = $0.expiry
+            key.policy = $0.policy.map { .init(name: "", $0) }
+            return key
+        }
+        if record.format > .first {
+            self.format = 2
+            self.identities = IdentityDocument(record.identities)
         }
         self.buckets = buckets.map {
             Bucket(name: $0.text, settings: Data($1.encoded).base64EncodedString())
@@ -97,18 +123,23 @@ extension SettingsDocument {
 
 extension AccessKey {
     fileprivate init(_ key: SettingsDocument.Key) throws(AdminError) {
-        let user = key.user
         guard Self.isID(key.id), Self.isSecret(key.secret), Self.isLabel(key.name),
-            KeyUser.isID(user.id), !KeyUser.reservedIDs.contains(user.id),
-            KeyUser.isName(user.name), KeyUser.isAccount(user.account)
+            let user = KeyUser(checking: key.user)
         else {
             throw AdminError(.invalid, "invalid key \(key.id)")
         }
         self.init(
             id: key.id,
             secret: SecretText(key.secret),
-            user: KeyUser(id: user.id, name: user.name, account: user.account),
+            user: user,
             label: key.name
         )
+        self.expiry = key.expires
+        if let policy = key.policy {
+            self.policy = try StoredPolicy(
+                checking: policy.document,
+                isWidened: policy.minio == true
+            )
+        }
     }
 }

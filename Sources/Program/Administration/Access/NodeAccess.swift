@@ -1,14 +1,27 @@
 import AdminAPI
-import Content
 import Coordinator
+import MetadataClient
+import Node
 import NodeSettings
 import ObjectStore
+import Runtime
+package import S3Gateway
 import StoreModel
 
-/// Access keys, grants and buckets of the cluster, for the admin port.
-struct NodeAccess: Sendable {
+/// Access keys, identities, grants and buckets of the cluster, for administrators.
+package struct NodeAccess: Sendable {
     let store: Coordinator
     let settings: KeyRoster.Settings
+    let tokens: SecurityTokenService
+
+    package init(_ startup: NodeStartup, tokens: SecurityTokenService) {
+        self.store = startup.node.coordinator
+        self.settings = KeyRoster.Settings(
+            rootKey: tokens.keys.root.id,
+            users: startup.configuration.users.users
+        )
+        self.tokens = tokens
+    }
 
     func keys() async throws -> KeyList {
         KeyList(keys: try await self.roster().keys)
@@ -25,27 +38,21 @@ struct NodeAccess: Sendable {
         return key
     }
 
-    func createKey(_ request: KeyRequest) async throws -> NewKey {
-        let key = try await self.roster().newKey(
+    /// `isOfMinIO` gives the key's policy MinIO's meaning, and allows a service account of root.
+    func createKey(_ request: KeyRequest, isOfMinIO: Bool = false) async throws -> NewKey {
+        var key = try await self.roster().newKey(
             request,
-            generated: (RootKeyFile.newAccessKey(), SecretFile.random(40))
+            generated: (RootKeyFile.newAccessKey(), SecretFile.random(40)),
+            allowsRoot: isOfMinIO
         )
-        let outcome = try await self.store.change(AccessKeysChange.create(key))
-        switch outcome {
-        case .created: break
-        case .idTaken: throw KeyRoster.taken(KeyReport(key))
-        case .userDiffers(let user):
-            throw AdminError(
-                .conflict,
-                "the user \(user.name) was created concurrently with another id or account: check"
-                    + " that the users file is the same on every node"
-            )
-        case .full, .absent, .deleted:
-            throw AdminError(
-                .conflict,
-                "too many keys (at most \(Limit.accessKeys)): delete some"
-            )
+        key.expiry = request.expires
+        key.policy = try request.policy.map { try StoredPolicy(checking: $0, isWidened: isOfMinIO) }
+        let now = self.store.metadata.environment.time.wallMicroseconds / 1_000_000
+        guard key.expiry.map({ now < $0 && $0 <= UInt32.max }) ?? true else {
+            throw AdminError(.invalid, "invalid expiry (valid: in the future, and before 2106)")
         }
+        let stored = try await self.store.protected(key)
+        try await self.change { $0.keys.append(stored) }
         let made = try await self.roster().keys.first { $0.id == key.id } ?? KeyReport(key)
         return NewKey(key: made, secretKey: key.secret.revealed)
     }
@@ -63,15 +70,13 @@ struct NodeAccess: Sendable {
         case .root:
             throw AdminError(.conflict, "\(key.id) is the root key: change root.access_key")
         }
-        _ = try await self.store.change(AccessKeysChange.delete(id: key.id))
+        try await self.change { $0.keys.removeAll { $0.id == key.id } }
         return key
     }
 
     func roster() async throws -> KeyRoster {
-        let keys = try await self.store.accessKeys()
-        return KeyRoster(self.settings, keys)
+        KeyRoster(self.settings, try await self.store.accessKeys())
     }
-
 }
 
 extension AdminError {

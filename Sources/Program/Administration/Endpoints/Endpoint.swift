@@ -21,6 +21,7 @@ package struct Endpoint<Body: Codable & Sendable, Response: Codable & Sendable>:
         let names: [String]
         /// Subscripts give the parameters of the query.
         let query: RequestTarget
+        let audit: AuditNote
         /// The status of the response, if the handler succeeds.
         var status: HTTPResponseStatus
     }
@@ -28,6 +29,7 @@ package struct Endpoint<Body: Codable & Sendable, Response: Codable & Sendable>:
     package let method: HTTPMethod
     package let path: String
     package let access: AdminRoute.Access
+    private let bodyBytesMax: Int
     private let description: OperationDescription
     private let handler: @Sendable (Administrator, inout Call) async throws -> Response
 
@@ -40,11 +42,13 @@ package struct Endpoint<Body: Codable & Sendable, Response: Codable & Sendable>:
         _ path: String,
         access: AdminRoute.Access,
         _ description: OperationDescription,
+        bodyBytesMax: Int = AdminRequest.bodyBytesMax,
         handler: @escaping @Sendable (Administrator, inout Call) async throws -> Response
     ) {
         self.method = method
         self.path = path
         self.access = access
+        self.bodyBytesMax = bodyBytesMax
         var description = description
         description.request = Body.self == EmptyBody.self ? nil : Body.self
         description.response = Response.self == EmptyBody.self ? nil : Response.self
@@ -67,12 +71,14 @@ package struct Endpoint<Body: Codable & Sendable, Response: Codable & Sendable>:
             request in
             let body =
                 if let none = EmptyBody() as? Body { none } else {
-                    try await request.decode(Body.self)
+                    try await request.decode(Body.self, bytesMax: self.bodyBytesMax)
                 }
+            if !(body is EmptyBody) { request.audit.record(body: body) }
             var call = Call(
                 body: body,
                 names: request.parameters,
                 query: request.target,
+                audit: request.audit,
                 status: self.description.statuses[0]
             )
             let response: Response
@@ -117,7 +123,8 @@ package enum Endpoints {
     ]
 
     package static let all: [any AnyEndpoint] =
-        Self.ofCluster + Self.ofNodes + Self.ofAccess + Self.ofSnapshots + Self.ofStorage
+        Self.ofCluster + Self.ofNodes + Self.ofAccess + Self.ofIdentities + Self.ofSnapshots
+        + Self.ofStorage
         + Self.reports.map { $0.anyEndpoint }
 }
 

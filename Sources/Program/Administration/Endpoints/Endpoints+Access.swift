@@ -1,6 +1,8 @@
 package import AdminAPI
+import HTTPServer
 import NIOHTTP1
 import S3Protocol
+import StoreModel
 
 // swift-format-ignore
 /// Access keys, grants, buckets and quotas.
@@ -21,7 +23,11 @@ extension Endpoints {
     package static let createKey = Endpoint<KeyRequest, NewKey>(
         .POST, "/v1/keys", access: .token,
         .init("createKey", "Create or import an access key.", statuses: [.created])
-    ) { admin, call in try await admin.access.createKey(call.body) }
+    ) { admin, call in
+        let new = try await admin.access.createKey(call.body)
+        call.audit.event.accessKey = new.key.id
+        return new
+    }
 
     package static let key = Endpoint<EmptyBody, KeyReport>(
         .GET, "/v1/keys/{key}", access: .token,
@@ -118,12 +124,17 @@ extension Endpoints {
 
     package static let exportSettings = Endpoint<EmptyBody, SettingsDocument>(
         .GET, "/v1/settings", access: .token,
-        .init("exportSettings", "Export keys with their secrets, buckets and quotas.")
+        .init(
+            "exportSettings", "Export keys with their secrets, identities, buckets and quotas.",
+            revealsSecrets: true
+        )
     ) { admin, _ in try await admin.access.exportSettings() }
 
     package static let importSettings = Endpoint<SettingsDocument, EmptyBody>(
         .PUT, "/v1/settings", access: .token,
-        .init("importSettings", "Import keys, buckets and quotas.", statuses: [.noContent])
+        .init("importSettings", "Import an export of the settings.", statuses: [.noContent]),
+        // All keys and identities arrive together, and JSON escapes the text of policies.
+        bodyBytesMax: 4 * Limit.identityBytes
     ) { admin, call in
         try await admin.access.importSettings(call.body)
         return EmptyBody()

@@ -173,7 +173,14 @@ struct BenchCommand: AsyncParsableCommand {
                 .usage
             )
         }
-        return LoadIdentity(accessKey: accessKey, secret: SecretKey(secret), region: self.region)
+        let token =
+            accessKey == environment["AWS_ACCESS_KEY_ID"] ? environment["AWS_SESSION_TOKEN"] : nil
+        return LoadIdentity(
+            accessKey: accessKey,
+            secret: SecretKey(secret),
+            token: token,
+            region: self.region
+        )
     }
 
     private func processes(_ cluster: LocalCluster?) throws -> [Int32] {

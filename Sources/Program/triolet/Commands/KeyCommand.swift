@@ -3,6 +3,7 @@ import Administration
 import ArgumentParser
 import FoundationEssentials
 import NodeSettings
+import S3Protocol
 
 /// Administration of access keys and of their grants.
 struct KeyCommand: AsyncParsableCommand {
@@ -27,6 +28,10 @@ struct KeyCommand: AsyncParsableCommand {
         var accessKey: String?
         @Option(help: "File whose first line is the secret of --access-key.")
         var secretFile: String?
+        @Option(help: "When the key expires: after a time such as 90d, or at a date in UTC.")
+        var expires: String?
+        @Option(help: "File with a policy. The key may do only what this one allows, too.")
+        var policyFile: String?
         @OptionGroup var port: AdminOption
 
         func validate() throws {
@@ -37,13 +42,25 @@ struct KeyCommand: AsyncParsableCommand {
 
         func run() async throws {
             var request = KeyRequest(user: self.user, name: self.name, accessKey: self.accessKey)
-            do throws(SecretFile.Refused) {
-                if let file = self.secretFile {
-                    request.secretKey = try SecretFile.read(file).text
-                }
-            } catch { throw Failure("\(error)", .usage) }
+            request.secretKey = try self.secretFile.map(ArgumentFile.secret)
+            request.policy = try self.policyFile.map(ArgumentFile.text)
+            request.expires = try self.expires.map(Self.expiry)
             let new = try await self.port.send(request, to: Endpoints.createKey).response
             try self.port.print(new, KeyText.lines(new))
+        }
+
+        /// In seconds since 1970.
+        private static func expiry(_ text: String) throws(Failure) -> UInt64 {
+            if let date = CalendarTime(iso8601: text) { return UInt64(clamping: date.seconds) }
+            let days =
+                text.hasSuffix("d") ? UInt16(text.dropLast()).map { Int64($0) * 86_400 } : nil
+            guard let seconds = days ?? DurationText.duration(text)?.components.seconds else {
+                throw Failure(
+                    "invalid expiry \"\(text)\" (expected 90d, 12h or 2027-06-30)",
+                    .usage
+                )
+            }
+            return UInt64(Date().timeIntervalSince1970.rounded(.up)) + UInt64(seconds)
         }
     }
 
@@ -187,11 +204,11 @@ extension GrantPermissions {
 /// Text output of access keys.
 enum KeyText {
     static func table(_ keys: [KeyReport]) -> [[String]] {
-        [["key", "name", "user", "from", "created"]]
+        [["key", "name", "user", "from", "created", "expires"]]
             + keys.map { key in
                 [
                     key.id, key.name.isEmpty ? "-" : key.name, key.user.name, self.source(key),
-                    self.time(key.created),
+                    self.time(key.created), self.time(key.expires.map { Double($0) }),
                 ]
             }
     }
@@ -203,6 +220,8 @@ enum KeyText {
             "id:       \(key.user.id)",
             "from:     \(self.source(key)), created \(self.time(key.created))",
         ]
+        if let expires = key.expires { lines.append("expires:  \(self.time(Double(expires)))") }
+        if let policy = key.policy { lines.append("at most:  \(policy)") }
         if key.source == .root {
             lines.append("may:      everything")
         } else {
@@ -217,7 +236,7 @@ enum KeyText {
             "secret key:  \(new.secretKey)",
             "user:        \(new.key.user.name)",
             "The secret is not shown again.",
-            "The user may create buckets. For access to others:"
+            "For access to the buckets of others: triolet policy attach, or"
                 + " triolet key grant \(new.key.id) BUCKET --read",
         ]
     }

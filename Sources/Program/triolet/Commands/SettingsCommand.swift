@@ -8,7 +8,7 @@ struct SettingsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "settings",
         abstract:
-            "Export and import users, keys, buckets with their policies and rules, and quotas.",
+            "Export and import keys, identities, buckets with their rules, and quotas.",
         subcommands: [Export.self, Import.self]
     )
 
@@ -65,6 +65,7 @@ struct SettingsCommand: AsyncParsableCommand {
             part.buckets = []
             try await self.port.send(part, to: Endpoints.importSettings)
             part.keys = []
+            part.identities = nil
             part.quotas = []
             for start in stride(from: 0, to: document.buckets.count, by: Self.bucketsMax) {
                 progress.show(ProgressLine.bar(Double(start) / Double(document.buckets.count)))

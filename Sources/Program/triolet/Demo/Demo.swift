@@ -207,12 +207,18 @@ extension LocalCluster {
 }
 
 extension S3Client {
-    init(_ address: SocketName, _ key: NodeConfiguration.RootKey, region: String) {
+    init(
+        _ address: SocketName,
+        _ key: NodeConfiguration.RootKey,
+        token: String? = nil,
+        region: String
+    ) {
         self.init(
             HTTPOrigin(host: address.host, port: address.port),
             signer: RequestSigner(
                 accessKey: key.accessKey,
                 secret: SecretKey(key.secretKey.text),
+                token: token,
                 region: region
             ),
             now: { CalendarTime(seconds: Int64(Date().timeIntervalSince1970)) }

@@ -67,6 +67,7 @@ extension S3Client {
         self.init(
             address,
             .init(accessKey: accessKey, secretKey: Secret(secret)),
+            token: key("AWS_SESSION_TOKEN"),
             region: variable("AWS_REGION", "AWS_DEFAULT_REGION") ?? profile?["region"]
                 ?? ClientSettings.defaultRegion
         )

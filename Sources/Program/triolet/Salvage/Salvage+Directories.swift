@@ -121,7 +121,7 @@ extension Salvage {
         let coverage = self.coverage
         var lines = TextTable.lines([["directory", "node", "last write", "chunks"]] + rows)
         lines.append(
-            "found: \(self.buckets.count) buckets, \(self.accessKeys.count) access keys,"
+            "found: \(self.buckets.count) buckets, \(self.accessKeys.keys.count) access keys,"
                 + " \(self.quotas.count) quotas"
         )
         lines.append(

@@ -1,0 +1,182 @@
+import AdminAPI
+import S3Gateway
+import S3Protocol
+import StoreModel
+
+extension IdentityDocument {
+    /// All stored identities, with the client secrets of issuers.
+    init(_ identities: Identities) {
+        self.init(
+            policies: identities.policies.sortedByName.map { Policy(name: $0.key, $0.value) },
+            users: identities.users.sortedByName.map { User($0.value) },
+            groups: identities.groups.sortedByName.map { Group(name: $0.key, $0.value) },
+            issuers: identities.issuers.sortedByName.map { Issuer(name: $0.key, $0.value) },
+            roles: identities.roles.sortedByName.map { Role(name: $0.key, $0.value) }
+        )
+    }
+}
+
+// MARK: - Policies
+
+extension IdentityDocument.Policy {
+    init(name: String, _ policy: StoredPolicy) {
+        self.init(name: name, document: policy.text)
+        self.minio = policy.isWidened ? true : nil
+    }
+}
+
+extension StoredPolicy {
+    init(checking text: String, isWidened: Bool) throws(AdminError) {
+        self.init(text, isWidened: isWidened)
+        do throws(S3Error) { try self.check() } catch {
+            throw AdminError(.invalid, "invalid policy: \(error.message)")
+        }
+    }
+}
+
+// MARK: - Users and groups
+
+extension IdentityDocument.User {
+    init(_ record: UserRecord) {
+        self.init(name: record.user.name)
+        self.id = record.user.id
+        self.account = record.user.account
+        self.policies = record.policies
+        self.disabled = record.isDisabled
+        self.createsBuckets = record.createsBuckets
+    }
+}
+
+extension KeyUser {
+    init?(checking user: KeyReport.User) {
+        guard Self.isID(user.id), !Self.reservedIDs.contains(user.id), Self.isName(user.name),
+            Self.isAccount(user.account)
+        else { return nil }
+        self.init(id: user.id, name: user.name, account: user.account)
+    }
+}
+
+extension IdentityDocument.Group {
+    init(name: String, _ record: GroupRecord) {
+        self.init(name: name)
+        self.members = record.members
+        self.policies = record.policies
+    }
+}
+
+// MARK: - Issuers
+
+extension IdentityDocument.Issuer {
+    init(name: String, _ record: IssuerRecord) {
+        self.init(name: name, url: record.url)
+        self.caFile = record.caFile.unlessEmpty
+        self.tokenFile = record.tokenFile.unlessEmpty
+        self.scopes = record.scopes
+        self.clientSecret = record.secret.revealed.unlessEmpty
+    }
+}
+
+extension IssuerRecord {
+    init(checking issuer: IdentityDocument.Issuer) throws(AdminError) {
+        self.init(url: issuer.url)
+        self.caFile = issuer.caFile ?? ""
+        self.tokenFile = issuer.tokenFile ?? ""
+        self.scopes = issuer.scopes ?? []
+        self.secret = SecretText(issuer.clientSecret ?? "")
+        guard IssuerURL(issuer.url)?.target.contains("?") == false else {
+            throw AdminError(
+                .invalid,
+                "invalid URL of an issuer (valid: https://HOST/PATH; http only on loopback)"
+            )
+        }
+        guard [self.caFile, self.tokenFile].allSatisfy({ $0.isEmpty || $0.hasPrefix("/") }) else {
+            throw AdminError(.invalid, "invalid file (expected an absolute path on every node)")
+        }
+        guard issuer.clientSecret.map(AccessKey.isSecret) ?? true else {
+            throw AdminError(.invalid, "invalid client secret (8 to 128 printable characters)")
+        }
+    }
+}
+
+// MARK: - Roles
+
+extension IdentityDocument.Role {
+    init(name: String, _ record: RoleRecord) {
+        let trust = record.trust
+        self.init(
+            name: name,
+            issuer: trust.issuer,
+            audience: trust.audience,
+            claims: trust.conditions
+        )
+        self.policies = record.policies
+        self.policyClaim = trust.policyClaim.unlessEmpty
+        self.sessionSeconds = Int(record.sessionSecondsMax)
+        self.console = Console.allCases.first { $0.stored == record.console }
+        self.disabled = record.isDisabled
+    }
+}
+
+extension IdentityDocument.Role.Console {
+    fileprivate var stored: RoleRecord.Console {
+        switch self {
+        case .off: .off
+        case .buckets: .buckets
+        case .cluster: .cluster
+        }
+    }
+}
+
+extension RoleRecord {
+    /// The conditions of one role, and the bytes of each.
+    private static let conditionsMax = (count: 64, bytes: 1_024)
+
+    init(checking role: IdentityDocument.Role) throws(AdminError) {
+        guard (1...255).contains(role.audience.utf8.count) else {
+            throw AdminError(.invalid, "invalid audience (expected 1 to 255 bytes)")
+        }
+        try Self.check(conditions: role.claims)
+        let seconds = role.sessionSeconds ?? Int(Limit.sessionSeconds)
+        guard (1...Int(Limit.sessionSeconds)).contains(seconds) else {
+            throw AdminError(.invalid, "invalid length of sessions (valid: 1 second to 12 hours)")
+        }
+        self.init(
+            trust: RoleTrust(
+                issuer: role.issuer,
+                audience: role.audience,
+                conditions: Set(role.claims).sorted()
+            )
+        )
+        self.trust.policyClaim = role.policyClaim ?? ""
+        self.policies = Set(role.policies ?? []).sorted()
+        self.sessionSecondsMax = UInt32(seconds)
+        self.console = role.console?.stored ?? .off
+    }
+
+    /// A public issuer gives a token for any audience to all its users, so a role must select some.
+    private static func check(conditions: [String]) throws(AdminError) {
+        let (count, bytes) = Self.conditionsMax
+        let pairs = conditions.map {
+            $0.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+        }
+        guard conditions.count <= count, conditions.allSatisfy({ $0.utf8.count <= bytes }),
+            pairs.allSatisfy({ $0.count == 2 && !$0.contains("") })
+        else {
+            throw AdminError(
+                .invalid,
+                "invalid claims (valid: \(count) times CLAIM=PATTERN, of \(bytes) bytes each)"
+            )
+        }
+        let open = ["iss", "aud"] + pairs.filter { $0[1].allSatisfy { $0 == "*" } }.map { $0[0] }
+        guard pairs.contains(where: { !open.contains($0[0]) }) else {
+            throw AdminError(
+                .invalid,
+                "a role needs a claim that not every token matches, such as sub=NAME"
+            )
+        }
+    }
+}
+
+extension String {
+    var unlessEmpty: String? { self.isEmpty ? nil : self }
+}

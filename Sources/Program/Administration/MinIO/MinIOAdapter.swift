@@ -1,0 +1,127 @@
+import AdminAPI
+import Coordinator
+package import HTTPServer
+import MetadataClient
+import NIOCore
+import NIOHTTP1
+import ObjectStore
+import Runtime
+package import S3Gateway
+import S3Protocol
+
+/// Answers the commands of `mc admin` that init scripts use, for the root key only.
+///
+/// Each command is translated into a change of users, groups, policies or keys. None returns an
+/// existing secret, and none reaches issuers, roles or the cluster's layout.
+/// Source: docs/reference/mc-admin.md.
+package struct MinIOAdapter: MinIOAdminHandler {
+    /// An error in the form that MinIO's clients read.
+    struct Refusal: Error {
+        let code: String
+        let message: String
+        var status = 400
+    }
+
+    private struct Command {
+        /// Whether the body of the request, and that of the response, is a ``MinIOEnvelope``.
+        var isSealed = (request: false, response: false)
+        let run: @Sendable (inout MinIOCall) async throws -> JSONValue?
+    }
+
+    private static let commands: [String: Command] = [
+        "GET info": Command { try await $0.info() },
+        "PUT add-user": Command(isSealed: (true, false)) { try await $0.addUser() },
+        "GET user-info": Command { try await $0.userInfo() },
+        "PUT set-user-status": Command { try await $0.setStatus() },
+        "GET group": Command { try await $0.groupInfo() },
+        "PUT update-group-members": Command { try await $0.changeMembers() },
+        "PUT add-canned-policy": Command { try await $0.addPolicy() },
+        "GET info-canned-policy": Command { try await $0.policyInfo() },
+        "PUT set-user-or-group-policy": Command { try await $0.replacePolicies() },
+        "POST idp/builtin/policy/attach": Command(isSealed: (true, true)) {
+            try await $0.changePolicies(isAttaching: true)
+        },
+        "POST idp/builtin/policy/detach": Command(isSealed: (true, true)) {
+            try await $0.changePolicies(isAttaching: false)
+        },
+        "PUT add-service-account": Command(isSealed: (true, true)) {
+            try await $0.addServiceAccount()
+        },
+        "GET info-service-account": Command(isSealed: (false, true)) {
+            try await $0.serviceAccountInfo()
+        },
+    ]
+
+    private let access: NodeAccess
+    /// One key is derived at a time; the request slots of the gateway bound the queue.
+    private let derivation = AsyncMutex()
+
+    package init(_ access: NodeAccess) { self.access = access }
+
+    package func supports(_ command: String) -> Bool { Self.commands[command] != nil }
+
+    package func answer(_ request: MinIOAdminRequest) async -> HTTPResponse {
+        var call = MinIOCall(request, access: self.access)
+        let body: [UInt8]
+        do { body = try await self.run(&call) } catch {
+            let refusal = Self.refusal(of: error)
+            call.event.status = refusal.status
+            call.event.error = refusal.code
+            body =
+                JSONValue.object(["Code": .text(refusal.code), "Message": .text(refusal.message)])
+                .encoded ?? []
+        }
+        if !request.command.hasPrefix("GET") { self.access.tokens.audit.record(call.event) }
+        return HTTPResponse(
+            .init(statusCode: call.event.status),
+            headers: ["Content-Type": "application/json"],
+            body: .bytes(ByteBuffer(bytes: body))
+        )
+    }
+
+    private func run(_ call: inout MinIOCall) async throws -> [UInt8] {
+        let secret = try call.request.rootSecret.get().bytes
+        guard let command = Self.commands[call.request.command] else {
+            preconditionFailure("The gateway has asked for the command.")
+        }
+        if command.isSealed.request {
+            call.body = try await self.derive { [body = call.body] in
+                MinIOEnvelope.open(body, secret: secret)
+            }
+        }
+        let answer = try await command.run(&call)?.encoded ?? []
+        guard command.isSealed.response else { return answer }
+        return try await self.derive { MinIOEnvelope.seal(answer, secret: secret) }
+    }
+
+    private func derive(_ work: @escaping @Sendable () -> [UInt8]?) async throws -> [UInt8] {
+        let threads = self.access.store.metadata.environment.threads
+        guard let bytes = await self.derivation.run({ await threads.run(work) }) else {
+            throw AdminError(.invalid, "the body is not encrypted with the secret key")
+        }
+        return bytes
+    }
+
+    private static func refusal(of error: any Error) -> Refusal {
+        switch error {
+        case let refusal as Refusal: return refusal
+        case let error as S3Error:
+            return Refusal(code: error.code.rawValue, message: error.message, status: error.status)
+        case let error as ClusterError: return Self.refusal(of: AdminError(error))
+        case let error as AdminError where error.kind == .unknown:
+            let kind = ["Policy", "Group"].first {
+                error.message.hasPrefix("no such \($0.lowercased())")
+            }
+            return Refusal(
+                code: "XMinioAdminNoSuch" + (kind ?? "User"),
+                message: error.message,
+                status: 404
+            )
+        case let error as AdminError where error.kind == .unavailable:
+            return Refusal(code: "XMinioServerNotInitialized", message: error.message, status: 503)
+        case let error as AdminError:
+            return Refusal(code: "XMinioAdminInvalidArgument", message: error.message)
+        default: return Refusal(code: "InternalError", message: "\(error)", status: 500)
+        }
+    }
+}

@@ -1,0 +1,114 @@
+import AdminAPI
+import Administration
+import ArgumentParser
+
+struct UserCommand: IdentityCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "user",
+        abstract: "List, disable and delete users. A user is created with its first key.",
+        subcommands: [
+            ListIdentities<Self>.self, Store.self, DisableIdentity<Self>.self,
+            EnableIdentity<Self>.self, DeleteIdentity<Self>.self,
+        ]
+    )
+    static let kind = IdentityKind.users
+    static let loss = "deletes its keys, and keeps its buckets and grants"
+    static let columns = ["user", "status", "policies", "groups", "creates buckets"]
+
+    static func rows(in document: IdentityDocument) -> [(
+        entry: IdentityDocument.User, cells: [String]
+    )] {
+        (document.users ?? []).map { user in
+            let groups = (document.groups ?? []).filter { $0.members?.contains(user.name) == true }
+            let cells = [
+                user.name, user.disabled == true ? "disabled" : "enabled",
+                (user.policies ?? []).cell,
+                groups.map(\.name).cell, user.createsBuckets == false ? "by a policy" : "yes",
+            ]
+            return (user, cells)
+        }
+    }
+
+    struct Store: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "set",
+            abstract: "Create a user without a key, or change one.",
+            aliases: ["create"]
+        )
+
+        @Argument(help: "Its name.")
+        var name: String
+        @Option(help: "With false it creates only the buckets that a policy allows.")
+        var createsBuckets: Bool?
+        @OptionGroup var port: AdminOption
+
+        func run() async throws {
+            var user = IdentityDocument.User(name: self.name)
+            user.createsBuckets = self.createsBuckets
+            try await self.port.send(IdentityDocument(users: [user]), to: Endpoints.setIdentities)
+            try self.port.report("stored", .users, named: self.name)
+        }
+    }
+}
+
+struct GroupCommand: IdentityCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "group",
+        abstract: "Manage groups, whose members share policies.",
+        subcommands: [ListIdentities<Self>.self, Add.self, Remove.self, DeleteIdentity<Self>.self]
+    )
+    static let kind = IdentityKind.groups
+    static let loss = "takes its policies from its members, also those that deny"
+    static let columns = ["group", "policies", "members"]
+
+    static func rows(in document: IdentityDocument) -> [(
+        entry: IdentityDocument.Group, cells: [String]
+    )] {
+        (document.groups ?? []).map {
+            ($0, [$0.name, ($0.policies ?? []).cell, ($0.members ?? []).cell])
+        }
+    }
+
+    struct Members: ParsableArguments {
+        @Argument(help: "The group.")
+        var group: String
+        @Argument(help: "The users.")
+        var users: [String]
+    }
+
+    struct Add: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Add users to a group, and create that if needed."
+        )
+
+        @OptionGroup var members: Members
+        @OptionGroup var port: AdminOption
+
+        func run() async throws {
+            let users = self.members.users
+            try await self.port.change(
+                .groups,
+                named: self.members.group,
+                by: IdentityPatch(addMembers: users),
+                reporting: "added \(users.cell)"
+            )
+        }
+    }
+
+    struct Remove: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "Remove users from a group.")
+
+        @OptionGroup var members: Members
+        @OptionGroup var port: AdminOption
+
+        func run() async throws {
+            let users = self.members.users
+            try await self.port.change(
+                .groups,
+                named: self.members.group,
+                by: IdentityPatch(removeMembers: users),
+                reporting: "removed \(users.cell)"
+            )
+        }
+    }
+}
