@@ -41,7 +41,7 @@ def test_schemathesis_finds_no_server_error_and_no_undocumented_answer(fresh_clu
     s3.put_object(Bucket="photos", Key="a", Body=bytes(100_000))
     key = json.loads(cluster.command("key", "create", "--user", "anna", "--json").stdout)["key"]["id"]
     # Half of the names exist, so that the answers of successes are checked, too.
-    names = {"bucket": ["photos"], "key": [key, "a"], "node": ["n2"]}
+    names = {"bucket": ["photos"], "key": [key, "a"], "node": ["n2"], "kind": ["users", "groups"]}
     (tmp_path / "schemathesis.toml").write_text(
         "".join(
             f'dictionaries.{name}.values = {json.dumps(values)}\nparameters.{name} = {{ dictionary = "{name}", probability = 0.5 }}\n'

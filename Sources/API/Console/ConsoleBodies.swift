@@ -9,12 +9,43 @@ struct SignInRequest: Codable, Sendable, CustomReflectable {
     var customMirror: Mirror { Mirror(self, children: []) }
 }
 
+/// The roles that sign in through a provider: `GET /api/providers`.
+struct ProviderList: Codable, Sendable {
+    struct Provider: Codable, Sendable {
+        let role: String
+        let issuer: String
+    }
+
+    let providers: [Provider]
+}
+
+/// The beginning of a sign-in: `GET /api/providers/ROLE`.
+struct ProviderRedirect: Codable, Sendable {
+    /// The page of the provider.
+    let url: String
+    /// The browser keeps these two, and accepts only a code that comes with this state.
+    let state: String
+    let verifier: String
+}
+
+/// Body of `POST /api/provider-session`.
+struct ProviderAnswer: Codable, Sendable, CustomReflectable {
+    let role: String
+    let redirectUri: String
+    let verifier: String
+    let code: String
+
+    var customMirror: Mirror { Mirror(self, children: []) }
+}
+
 /// A session, and what the pages need to know of the node.
 struct SessionReport: Codable, Sendable {
     /// For the header `Authorization: Bearer TOKEN`; only in the response to a sign-in.
     var token: String?
     let accessKey: String
     let user: String
+    /// Set after a sign-in through a provider; the access key is a temporary one then.
+    let role: String?
     /// Whether the session may use the admin API.
     let admin: Bool
     /// In seconds since 1970.

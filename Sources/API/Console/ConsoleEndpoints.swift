@@ -56,7 +56,7 @@ struct ConsoleEndpoints: Sendable {
         download.request = LinkRequest.self
         download.response = Link.self
 
-        return [
+        return self.providerRoutes + [
             AdminRoute(.POST, "/api/session", access: .open, description: signIn) {
                 try .json(await self.signIn($0))
             },
@@ -68,7 +68,7 @@ struct ConsoleEndpoints: Sendable {
                 return HTTPResponse(.noContent)
             },
             self.route(.GET, "/api/buckets", description: buckets) {
-                try .json(await self.buckets(of: $1))
+                try .json(await self.buckets($0, session: $1))
             },
             self.route(.POST, "/api/links", description: share) {
                 try .json(await self.shareLink($0, session: $1))
@@ -87,6 +87,7 @@ struct ConsoleEndpoints: Sendable {
     ) -> AdminRoute {
         AdminRoute(method, path, access: .token, description: description) { request in
             let session = try await self.sessions.session(in: request.headers)
+            request.audit.event.actor = session.credential.owner.displayName
             try self.sessions.beginRequest(of: session)
             defer { self.sessions.endRequest(of: session) }
             return try await handler(request, session)
@@ -95,15 +96,77 @@ struct ConsoleEndpoints: Sendable {
 
     // MARK: Sessions
 
-    private func signIn(_ request: AdminRequest) async throws -> SessionReport {
-        // A page of another site cannot send this type, and so cannot use up the attempts.
+    private var providerRoutes: [AdminRoute] {
+        var list = OperationDescription("listProviders", "List the roles that sign in.")
+        list.response = ProviderList.self
+        var begin = OperationDescription(
+            "beginSignIn",
+            "Get the page of a role's provider.",
+            query: [.init("redirect_uri", "The address of the console.", isRequired: true)]
+        )
+        begin.response = ProviderRedirect.self
+        var finish = OperationDescription("signInWithProvider", "Begin a session with a code.")
+        finish.request = ProviderAnswer.self
+        finish.response = SessionReport.self
+        return [
+            AdminRoute(.GET, "/api/providers", access: .open, description: list) { _ in
+                // Without a quorum only the root key signs in.
+                let roles = (try? await CodeFlow.roles(of: self.sessions.tokens)) ?? []
+                return try .json(
+                    ProviderList(providers: roles.map { .init(role: $0.role, issuer: $0.issuer) })
+                )
+            },
+            AdminRoute(.GET, "/api/providers/{role}", access: .open, description: begin) {
+                try .json(await self.redirect($0))
+            },
+            AdminRoute(.POST, "/api/provider-session", access: .open, description: finish) {
+                request in
+                try Self.checkType(of: request)
+                let session = try await self.sessions.signIn(
+                    from: request.client,
+                    audit: request.audit
+                ) {
+                    try await request.decode(ProviderAnswer.self, bytesMax: 8 << 10)
+                }
+                return try .json(self.report(new: session, to: request))
+            },
+        ]
+    }
+
+    private func redirect(_ request: AdminRequest) async throws(AdminError) -> ProviderRedirect {
+        let verifier = Base64.urlText((0..<32).map { _ in UInt8.random(in: 0...255) })
+        let flow = CodeFlow(
+            role: request.parameters[0],
+            redirectURI: request.target["redirect_uri"] ?? "",
+            verifier: verifier,
+            service: self.sessions.tokens
+        )
+        do throws(STSError) {
+            return ProviderRedirect(
+                url: try await flow.authorizationURL(),
+                state: flow.state,
+                verifier: verifier
+            )
+        } catch { throw AdminError(error) }
+    }
+
+    /// A page of another site cannot send JSON as such, and so cannot use up the attempts.
+    private static func checkType(of request: AdminRequest) throws(AdminError) {
         guard
             request.headers.first(name: "content-type")?.utf8.starts(with: "application/json".utf8)
                 == true
         else { throw AdminError(.notJSON, "missing header (send Content-Type: application/json)") }
-        let session = try await self.sessions.signIn(from: request.client) {
+    }
+
+    private func signIn(_ request: AdminRequest) async throws -> SessionReport {
+        try Self.checkType(of: request)
+        let session = try await self.sessions.signIn(from: request.client, audit: request.audit) {
             try await request.decode(SignInRequest.self, bytesMax: 4 << 10)
         }
+        return self.report(new: session, to: request)
+    }
+
+    private func report(new session: Session, to request: AdminRequest) -> SessionReport {
         var report = self.report(session, to: request)
         report.token = session.token.text
         return report
@@ -113,6 +176,7 @@ struct ConsoleEndpoints: Sendable {
         SessionReport(
             accessKey: session.token.claims.accessKey,
             user: session.credential.owner.displayName,
+            role: session.credential.owner.role?.name,
             admin: (try? self.sessions.checkAdmin(session)) != nil,
             expires: self.sessions.expiry(of: session.token),
             endpoint: self.endpoint(for: request),
@@ -139,12 +203,24 @@ struct ConsoleEndpoints: Sendable {
 
     // MARK: Buckets
 
-    private func buckets(of session: Session) async throws(AdminError) -> VisibleBuckets {
+    private func buckets(_ request: AdminRequest, session: Session) async throws(AdminError)
+        -> VisibleBuckets
+    {
         try session.checkConfirmed()
         let user = session.credential.owner
         return try await self.listing.run(for: user.id) { () throws(AdminError) in
             guard
-                var buckets = try? await self.cluster.buckets(as: { await self.row($0, for: user) })
+                var visibility = try? BucketVisibility(
+                    for: user,
+                    from: request.client,
+                    isSecure: request.scheme == "https",
+                    time: self.sessions.time
+                )
+            else { return VisibleBuckets(buckets: []) }
+            guard
+                var buckets = try? await self.cluster.buckets(as: {
+                    await self.row($0, for: user, by: &visibility)
+                })
             else {
                 throw AdminError(.unavailable, "too few nodes answer to list the buckets")
             }
@@ -160,7 +236,11 @@ struct ConsoleEndpoints: Sendable {
     }
 
     /// What a user sees of a bucket, without its sizes; nil if it does not see the bucket.
-    private func row(_ summary: BucketSummary, for user: S3User) async -> VisibleBuckets.Bucket? {
+    private func row(
+        _ summary: BucketSummary,
+        for user: S3User,
+        by visibility: inout BucketVisibility
+    ) async -> VisibleBuckets.Bucket? {
         if summary.settings[.policy]?.count ?? 0 > Self.shortPolicyBytes {
             // The event loop serves other requests between two long policies.
             await self.sessions.time.sleep(for: .milliseconds(1))
@@ -170,7 +250,11 @@ struct ConsoleEndpoints: Sendable {
             created: Double(summary.created.microseconds) / 1e6,
             owned: summary.isOwned(by: user)
         )
-        guard bucket.owned else { return summary.isGranted(to: user) ? bucket : nil }
+        let isGranted = !bucket.owned && summary.isGranted(to: user)
+        guard (try? await visibility.shows(summary, isGranted: isGranted)) == true else {
+            return nil
+        }
+        guard bucket.owned else { return bucket }
         bucket.`public` = summary.isPublic
         bucket.versioning = "\(summary.settings.versioning)"
         bucket.documents = BucketDocument.Kind.allCases.filter {
@@ -189,6 +273,15 @@ struct ConsoleEndpoints: Sendable {
         guard (1...604_800).contains(seconds) else {
             throw AdminError(.invalid, "invalid seconds: \(seconds) (valid: 1 to 604800)")
         }
+        if let left = session.token.claims.provider.map({ $0.expiry - self.sessions.now }),
+            left < seconds
+        {
+            throw AdminError(
+                .invalid,
+                "a link ends with this session, in \(left / 60) minutes: choose a shorter time"
+            )
+        }
+        request.audit.record(body: body)
         let endpoint = self.endpoint(for: request)
         let target = session.signer(region: self.settings.region).presigned(
             method: "GET",
@@ -222,7 +315,7 @@ struct ConsoleEndpoints: Sendable {
         let token = SessionToken(
             claims,
             secrets: [session.credential.secret],
-            cluster: self.sessions.clusterSecrets()[0]
+            cluster: self.sessions.tokens.keys.clusterSecrets()[0]
         )
         return Link(url: "/download/" + token.text)
     }

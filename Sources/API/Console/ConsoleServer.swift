@@ -4,7 +4,7 @@ package import Logging
 import NIOHTTP1
 package import Runtime
 package import S3Gateway
-package import S3Protocol
+import S3Protocol
 import ServiceLifecycle
 import StoreModel
 
@@ -14,7 +14,7 @@ import StoreModel
 ///     /api/…          sessions, links and the list of buckets (``ConsoleEndpoints``)
 ///     /s3/…           S3, with the key of the session
 ///     /download/…     one GetObject, by a token in the path
-///     /v1/…           the admin API, for sessions that have proven the admin token
+///     /v1/…           the admin API, for sessions with the admin token or an admin role
 ///
 /// Source: docs/operate/security.md, "The console".
 package struct ConsoleServer: Service, HTTPResponder {
@@ -62,24 +62,20 @@ package struct ConsoleServer: Service, HTTPResponder {
     private let admin: AdminRouter
     private let logger: Logger
 
-    /// `adminRoutes` are those of the admin port; `credentials` those of `s3`.
-    ///
-    /// `clusterSecrets` returns the valid secrets of the cluster, the newest first; never none.
+    /// `adminRoutes` are those of the admin port; `tokens` is that of `s3`.
     package init(
         settings: ConsoleSettings,
         s3: S3Service,
-        credentials: any Credentials,
+        tokens: SecurityTokenService,
         adminRoutes: [AdminRoute],
         cluster: any ConsoleCluster,
-        clusterSecrets: @escaping @Sendable () -> [SecretKey],
         time: any TimeSource,
         logger: Logger
     ) {
         let sessions = Sessions(
             settings: settings,
-            credentials: credentials,
+            tokens: tokens,
             cluster: cluster,
-            clusterSecrets: clusterSecrets,
             time: time
         )
         let endpoints = ConsoleEndpoints(settings: settings, sessions: sessions, cluster: cluster)
@@ -87,10 +83,17 @@ package struct ConsoleServer: Service, HTTPResponder {
         self.s3 = s3
         self.sessions = sessions
         self.logger = logger
-        self.own = AdminRouter(routes: WebFile.routes + endpoints.routes, logger: logger) { _, _ in
+        self.own = AdminRouter(
+            routes: WebFile.routes + endpoints.routes,
+            logger: logger,
+            audit: tokens.audit
+        ) { _, _ in
         }
-        self.admin = AdminRouter(routes: adminRoutes, logger: logger) { request, access in
+        self.admin = AdminRouter(routes: adminRoutes, logger: logger, audit: tokens.audit) {
+            request,
+            access in
             let session = try await sessions.session(in: request.headers)
+            request.audit.event.actor = session.credential.owner.displayName
             try sessions.checkAdmin(session)
             if request.method != .GET || access == .token { try session.checkConfirmed() }
         }

@@ -20,6 +20,18 @@ package struct SessionToken: Sendable, CustomStringConvertible, CustomReflectabl
         let issued: UInt32
         /// Set if the token allows nothing but one download.
         var download: Download?
+        /// Set after a sign-in through a provider.
+        var provider: Provider?
+    }
+
+    /// What a session needs besides the id of its temporary key.
+    struct Provider: Codable, Hashable, Sendable {
+        /// The session token of that key, which signs nothing without its secret key.
+        let token: String
+        /// The canonical id of the web identity.
+        let user: String
+        /// When the key expires, in seconds since 1970.
+        let expiry: Int64
     }
 
     struct Download: Codable, Hashable, Sendable {
@@ -101,11 +113,14 @@ package struct SessionToken: Sendable, CustomStringConvertible, CustomReflectabl
 
     /// The entry that ends the session; it is kept as long as any node could accept the token.
     var signOut: SignOutsRecord.Entry {
-        SignOutsRecord.Entry(
-            accessKey: self.claims.accessKey,
+        // All sessions of one web identity share its few entries.
+        let seconds =
+            self.claims.provider == nil
+            ? ConsoleSettings.lifetimeMax.components.seconds : Limit.sessionSeconds
+        return SignOutsRecord.Entry(
+            accessKey: self.claims.provider?.user ?? self.claims.accessKey,
             session: self.claims.session,
-            expiry: UInt64(self.claims.issued)
-                + UInt64(ConsoleSettings.lifetimeMax.components.seconds)
+            expiry: UInt64(self.claims.issued) + UInt64(seconds)
         )
     }
 

@@ -33,16 +33,16 @@ final class Sessions: Sendable {
         var failure: MonotonicInstant?
     }
 
-    /// Returns the valid secrets of the cluster; the first one signs new tokens.
-    let clusterSecrets: @Sendable () -> [SecretKey]
+    let tokens: SecurityTokenService
     private let settings: ConsoleSettings
-    private let credentials: any Credentials
     private let cluster: any ConsoleCluster
     let time: any TimeSource
     /// Failed sign-ins by client address.
     private let clients = FailureLimiter()
     /// Sign-ins with a wrong admin token, by access key.
     private let adminGuesses = FailureLimiter()
+    /// Requests to providers that are in progress, by client address.
+    private let exchanges = RequestSlots(count: 16)
     /// Orders the checks of admin tokens, so that valid ones in parallel never reach the limit.
     private let adminChecks = Mutex(())
     private let known = Mutex(Known())
@@ -51,14 +51,12 @@ final class Sessions: Sendable {
 
     init(
         settings: ConsoleSettings,
-        credentials: any Credentials,
+        tokens: SecurityTokenService,
         cluster: any ConsoleCluster,
-        clusterSecrets: @escaping @Sendable () -> [SecretKey],
         time: any TimeSource
     ) {
-        self.clusterSecrets = clusterSecrets
         self.settings = settings
-        self.credentials = credentials
+        self.tokens = tokens
         self.cluster = cluster
         self.time = time
     }
@@ -68,11 +66,18 @@ final class Sessions: Sendable {
 
     /// When a session expires, in seconds since 1970.
     func expiry(of token: SessionToken) -> Int64 {
-        Int64(token.claims.issued) + self.settings.sessionLifetime.components.seconds
+        min(
+            Int64(token.claims.issued) + self.settings.sessionLifetime.components.seconds,
+            token.claims.provider?.expiry ?? .max
+        )
     }
 
     /// Checks a key, and the admin token if one is given; writes nothing to the cluster.
-    func signIn(from client: ClientAddress, body: () async throws -> SignInRequest) async throws
+    func signIn(
+        from client: ClientAddress,
+        audit: AuditNote,
+        body: () async throws -> SignInRequest
+    ) async throws
         -> Session
     {
         // An attempt counts from its head on, so that one address cannot hold many bodies open.
@@ -85,7 +90,9 @@ final class Sessions: Sendable {
             self.clients.succeeded(client.limitKey)
             throw error
         }
-        let secrets = self.clusterSecrets()
+        // An unknown access key may be a mistyped secret, so the log does not get it.
+        if credential != nil { audit.event.accessKey = request.accessKey }
+        let secrets = self.tokens.keys.clusterSecrets()
         let token = SessionToken(
             accessKey: request.accessKey,
             secret: SecretKey(request.secretKey),
@@ -98,6 +105,11 @@ final class Sessions: Sendable {
         else {
             throw AdminError(.unauthorized, "wrong access key or secret key")
         }
+        audit.event.actor = credential.owner.displayName
+        audit.event.detail = token.claimsAdmin ? "with an admin token" : ""
+        if let refusal = credential.refusal(at: CalendarTime(seconds: self.now)) {
+            throw AdminError(.unauthorized, refusal.message)
+        }
         let session = Session(token: token, credential: credential, isConfirmed: true)
         if token.claimsAdmin {
             try self.adminChecks.withLock { _ throws(AdminError) in
@@ -108,6 +120,53 @@ final class Sessions: Sendable {
         }
         self.clients.succeeded(client.limitKey)
         return session
+    }
+
+    /// Finishes a sign-in through a provider; the session has a temporary key of the role.
+    func signIn(
+        from client: ClientAddress,
+        audit: AuditNote,
+        answer: () async throws -> ProviderAnswer
+    ) async throws -> Session {
+        try self.clients.begin(client.limitKey, at: self.time.now)
+        let answer = try await answer()
+        guard self.exchanges.take(for: client.limitKey) else {
+            throw AdminError(.unavailable, "too many sign-ins are in progress: try again")
+        }
+        defer { self.exchanges.release(for: client.limitKey) }
+        let flow = CodeFlow(
+            role: answer.role,
+            redirectURI: answer.redirectUri,
+            verifier: answer.verifier,
+            service: self.tokens
+        )
+        let key: TemporaryKey
+        do throws(STSError) {
+            key = try await flow.finish(
+                code: answer.code,
+                seconds: self.settings.sessionLifetime.components.seconds,
+                event: &audit.event
+            )
+        } catch { throw AdminError(error) }
+        audit.event.accessKey = key.accessKey
+        var claims = SessionToken.Claims(
+            accessKey: key.accessKey,
+            session: .random(in: 1...UInt64.max),
+            issued: UInt32(clamping: self.now)
+        )
+        claims.provider = .init(
+            token: key.token.revealed,
+            user: key.user.id,
+            expiry: key.expiry.seconds
+        )
+        self.clients.succeeded(client.limitKey)
+        return try await self.verify(
+            SessionToken(
+                claims,
+                secrets: [SecretKey(key.secret.revealed)],
+                cluster: self.tokens.keys.clusterSecrets()[0]
+            )
+        )
     }
 
     /// The session in the header `Authorization: Bearer TOKEN`; a cookie never counts.
@@ -124,9 +183,15 @@ final class Sessions: Sendable {
         guard Int64(token.claims.issued) <= self.now + Self.skewMax,
             self.now < self.expiry(of: token)
         else { throw Self.ended }
-        let credential = try await self.credential(for: token.claims.accessKey)
+        let credential = try await self.credential(
+            for: token.claims.accessKey,
+            token: token.claims.provider?.token
+        )
         let secret = credential?.secret ?? SecretKey("")
-        guard token.isSigned(by: secret, in: self.clusterSecrets()), let credential else {
+        guard token.isSigned(by: secret, in: self.tokens.keys.clusterSecrets()), let credential,
+            credential.refusal(at: CalendarTime(seconds: self.now)) == nil,
+            credential.owner.role?.console != .off
+        else {
             throw Self.ended
         }
         let read = await self.readSignOuts()
@@ -137,15 +202,25 @@ final class Sessions: Sendable {
         return Session(token: token, credential: credential, isConfirmed: read != nil)
     }
 
-    /// - Throws: `forbidden` unless the session has proven the admin token.
+    /// - Throws: `forbidden` unless the session has proven the admin token, or has a role for it.
     func checkAdmin(_ session: Session) throws(AdminError) {
+        if let role = session.credential.owner.role {
+            guard role.console == .cluster else {
+                throw AdminError(
+                    .forbidden,
+                    "the role \(role.name) does not have the cluster pages"
+                )
+            }
+            return
+        }
         guard let adminToken = self.settings.adminToken else {
             throw AdminError(.forbidden, "this node has no admin token (set admin.token_file)")
         }
         guard session.token.claimsAdmin else {
             throw AdminError(.forbidden, "this needs the admin token: sign in again with it")
         }
-        guard session.token.isSigned(byAdmin: adminToken, in: self.clusterSecrets()) else {
+        guard session.token.isSigned(byAdmin: adminToken, in: self.tokens.keys.clusterSecrets())
+        else {
             throw AdminError(.forbidden, "wrong admin token")
         }
     }
@@ -192,9 +267,11 @@ final class Sessions: Sendable {
         return record
     }
 
-    private func credential(for accessKey: String) async throws(AdminError) -> Credential? {
+    private func credential(for accessKey: String, token: String? = nil) async throws(AdminError)
+        -> Credential?
+    {
         do throws(ClusterError) {
-            return try await self.credentials.credential(for: accessKey)
+            return try await self.tokens.keys.credential(for: accessKey, token: token)
         } catch {
             throw AdminError(
                 .unavailable,
@@ -217,7 +294,14 @@ extension Session {
         RequestSigner(
             accessKey: self.token.claims.accessKey,
             secret: self.credential.secret,
+            token: self.token.claims.provider?.token,
             region: region
         )
+    }
+}
+
+extension AdminError {
+    init(_ error: STSError) {
+        self.init(error.status < 500 ? .unauthorized : .unavailable, error.message)
     }
 }

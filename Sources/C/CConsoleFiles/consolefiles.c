@@ -58,6 +58,9 @@ static const struct {
     {"transfer.js", (const unsigned char[]){
 #embed "../../API/Console/Web/transfer.js"
     , 0}},
+    {"access.js", (const unsigned char[]){
+#embed "../../API/Console/Web/access.js"
+    , 0}},
     {"keys.js", (const unsigned char[]){
 #embed "../../API/Console/Web/keys.js"
     , 0}},

@@ -1,5 +1,6 @@
 // Entry point: the session, the header, and the choice of a page by the address.
 
+import { access } from "./access.js";
 import { call, session, TOKEN } from "./api.js";
 import { browse } from "./browse.js";
 import { buckets } from "./buckets.js";
@@ -10,7 +11,7 @@ import { nodes } from "./nodes.js";
 import { object } from "./object.js";
 import { overview } from "./overview.js";
 import { settings } from "./settings.js";
-import { signIn } from "./signin.js";
+import { finishSignIn, signIn } from "./signin.js";
 import { snapshot } from "./snapshots.js";
 import { cancelUploads } from "./uploads.js";
 
@@ -23,6 +24,7 @@ const PAGES = {
     settings: { title: "Bucket settings", render: settings, within: "buckets" },
     snapshot: { title: "Snapshot", render: snapshot, within: "buckets" },
     keys: { title: "Keys", render: keys, needsAdmin: true },
+    access: { title: "Access", render: access, needsAdmin: true },
     nodes: { title: "Nodes", render: nodes, needsAdmin: true },
     jobs: { title: "Jobs", render: jobs },
 };
@@ -158,6 +160,12 @@ async function start() {
     if (linked) history.replaceState(null, "", "/");
     if (linked && ["127.0.0.1", "localhost", "[::1]"].includes(location.hostname)) {
         localStorage.setItem(TOKEN, linked[1]);
+    }
+    try {
+        const token = await finishSignIn();
+        if (token) localStorage.setItem(TOKEN, token);
+    } catch (error) {
+        return showSignIn(error.message);
     }
     if (!localStorage.getItem(TOKEN)) return showSignIn();
     try {

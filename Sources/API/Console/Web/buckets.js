@@ -98,10 +98,13 @@ function line({ name, usage, quota, ...bucket }) {
     ];
 }
 
+/** The temporary key of a sign-in through a provider is of no use to other clients. */
+const ownKey = () => session.role ? "YOUR_ACCESS_KEY" : session.access_key;
+
 export async function buckets(page) {
     const title = heading(
         "Buckets",
-        button("Client settings", () => dialog("Connect a client", clientSettings(session.access_key))),
+        button("Client settings", () => dialog("Connect a client", clientSettings(ownKey()))),
         button("Open by name", openByName),
         button("Create bucket", create, { style: "primary" }),
     );
@@ -124,7 +127,7 @@ export async function buckets(page) {
                     null,
                     "A bucket holds your objects. Create one here and drop files into it, or connect a client:",
                 ),
-                h("div.columns", null, clientSettings(session.access_key)),
+                h("div.columns", null, clientSettings(ownKey())),
             ),
     );
 }

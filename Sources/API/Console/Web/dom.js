@@ -107,7 +107,7 @@ export function facts(pairs) {
 
 let fieldCount = 0;
 
-/** A labelled input; `options` are pairs of value and text, and make it a choice. */
+/** A labelled input; `options` are pairs of value and text, and make it a choice. `rows` make it a text area. */
 export function field(label, { hint, options, ...properties }) {
     const id = `field-${++fieldCount}`;
     const common = { id, "aria-describedby": hint && `${id}-hint`, ...properties };
@@ -117,6 +117,8 @@ export function field(label, { hint, options, ...properties }) {
             common,
             options.map(([value, text]) => h("option", { value, selected: value === properties.value }, text)),
         )
+        : properties.rows
+        ? h("textarea", { spellcheck: "false", ...common, value: null }, properties.value)
         : h("input", { autocomplete: "off", autocapitalize: "off", spellcheck: "false", ...common });
     return h(
         "div.field",

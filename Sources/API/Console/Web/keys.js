@@ -30,12 +30,19 @@ async function create(page) {
         field("User", {
             name: "user",
             required: true,
-            hint: "A new name creates a user. All keys of one user have the same rights.",
+            hint: "A new name creates a user. A key has the rights of its user.",
         }),
         field("Label", { name: "name", hint: "Optional: what the key is for." }),
+        field("Expiry", { name: "expires", type: "datetime-local", hint: "Optional." }),
+        field("Policy", { name: "policy", rows: 3, hint: "Optional JSON. The key may do only what this allows, too." }),
     ];
-    const submit = async ({ user, name }) =>
-        created = await call("POST", "/v1/keys", { user, name: name || undefined });
+    const submit = async ({ user, name, expires, policy }) =>
+        created = await call("POST", "/v1/keys", {
+            user,
+            name: name || undefined,
+            expires: expires ? new Date(expires) / 1000 : undefined,
+            policy: policy.trim() || undefined,
+        });
     if (!await dialog("Create a key", fields, { action: "Create", submit })) return;
     await dialog("The new key", [
         notice("warn", "Store the secret key now. It is not shown again."),
@@ -111,7 +118,12 @@ export async function keys(page) {
             " ",
             key.source !== "cluster" && badge(key.source === "root" ? "all rights" : "users file"),
         ],
-        h("code", null, key.id),
+        [
+            h("code", null, key.id),
+            " ",
+            key.policy && badge("narrowed"),
+            key.expires && muted(key.expires * 1000 < Date.now() ? "Expired " : "Expires ", time(key.expires)),
+        ],
         name(key.name),
         key.created && time(key.created),
         row(
