@@ -47,6 +47,8 @@ def libraries():
     header = (SOURCES / "swift-nio/Sources/CNIOLLHTTP/include/c_nio_llhttp.h").read_text()
     numbers = [re.search(rf"LLHTTP_VERSION_{part} (\d+)", header)[1] for part in ("MAJOR", "MINOR", "PATCH")]
     yield component("llhttp", ".".join(numbers), licence="MIT")
+    header = (SOURCES / "swift-nio-extras/Sources/CNIOExtrasZlib/include/nioextras-zlib.h").read_text()
+    yield component("zlib", re.search(r'ZLIB_VERSION "([^"]+)"', header)[1], licence="Zlib")
     version = re.search(r"Swift version (\S+)", output("swift", "--version"))[1]
     yield component("swift-runtime", version)
 

@@ -38,7 +38,7 @@ class Release:
     def kubectl(self, *arguments, **options):
         return self.run("kubectl", *arguments, **options).stdout
 
-    def install(self, *values):
+    def install(self, *values, identities=None):
         repository, tag = IMAGE.rsplit(":", 1)
         values = [
             f"image.repository={repository}",
@@ -53,6 +53,7 @@ class Release:
             "triolet",
             str(REPOSITORY / "deploy/helm"),
             "--wait",
+            f"--set-json=identities={json.dumps(identities or {})}",
             *(f"--set={value}" for value in values),
         ).stdout
 

@@ -1,11 +1,13 @@
 """The procedures of docs/operate/kubernetes.md, while four clients without retries use the Service."""
 
 import json
+import re
 import subprocess
 
 import boto3
 from botocore.config import Config
 from lib.cluster import BINARY, wait_until
+from lib.identities import allow, policy
 
 
 def test_rolling_restarts_and_a_changed_setting_fail_no_request(three):
@@ -198,3 +200,37 @@ def test_coded_encrypted_objects_outlive_lost_claims_of_disks_and_of_metadata(em
         120,
     )
     s3("| cmp - /work/large")
+
+
+def test_the_token_of_a_service_account_reads_a_bucket(empty):
+    def assume(account, audience):
+        token = empty.kubectl("create", "token", account, f"--audience={audience}").strip()
+        return empty.shell(
+            f"curl --silent {empty.endpoint} -d Action=AssumeRoleWithWebIdentity -d WebIdentityToken={token}"
+        )
+
+    def s3(options):
+        return empty.shell(f"curl --silent --aws-sigv4 aws:amz:local:s3 {options} {empty.endpoint}/data/note")
+
+    url = json.loads(empty.kubectl("get", "--raw=/.well-known/openid-configuration"))["issuer"]
+    claims = ["sub=system:serviceaccount:*:web", f"kubernetes.io/namespace={empty.namespace}"]
+    identities = {
+        "policies": [{"name": "read-data", "document": json.loads(policy(allow("s3:GetObject", "data/*")))}],
+        "issuers": [{"name": "k8s", "url": url, "kubernetes": True}],
+        "roles": [{"name": "web", "issuer": "k8s", "audience": "triolet", "claims": claims, "policies": ["read-data"]}],
+    }
+    empty.install("auth.rootSecretKey=secret-of-root", "zones.label=", identities=identities)
+    empty.start_client_pod()
+    empty.kubectl("create", "serviceaccount", "web")
+    s3("--user root:secret-of-root -X PUT --data-binary hello")
+    assert "AccessDenied" in assume("default", "triolet") and "another audience" in assume("web", "other")
+    key = dict(re.findall(r"<(\w+)>([^<]+)", assume("web", "triolet")))
+    session = "--user {AccessKeyId}:{SecretAccessKey} -H x-amz-security-token:{SessionToken}".format(**key)
+    assert s3(session) == "hello" and "AccessDenied" in s3(f"{session} -X DELETE")
+
+    # An upgrade keeps the sessions, and does not undo what an administrator has disabled.
+    empty.upgrade()
+    assert s3(session) == "hello"
+    empty.triolet("role", "disable", "web")
+    empty.upgrade()
+    assert "InvalidToken" in s3(session) and "AccessDenied" in assume("web", "triolet")

@@ -51,6 +51,20 @@ users: []
 # A Secret with such a file under the key users.yaml; it replaces `users`.
 existingUsersSecret: ""
 
+# Each installation and upgrade creates or replaces these entries (docs/operate/kubernetes.md#identities). It deletes none.
+identities:
+  #   - { name: read-data, document: { Version: "2012-10-17", Statement: [...] } }
+  policies: []
+  #   - { name: backup, policies: [read-data] }
+  users: []
+  #   - { name: team, members: [backup], policies: [readonly] }
+  groups: []
+  # With `kubernetes: true` the nodes use their service account to read the keys of this Kubernetes.
+  #   - { name: k8s, url: "https://kubernetes.default.svc.cluster.local", kubernetes: true }
+  issuers: []
+  #   - { name: web, issuer: k8s, audience: triolet, claims: ["sub=system:serviceaccount:shop:web"], policies: [read-data] }
+  roles: []
+
 # Further settings of all nodes (docs/reference/settings.md). A change restarts the pods one by one.
 #   s3: { region: eu-home-1 }
 #   log: { level: warning }

@@ -53,7 +53,7 @@ imagePullPolicy: {{ .Values.image.pullPolicy }}
 securityContext: {{- toYaml .Values.securityContext | nindent 2 }}
 {{- end }}
 
-{{/* A pod that runs one command; takes the root context, a name, the hook, and the command. */}}
+{{/* A pod that runs one command; takes the root context, a name, the hook, the command, and optionally a further Secret. */}}
 {{- define "triolet.hook" -}}
 {{- $ := .root -}}
 apiVersion: batch/v1
@@ -82,5 +82,10 @@ spec:
           volumeMounts: [{ name: secrets, mountPath: /secrets, readOnly: true }]
       volumes:
         - name: secrets
-          secret: { secretName: {{ include "triolet.secret" $ }}, defaultMode: 0440 }
+          projected:
+            defaultMode: 0440
+            sources:
+              {{- range compact (list (include "triolet.secret" $) .secret) }}
+              - secret: { name: {{ . }} }
+              {{- end }}
 {{- end }}

@@ -26,7 +26,9 @@ spec:
     spec:
       {{- include "triolet.pod" . | nindent 6 }}
       serviceAccountName: {{ $name }}
-      automountServiceAccountToken: {{ ne .Values.zones.label "" }}
+      {{- $needsToken := ne .Values.zones.label "" }}
+      {{- range (.Values.identities).issuers }}{{ if .kubernetes }}{{ $needsToken = true }}{{ end }}{{ end }}
+      automountServiceAccountToken: {{ $needsToken }}
       {{- with .Values.shutdown }}
       terminationGracePeriodSeconds: {{ add .waitSeconds .drainSeconds .requestSeconds 25 }}
       {{- end }}
