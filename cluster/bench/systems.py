@@ -46,7 +46,7 @@ def free_ports(offsets):
     raise RuntimeError("no free ports")
 
 
-def bench(system, workloads, seconds="3s", bucket="bench", operations=100_000):
+def bench(system, workloads, seconds="3s", bucket="bench", operations=100_000, key=None):
     """Runs `triolet bench` against a system; gives what it measured, one dictionary per workload.
 
     The same program for all systems. Whatever fails, or brings wrong bytes, ends the comparison.
@@ -56,8 +56,8 @@ def bench(system, workloads, seconds="3s", bucket="bench", operations=100_000):
         command += ["--endpoint", endpoint]
     command += ["--pids", ",".join(map(str, system.processes()))]
     command += ["--runs", "1", "--time", seconds, "--operations", str(operations)]
-    access, secret = system.keys()
-    environment = os.environ | {"AWS_ACCESS_KEY_ID": access, "AWS_SECRET_ACCESS_KEY": secret}
+    names = "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"
+    environment = os.environ | dict(zip(names, key or system.keys()))
     result = subprocess.run(command + workloads, env=environment, stdout=subprocess.PIPE, text=True, timeout=1_200)
     if result.returncode != 0:
         raise SystemExit(f"bench of {system.name} failed: {' '.join(workloads)}")

@@ -8,12 +8,13 @@ import re
 import shutil
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 import pytest
 import urllib3
 from lib.cluster import REPOSITORY, code, new_key, started, wait_until
-from ways import CUSTOMER, READS, WRITES, Scene, User, begin_upload, refusal
+from lib.identities import Key
+from ways import CUSTOMER, READS, WRITES, Scene, begin_upload, refusal
 
 SSE = "s3:x-amz-server-side-encryption"
 ARN = "arn:aws:kms:us-east-1:111122223333:key/billing"
@@ -40,6 +41,8 @@ class Rule:
     documents: tuple = ()
     # This user has written the object that is read.
     writer: str = "alice"
+    # See Scene.
+    holder: str = "bucket"
 
     def expected(self):
         groups = [*self.cells.items(), *((outcome, ways) for ways, outcome, _ in self.exempt)]
@@ -409,6 +412,52 @@ READ_RULES = [
     ),
 ]
 
+# Each rule of a bucket's policy has the same cells in the policy of a user and in that of a session.
+for rules in WRITE_RULES, READ_RULES:
+    rules += [
+        replace(rule, name=f"{holder}'s {rule.name}", holder=holder)
+        for rule in rules
+        if rule.name.startswith("policy:")
+        for holder in ("user", "session")
+    ]
+
+WRITE_RULES += [
+    Rule(
+        "user's policy: the bucket's owner gets the object",
+        [],
+        {"alice": " ".join(WRITES)},
+        observe=owner,
+        holder="user",
+    ),
+    Rule(
+        "user's policy: quota",
+        [],
+        {"QuotaExceeded": f"{REQUESTS} completion job fork"},
+        [ROLLBACK_ABOVE_QUOTA, ("rename", OK, "it frees as much as it takes")],
+        settle=use_up_quota,
+        holder="user",
+    ),
+    Rule(
+        "key's policy: allows no write",
+        [lambda scene: scene.set_policy(("Allow", ["s3:Get*", "s3:List*", "s3:Delete*"]))],
+        {DENIED: f"{REQUESTS} completion rename job"},
+        ABOVE_POLICIES,
+        holder="key",
+    ),
+]
+READ_RULES += [
+    Rule(
+        f"{holder}'s policy: limits {right}",
+        [allow_reading()],
+        {DENIED: f"{BUCKET} {SNAPSHOT}"},
+        [NO_FORK],
+        holder=holder,
+        **source,
+    )
+    for holder in ("key", "session")
+    for right, source in [("ownership", {"writer": "bob"}), ("an access list", {"properties": PUBLIC})]
+]
+
 # What the sources have, and the tables need not have.
 NO_WAYS = {"delete": "this kind of job neither reads nor creates an object"}
 NO_RULES = {
@@ -429,7 +478,7 @@ def shared_node(tmp_path_factory):
         "TRIOLET_ENCRYPTION_CUSTOMER_KEYS_WITHOUT_TLS": "true",
     }
     for node in started(directory / "cluster", nodes=1, environment=settings):
-        node.root, node.alice, node.bob = node.s3(1, attempts=1), User(node, "alice"), User(node, "bob")
+        node.root, node.alice, node.bob = node.s3(1, attempts=1), Key.create(node, "alice"), Key.create(node, "bob")
         node.bob.s3.create_bucket(Bucket="bobs")
         wait_until(lambda: not code(node.root.put_object, Bucket="bobs", Key="probe", **BILLING), "no key is current")
         yield node
@@ -455,7 +504,7 @@ def impose(rule, scenes):
 
 @pytest.mark.parametrize("rule", WRITE_RULES, ids=lambda rule: rule.name)
 def test_every_way_to_write_obeys(node, rule):
-    scenes = {way: Scene(node) for way in WRITES}
+    scenes = {way: Scene(node, rule.holder) for way in WRITES}
     writes = {way: prepare(scenes[way], rule.properties) for way, prepare in WRITES.items()}
     impose(rule, list(scenes.values()))
     outcomes = {}
@@ -469,7 +518,7 @@ def test_every_way_to_write_obeys(node, rule):
 
 @pytest.mark.parametrize("rule", READ_RULES, ids=lambda rule: rule.name)
 def test_every_way_to_read_obeys(node, rule):
-    scene = Scene(node)
+    scene = Scene(node, rule.holder)
     scene.upload = begin_upload(getattr(node, rule.writer).s3, scene.name, rule.properties)()
     scene.snapshot("old")
     impose(rule, [scene])

@@ -9,47 +9,49 @@ import uuid
 import urllib3
 from botocore.exceptions import ClientError
 from lib.cluster import wait_until
-from lib.fast import FastClient, Refused
+from lib.fast import Refused
+from lib.identities import Key, allow, new_policy, policy_file
 
 # The content is too long to be inline.
 BODY = b"content " * 4_000
 CUSTOMER = {"SSECustomerAlgorithm": "AES256", "SSECustomerKey": "c" * 32}
 
 
-class User:
-    def __init__(self, node, name):
-        new = json.loads(node.command("key", "create", "--user", name, "--json").stdout)
-        access_key, secret_key = new["key"]["id"], new["secret_key"]
-        self.id = new["key"]["user"]["id"]
-        self.s3 = node.s3(1, 1, access_key, secret_key, signature_version="s3v4")
-        self.keys = node.keys() | {"AWS_ACCESS_KEY_ID": access_key, "AWS_SECRET_ACCESS_KEY": secret_key}
-        self.host = node.host(1)
-
-    def request(self, *arguments, **options):
-        """Sends what boto3 cannot send, and returns the body."""
-        client = FastClient(self.host, self.keys)
-        try:
-            return client.request(*arguments, **options).decode()
-        finally:
-            client.close()
-
-
 class Scene:
-    """The bucket of one cell. Alice owns it, and Bob writes or reads its key `object`."""
+    """The bucket of one cell. Alice owns it, and Bob writes or reads its key `object`.
 
-    def __init__(self, node):
+    `holder` has the statements for Bob: the policy of the bucket, of his user, of his key, or of his session."""
+
+    def __init__(self, node, holder="bucket"):
+        self.holder = holder
         self.node, self.root, self.alice, self.bob = node, node.root, node.alice, node.bob
         self.bucket = f"b{uuid.uuid4().hex}"
         self.name = {"Bucket": self.bucket, "Key": "object"}
         # A fork has the written object in another bucket.
         self.result = dict(self.name)
         self.alice.s3.create_bucket(Bucket=self.bucket)
-        self.set_policy(("Allow", "s3:*"))
+        if holder == "user":
+            self.policy = new_policy(node, allow("s3:*"))
+            self.bob = Key.create(node, policies=[self.policy])
+        else:
+            self.set_bucket_policy([allow("s3:*")])
 
     def set_policy(self, *statements):
         """Each statement is for Bob: an effect, the actions, and optionally a condition."""
-        common = {"Principal": {"CanonicalUser": self.bob.id}, "Resource": "*"}
+        common = allow("s3:*", self.bucket, f"{self.bucket}/*")
         document = [common | dict(zip(("Effect", "Action", "Condition"), statement)) for statement in statements]
+        own = [*document, allow("s3:*", "bobs/*")]
+        if self.holder == "bucket":
+            self.set_bucket_policy(document)
+        elif self.holder == "user":
+            self.node.command("policy", "set", self.policy, policy_file(self.node, *own))
+        elif self.holder == "key":
+            self.bob = Key.create(self.node, "bob", "--policy-file", policy_file(self.node, *own))
+        else:
+            self.bob = self.node.bob.session(*own)
+
+    def set_bucket_policy(self, statements):
+        document = [statement | {"Principal": {"CanonicalUser": self.bob.id}} for statement in statements]
         self.root.put_bucket_policy(Bucket=self.bucket, Policy=json.dumps({"Statement": document}))
 
     def snapshot(self, name):
@@ -117,9 +119,9 @@ def form(scene, properties):
         for suffix, value in ("key", key), ("key-md5", hashlib.md5(key).digest()):
             fields[f"x-amz-server-side-encryption-customer-{suffix}"] = base64.b64encode(value).decode()
     conditions = [{name: value} for name, value in fields.items()]
-    post = scene.bob.s3.generate_presigned_post(**scene.name, Fields=fields, Conditions=conditions)
 
     def write():
+        post = scene.bob.s3.generate_presigned_post(**scene.name, Fields=fields, Conditions=conditions)
         answer = urllib3.request("POST", post["url"], fields=post["fields"] | {"file": ("file", BODY)}, retries=False)
         if answer.status != 204:
             raise Refused(answer.status, answer.data)
@@ -142,7 +144,7 @@ def begin_upload(s3, name, properties, source=None):
     else:
         etag = s3.upload_part(**part, Body=BODY)["ETag"]
 
-    def complete():
+    def complete(s3=s3):
         s3.complete_multipart_upload(**upload, MultipartUpload={"Parts": [{"PartNumber": 1, "ETag": etag}]})
         return upload["UploadId"]
 
@@ -163,7 +165,8 @@ def part_copy(scene, properties):
 @way(WRITES, "completion", "CompleteMultipartUpload")
 def completion(scene, properties):
     """The upload and its part are older than the rule."""
-    return begin_upload(scene.bob.s3, scene.name, properties)
+    complete = begin_upload(scene.bob.s3, scene.name, properties)
+    return lambda: complete(scene.bob.s3)
 
 
 @way(WRITES, "rename", "RenameObject")

@@ -28,6 +28,7 @@ class FastClient:
         self.host = host
         self.access_key = keys["AWS_ACCESS_KEY_ID"]
         self.secret_key = keys["AWS_SECRET_ACCESS_KEY"]
+        self.token = {"x-amz-security-token": keys["AWS_SESSION_TOKEN"]} if keys.get("AWS_SESSION_TOKEN") else {}
         self.region = keys["AWS_DEFAULT_REGION"]
         self.timeout = timeout
         self.day = self.signing_key = None
@@ -88,6 +89,7 @@ class FastClient:
             "host": self.host,
             "x-amz-content-sha256": digest,
             "x-amz-date": now,
+            **self.token,
             **more,
         }
         headers = ";".join(sorted(named))

@@ -8,7 +8,9 @@ import sys
 from pathlib import Path
 
 import pytest
+from bench.systems import MINIO_VERSION, from_conda, minio_variables
 from lib.cluster import BINARY, new_key, started, wait_until
+from lib.identities import server
 from store import Store
 
 
@@ -64,3 +66,15 @@ def installed(name):
 @pytest.fixture
 def program():
     return installed
+
+
+@pytest.fixture
+def minio(tmp_path):
+    """The endpoint of a MinIO with the key admin:password. It comes from conda-forge."""
+    if not shutil.which("micromamba"):
+        pytest.skip("micromamba is not installed")
+    variables = minio_variables("admin", "password") | {"HOME": tmp_path}
+    command = ["env", *(f"{name}={value}" for name, value in variables.items())]
+    command += [from_conda(f"minio-server={MINIO_VERSION}", "minio"), "server", tmp_path / "drive", "--address"]
+    with server(lambda port: [*command, f"127.0.0.1:{port}"], "/minio/health/cluster", tmp_path) as origin:
+        yield origin

@@ -2,55 +2,12 @@
 
 import os
 import re
-import shutil
 import subprocess
 
 import pytest
-from bench.systems import MINIO_VERSION, from_conda
 from lib.cluster import BINARY, code
 from lib.pages import REPOSITORY
-from lib.ports import PortBlock
 from store import make_tree
-
-
-@pytest.fixture
-def minio(tmp_path):
-    """The endpoint of a MinIO."""
-    if not shutil.which("micromamba"):
-        pytest.skip("micromamba is not installed")
-    ports = PortBlock.reserve()
-    address = f"127.0.0.1:{ports.base}"
-    variables = {
-        "MINIO_ROOT_USER": "admin",
-        "MINIO_ROOT_PASSWORD": "password",
-        "MINIO_BROWSER": "off",
-        "MINIO_UPDATE": "off",
-    }
-    command = [
-        from_conda(f"minio-server={MINIO_VERSION}", "minio"),
-        "server",
-        "--quiet",
-        "--address",
-        address,
-        tmp_path / "drive",
-    ]
-    process = subprocess.Popen(command, env=os.environ | variables | {"HOME": str(tmp_path)})
-    subprocess.run(
-        [
-            "curl",
-            "-sf",
-            "--retry",
-            "60",
-            "--retry-delay",
-            "1",
-            "--retry-all-errors",
-            f"http://{address}/minio/health/cluster",
-        ],
-        check=True,
-    )
-    yield f"http://{address}"
-    process.kill()
-    process.wait()
 
 
 @pytest.mark.on_request
