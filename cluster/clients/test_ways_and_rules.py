@@ -20,6 +20,7 @@ SSE = "s3:x-amz-server-side-encryption"
 ARN = "arn:aws:kms:us-east-1:111122223333:key/billing"
 BILLING = {"ServerSideEncryption": "aws:kms", "SSEKMSKeyId": "alias/billing"}
 PUBLIC = {"ACL": "public-read"}
+FOR_OWNER = {"ACL": "bucket-owner-full-control"}
 ONLY_BILLING = {"StringNotEquals": {f"{SSE}-aws-kms-key-id": ARN}}
 OK, DENIED = "ok", "AccessDenied"
 
@@ -216,7 +217,7 @@ WRITE_RULES = [
         [deny("s3:PutObject", {"StringNotEquals": {"s3:x-amz-acl": "bucket-owner-full-control"}})],
         {OK: f"{REQUESTS} completion rename"},
         [*ABOVE_POLICIES, ("job", DENIED, NO_GRANTS[2])],
-        properties={"ACL": "bucket-owner-full-control"},
+        properties=FOR_OWNER,
     ),
     Rule(
         "policy: denies a public access list",
@@ -412,16 +413,33 @@ READ_RULES = [
     ),
 ]
 
-# Each rule of a bucket's policy has the same cells in the policy of a user and in that of a session.
+# Each rule of a bucket's policy, but one, has the same cells in the policy of a user and in that of a session.
 for rules in WRITE_RULES, READ_RULES:
     rules += [
         replace(rule, name=f"{holder}'s {rule.name}", holder=holder)
         for rule in rules
         if rule.name.startswith("policy:")
         for holder in ("user", "session")
+        if (holder, rule.properties) != ("user", FOR_OWNER)
     ]
 
 WRITE_RULES += [
+    Rule(
+        "user's policy: demands the access list that the object has",
+        [deny("s3:PutObject", {"StringNotEquals": {"s3:x-amz-acl": "bucket-owner-full-control"}})],
+        {OK: f"{REQUESTS} completion"},
+        [*ABOVE_POLICIES, ("rename job", DENIED, "the source belongs to the bucket's owner, and so has no such grant")],
+        properties=FOR_OWNER,
+        holder="user",
+    ),
+    Rule(
+        "session's policy: allows no tags",
+        [lambda scene: scene.set_policy(("Allow", ["s3:Get*", "s3:List*", "s3:Delete*", "s3:PutObject"]))],
+        {DENIED: f"{REQUESTS} rename job"},
+        [*ABOVE_POLICIES, ("completion", OK, "the creation of the upload has set the tags")],
+        properties={"Tagging": "class=open"},
+        holder="session",
+    ),
     Rule(
         "user's policy: the bucket's owner gets the object",
         [],
@@ -642,3 +660,14 @@ def test_a_fork_has_the_public_access_block_of_its_source(node):
     block("BlockPublicAcls")(scene)
     WRITES["fork"](scene, {})()
     assert code(scene.alice.s3.put_object, **scene.result, **PUBLIC) == DENIED
+
+
+def test_a_full_node_issues_and_revokes_sessions(node):
+    """The node restarts on the way, which ends no session."""
+    user = Key.create(node)
+    earlier = user.session()
+    fill_disk(node)
+    sessions = earlier, user.session()
+    assert [code(session.s3.list_buckets) for session in sessions] == [None, None]
+    node.command("user", "disable", user.name)
+    assert [code(session.s3.list_buckets) for session in sessions] == ["InvalidToken"] * 2

@@ -4,7 +4,7 @@ import json
 from urllib.parse import parse_qsl, urlencode, urlsplit
 
 import pytest
-from lib.browser import address, request
+from lib.browser import address, request, sign_in
 from lib.cluster import code
 from lib.identities import PROGRAMS, Key, OpenBao, allow, policy, server
 from playwright.sync_api import expect
@@ -38,14 +38,18 @@ def test_a_policy_reaches_a_user_through_a_group(admin, cluster):
     admin.fill(**{"User, key or role/NAME": "grouped", "Action": "s3:ListBucket", "Bucket": "of-group"})
     admin.click("Explain")
     admin.sees("Allowed by statement 1 of the policy lists")
+    token = sign_in(admin.origin, (user.access_key, user.secret_key))[1]
+    assert b"of-group" in request(admin.origin + "/api/buckets", token=token)[2]
     admin.click("Disable user grouped")
     admin.click("Disable")
     admin.sees("grouped disabled")
     assert code(user.s3.list_buckets) == "InvalidAccessKeyId"
+    cluster.command("user", "enable", "grouped")
+    assert request(admin.origin + "/api/session", token=token)[0] == 401
 
 
 def test_chromium_signs_in_through_a_provider(admin, tabs, cluster, provider):
-    def sign_in(subject):
+    def continue_as(subject):
         tab.click("Continue with mock as staff")
         tab.page.locator("input[name=sub]").fill(subject)
         tab.click("Authorize")
@@ -70,9 +74,9 @@ def test_chromium_signs_in_through_a_provider(admin, tabs, cluster, provider):
     tab.page.route(lambda url: url.startswith("https://"), lambda route: route.fulfill(body=""))
     tab.page.goto(origin + "/?code=planted&state=foreign")
     tab.sees("has not begun that sign-in")
-    sign_in("mallory@guest")
+    continue_as("mallory@guest")
     tab.sees("does not accept the token's claim sub")
-    sign_in("alice@staff")
+    continue_as("alice@staff")
     tab.click("of-staff")
     tab.sees("mock:alice@staff(.|\n)*plan.txt")
     token = tab.page.evaluate("localStorage['triolet.session']")

@@ -246,8 +246,10 @@ def test_sessions_expire_and_guesses_are_limited(tmp_path):
     for cluster in started(tmp_path, nodes=1, environment={"TRIOLET_CONSOLE_SESSION_LIFETIME": "1h"}):
         origin, key = address(cluster), new_key(cluster, "mallory")
 
+        issued = json.loads(bytes.fromhex(sign_in(origin, key)[1].split(".")[0]))
+
         def made(age, cluster_secret):
-            claims = json.dumps({"accessKey": key[0], "session": 1, "issued": int(time.time()) - age}).encode()
+            claims = json.dumps(issued | {"issued": int(time.time()) - age}).encode()
             own, shared = (
                 hmac.digest(text.encode(), b"triolet console session", "sha256") for text in (key[1], cluster_secret)
             )

@@ -12,6 +12,8 @@ import urllib3
 from botocore.config import Config
 from lib.cluster import BINARY, code, wait_until
 from lib.ports import PortBlock
+from minio import MinioAdmin
+from minio.credentials import AssumeRoleProvider, StaticProvider
 
 OBJECT = {"Bucket": "files", "Key": "a b+/ü"}
 send = urllib3.PoolManager(retries=False).request
@@ -22,7 +24,7 @@ def server(folder, line="server DATA", **variables):
     """Yields the endpoint of a node with the bucket `files`."""
     ports = PortBlock.reserve()
     port = ports.base
-    (folder / "data/files").mkdir(parents=True)
+    (folder / "data/files").mkdir(parents=True, exist_ok=True)
     variables |= {
         "PATH": os.defpath,
         "MINIO_ROOT_USER": "admin",
@@ -80,6 +82,19 @@ def allows(endpoint, origin):
 def test_it_starts_as_charts_and_compose_files_start_minio(tmp_path, line, variables):
     with server(tmp_path, line, **variables) as endpoint:
         assert allows(endpoint, "http://localhost:3000")
+
+
+def test_users_of_mc_admin_and_their_sessions_outlive_a_restart(tmp_path):
+    with server(tmp_path) as endpoint:
+        admin = MinioAdmin(
+            endpoint=endpoint.removeprefix("http://"), credentials=StaticProvider("admin", "password"), secure=False
+        )
+        admin.user_add("app", "app-secret")
+        key = AssumeRoleProvider(sts_endpoint=endpoint, access_key="app", secret_key="app-secret").retrieve()
+    with server(tmp_path) as endpoint:
+        boto3.Session(key.access_key, key.secret_key, key.session_token).client(
+            "s3", endpoint_url=endpoint
+        ).list_buckets()
 
 
 def test_origins_are_those_of_the_variable_unless_the_bucket_has_rules(tmp_path):

@@ -18,6 +18,8 @@ package struct SessionToken: Sendable, CustomStringConvertible, CustomReflectabl
         let session: UInt64
         /// The time of the sign-in, in seconds since 1970.
         let issued: UInt32
+        /// The state of a permanent key at the sign-in; the session ends when that changes.
+        var generation: [UInt64] = []
         /// Set if the token allows nothing but one download.
         var download: Download?
         /// Set after a sign-in through a provider.
@@ -52,6 +54,7 @@ package struct SessionToken: Sendable, CustomStringConvertible, CustomReflectabl
     package init(
         accessKey: String,
         secret: SecretKey,
+        generation: [UInt64] = [],
         adminToken: SecretKey?,
         cluster: SecretKey,
         now: Int64
@@ -59,7 +62,8 @@ package struct SessionToken: Sendable, CustomStringConvertible, CustomReflectabl
         let claims = Claims(
             accessKey: accessKey,
             session: .random(in: 1...UInt64.max),
-            issued: UInt32(clamping: now)
+            issued: UInt32(clamping: now),
+            generation: generation
         )
         self.init(claims, secrets: [secret, adminToken].compactMap(\.self), cluster: cluster)
     }

@@ -96,6 +96,7 @@ final class Sessions: Sendable {
         let token = SessionToken(
             accessKey: request.accessKey,
             secret: SecretKey(request.secretKey),
+            generation: credential?.status.generation ?? [],
             adminToken: request.adminToken.map(SecretKey.init),
             cluster: secrets[0],
             now: self.now
@@ -190,7 +191,8 @@ final class Sessions: Sendable {
         let secret = credential?.secret ?? SecretKey("")
         guard token.isSigned(by: secret, in: self.tokens.keys.clusterSecrets()), let credential,
             credential.refusal(at: CalendarTime(seconds: self.now)) == nil,
-            credential.owner.role?.console != .off
+            credential.owner.role?.console != .off,
+            token.claims.provider != nil || token.claims.generation == credential.status.generation
         else {
             throw Self.ended
         }

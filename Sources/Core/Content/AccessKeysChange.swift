@@ -97,8 +97,11 @@ extension AccessKeysRecord {
             throw .idTaken(key.id)
         }
         guard self.keys.count <= Limit.accessKeys else { throw .tooManyKeys }
-        let users = self.users
-        for field in [\KeyUser.id, \.name, \.account] {
+        // Users of the users file may share an account, and each must be able to get a record.
+        let ofKeys = self.keys.map(\.user).filter { $0 != .root }
+        for (field, users) in [
+            (\KeyUser.id, self.users), (\.name, self.users), (\.account, ofKeys),
+        ] {
             var seen: [String: KeyUser] = [:]
             for user in users {
                 if let other = seen.updateValue(user, forKey: user[keyPath: field]), other != user {

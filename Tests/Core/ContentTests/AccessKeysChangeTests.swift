@@ -60,7 +60,7 @@ struct AccessKeysChangeTests {
     }
 
     @Test(
-        "Names, ids and accounts belong to one user each",
+        "Names and ids belong to one user each, and so do the accounts of keys",
         arguments: [
             KeyUser(id: "a2", name: "alice", account: "000000000009"),
             KeyUser(id: "a1", name: "mallory", account: "000000000009"),
@@ -75,7 +75,7 @@ struct AccessKeysChangeTests {
         )
         #expect(
             try self.register.refusal { $0.identities.users[other.name] = UserRecord(other) }
-                == .userDiffers(Self.alice)
+                == (other.account == Self.alice.account ? nil : .userDiffers(Self.alice))
         )
     }
 

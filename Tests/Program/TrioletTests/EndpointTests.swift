@@ -11,7 +11,7 @@ struct EndpointTests {
     func reference() throws {
         // Names in capitals stand for a segment of the path.
         let listed = try DocumentedBytes.text(page: "docs/reference/admin-api.md")
-            .matches(of: /`(GET|POST|PUT|DELETE) (\/v1[A-Za-z0-9\/-]+)`/)
+            .matches(of: /`(GET|POST|PUT|PATCH|DELETE) (\/v1[A-Za-z0-9\/-]+)`/)
             .map { "\($0.1) " + String($0.2).replacing(/[A-Z]{2,}/, with: "*") }
         let declared = Endpoints.all.map {
             "\($0.method.rawValue) " + $0.path.replacing(/\{\w+\}/, with: "*")

@@ -48,12 +48,12 @@ def test_a_user_who_may_only_write_cannot_read_or_share_its_objects(cluster, buc
 def test_one_policy_of_a_group_gives_each_member_a_home(cluster, bucket):
     alice, bob, group = Key.create(cluster), Key.create(cluster), unique("group")
     cluster.command("group", "add", group, alice.name, bob.name)
-    cluster.command(
-        "policy", "attach", new_policy(cluster, allow("s3:*", bucket + "/${aws:username}/*")), "--group", group
-    )
+    homes = new_policy(cluster, allow("s3:*", bucket + "/${aws:username}/*"))
+    cluster.command("policy", "attach", homes, "--group", group)
     name = {"Bucket": bucket, "Key": f"{alice.name}/notes"}
     alice.s3.put_object(**name)
     assert (code(alice.s3.get_object, **name), code(bob.s3.get_object, **name)) == (None, DENIED)
+    assert group in cluster.command("policy", "detach", homes, "--user", alice.name, check=False).stderr
     cluster.command("group", "remove", group, alice.name)
     assert code(alice.s3.get_object, **name) == DENIED
 
@@ -92,8 +92,16 @@ def test_the_policy_of_a_key_narrows_ownership_and_grants(cluster, bucket):
         == code(narrow.s3.create_bucket, Bucket=unique("new"))
         == DENIED
     )
-    assert code(narrow.s3.create_bucket, Bucket=own + "-2", ACL="public-read-write") == DENIED
+    for setting in {"ACL": "public-read-write"}, {"ObjectLockEnabledForBucket": True}:
+        assert code(narrow.s3.create_bucket, Bucket=own + "-2", **setting) == DENIED
     narrow.s3.create_bucket(Bucket=own + "-2")
+
+
+def test_no_policy_makes_the_bucket_of_another_user_look_like_ones_own(cluster, root, bucket):
+    user, taken = Key.create(cluster, policies=["readwrite"]), unique("taken")
+    Key.create(cluster).s3.create_bucket(Bucket=taken)
+    for key in root, user:
+        assert [code(key.s3.create_bucket, Bucket=name) for name in (bucket, taken)] == [None, "BucketAlreadyExists"]
 
 
 def test_a_key_expires(cluster):
@@ -143,8 +151,8 @@ def test_a_wrong_change_says_why_and_changes_nothing(cluster):
         "user disable absent": "no such user",
         f"group add team {user} absent": "no such user",
         "issuer set plain http://issuer.example": "only on loopback",
-        f"{role} sub=*": "not every token matches",
-        f"{role} sub=x": "needs the issuer absent",
+        f"{role} sub=?*": "not every token matches",
+        f"{role} sub=x": "no such issuer",
     }.items():
         assert expected in cluster.command(*command.split(), check=False).stderr
     assert cluster.admin(1, "/v1/identities") == before

@@ -176,6 +176,16 @@ def test_a_web_identity_creates_buckets_only_by_an_allow_and_obeys_a_deny_of_its
     assert code(key.s3.get_object, Bucket=bucket, Key="open") == DENIED
 
 
+def test_a_weaker_role_of_the_same_identity_does_not_see_its_jobs(cluster, issuer, bucket):
+    issuer.set_role("--policy", "readwrite", name=(role := unique("strong")))
+    document = b"<Job><Operation>Delete</Operation><Prefix>secret</Prefix></Job>"
+    Key.of_token(cluster, role, issuer.token()).request("POST", f"/{bucket}", {"triolet-job": ""}, document)
+    for name, is_shown in (role, True), (issuer.name, False):
+        assert (
+            bucket in Key.of_token(cluster, name, issuer.token()).request("GET", "/", {"triolet-job": ""})
+        ) == is_shown
+
+
 def test_a_claim_selects_only_among_the_policies_of_its_role(cluster, issuer, bucket):
     issuer.set_role("--policy", "readonly", "--policy", "writeonly", "--policy-claim", "policy")
     key = Key.of_token(cluster, "dummy", issuer.token(policy="readwrite, readonly"))

@@ -37,8 +37,15 @@ const chosen = (label, values) =>
 const KINDS = {
     users: {
         noun: "user",
-        columns: ["User|name", "Policies|name"],
-        cells: (user) => [titled(user), listed(user.policies)],
+        columns: ["User|name", "Policies|name", "Groups|name"],
+        cells: (
+            user,
+            all,
+        ) => [
+            titled(user),
+            listed(user.policies),
+            listed(all.groups.filter((group) => group.members.includes(user.name)).map((group) => group.name)),
+        ],
         fields: (user, all) => [
             choices("Policies", all.policies, user.policies),
             checkbox("May create buckets without a policy", { name: "creates", checked: user.creates_buckets ?? true }),
@@ -123,6 +130,7 @@ const KINDS = {
                 name: "issuer",
                 required: true,
                 value: role.issuer,
+                hint: !all.issuers.length && "Add an issuer first.",
                 options: all.issuers.map(({ name }) => [name, name]),
             }),
             field("Audience", {
@@ -201,7 +209,7 @@ function section(page, kind, all) {
     return card(
         [kind[0].toUpperCase() + kind.slice(1), button(`Add ${noun}`, () => edit())],
         all[kind].length
-            ? table([...columns, "|fit"], all[kind].map((old) => [...cells(old), actions(old)]))
+            ? table([...columns, "|fit"], all[kind].map((old) => [...cells(old, all), actions(old)]))
             : muted(`There are no ${kind}.`),
     );
 }

@@ -71,7 +71,10 @@ function openByName() {
     return dialog("Open a bucket", [
         muted("A bucket that only its policy opens to you is not in the list."),
         nameField(),
-        field("Folder", { name: "prefix", hint: "Optional: if you may list only one folder, such as home/anna/." }),
+        field("Folder", {
+            name: "prefix",
+            hint: `Optional: if you may list only one folder, such as ${session.user}/`,
+        }),
     ], { action: "Open", submit: (place) => location.hash = href("browse", place) });
 }
 
@@ -119,6 +122,11 @@ export async function buckets(page) {
                     ["Name|name", "Objects|number wide", "Size|number", "Quota|wide", "Created|fit wide", "|fit"],
                     buckets.map(line),
                 ),
+            )
+            : session.role
+            ? card(
+                "No bucket that you may list",
+                h("p", null, `If your role opens only a folder, such as ${session.user}/, choose “Open by name”.`),
             )
             : card(
                 "No buckets yet",

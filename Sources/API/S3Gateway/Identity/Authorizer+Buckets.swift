@@ -6,19 +6,26 @@ import StoreModel
 ///
 /// Source: docs/operate/policies.md, "Who may do what".
 extension Authorizer {
-    /// Authorizes the creation of a bucket, which `isShared` if its access list has grants.
+    /// Authorizes the creation of a bucket, and the actions that would set its settings.
     ///
     /// - Returns: whether a policy of the user allows it.
     @discardableResult
     static func authorizeCreation(
         of bucket: BucketName,
         by identity: S3User?,
-        isShared: Bool = false,
+        with settings: BucketSettings = BucketSettings(),
         context: PolicyContext
     ) throws(S3Error) -> Bool {
         guard let identity else { throw S3Error(.accessDenied) }
         var budget = PolicyBudget()
-        let decisions = (["s3:CreateBucket"] + (isShared ? ["s3:PutBucketAcl"] : [])).map {
+        let actions: KeyValuePairs = [
+            "s3:CreateBucket": true,
+            "s3:PutBucketAcl": !settings.access.grants.isEmpty,
+            "s3:PutBucketObjectLockConfiguration": settings.hasObjectLock,
+            "s3:PutBucketOwnershipControls": settings[.ownershipControls] != nil,
+            "s3:PutBucketTagging": settings[.tagging] != nil,
+        ]
+        let decisions = actions.filter(\.value).map(\.key).map {
             identity.rules.decision(
                 on: identity.request($0, on: bucket.arn, context: context),
                 &budget

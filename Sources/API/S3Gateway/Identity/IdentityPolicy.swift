@@ -51,7 +51,14 @@ struct IdentityRules: Sendable {
     func isWithinBoundaries(_ request: BucketPolicy.DecisionRequest, _ budget: inout PolicyBudget)
         -> Bool
     {
-        self.boundaries.allSatisfy { $0.parsed.decision(on: request, &budget) == .allowed }
+        self.boundaries.allSatisfy { boundary in
+            guard boundary.parsed.decision(on: request, &budget) == .allowed else { return false }
+            // Tags can open an object to others, so they need their own Allow, except in MinIO.
+            var tagging = request
+            tagging.action = "s3:PutObjectTagging"
+            return !request.furtherActions.contains(tagging.action) || boundary.stored.isWidened
+                || boundary.parsed.decision(on: tagging, &budget) == .allowed
+        }
     }
 
     /// The decision of all policies; a request outside a boundary is denied.

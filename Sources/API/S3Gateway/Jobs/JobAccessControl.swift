@@ -241,6 +241,15 @@ extension JobSender {
         self.init(accessKey: accessKey, user: user.recordID, context: context + (token ?? []))
     }
 
+    /// The role in which a web identity has started a job that is still active.
+    var role: String? {
+        guard
+            case .web(let identity)? = self.sessionToken.flatMap(SecurityToken.init(parsing:))?
+                .claims.parent
+        else { return nil }
+        return identity.role
+    }
+
     fileprivate var sessionToken: String? {
         self.context.first { $0.name == SecurityToken.header }?.value
     }

@@ -106,6 +106,9 @@ final class JobOperations: StoreClient {
 
     func cancel(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
         let job = try await self.job(request)
+        if let own = request.sender.user?.role?.name, let role = job.sender.role, role != own {
+            throw S3Error(.accessDenied, "The job was started in another role.")
+        }
         let jobs = try self.jobStore()
         guard job.sender != .administrator else {
             throw S3Error(.accessDenied, "Only the admin API can cancel a job that it has started.")
@@ -127,10 +130,29 @@ final class JobOperations: StoreClient {
             try await jobs.jobs()
         }
         guard case .user(let verified, let user) = request.sender else { return [] }
-        // The other jobs of the user may concern keys that are outside the sender's boundaries.
-        return all.filter {
-            Authorizer.allows(user, .getJobs, onPropertyOf: $0.sender.user)
-                && (user.rules.boundaries.isEmpty || $0.sender.accessKey == verified.accessKey)
+        let context = try request.policyContext(version: nil)
+        var budget = PolicyBudget()
+        return all.filter { job in
+            guard Authorizer.allows(user, .getJobs, onPropertyOf: job.sender.user) else {
+                return false
+            }
+            // The other jobs of the user may concern keys that are outside the sender's boundaries.
+            let isOwn = job.sender.accessKey == verified.accessKey
+            guard isOwn || user.rules.boundaries.isEmpty else { return false }
+            let source = job.definition.source
+            let listing = user.request(
+                "s3:ListBucket",
+                on: source.bucket.arn,
+                context: context.with("s3:prefix", source.text)
+            )
+            return
+                switch IdentityRules(policies: user.rules.policies).decision(on: listing, &budget)
+            {
+            case .allowed: true
+            case .denied: false
+            // A web identity may have started the job in another role.
+            case .silent: isOwn || user.role == nil
+            }
         }
     }
 

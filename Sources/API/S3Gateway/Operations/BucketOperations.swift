@@ -76,7 +76,7 @@ final class BucketOperations: StoreClient {
         let isByPolicy = try Authorizer.authorizeCreation(
             of: request.bucket,
             by: request.sender.user,
-            isShared: !settings.access.grants.isEmpty,
+            with: settings,
             context: try request.policyContext(version: nil).with(
                 "s3:LocationConstraint",
                 document.region
@@ -88,7 +88,9 @@ final class BucketOperations: StoreClient {
             }
         } catch  where error.code == .bucketAlreadyOwnedByYou {
             let existing = try await self.bucket(request).settings
-            guard isByPolicy || existing.access.owner == request.sender.recordID else {
+            // Only root's buckets count as own by a policy: another owner would get the uploads.
+            let owner = existing.access.owner
+            guard owner == request.sender.recordID || isByPolicy && owner.isEmpty else {
                 throw S3Error(.bucketAlreadyExists, nil, error.elements)
             }
             guard document.tags.isEmpty, try existing.has(settings, statedBy: request) else {

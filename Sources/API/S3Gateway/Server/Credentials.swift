@@ -69,7 +69,7 @@ package final class Credential: Sendable {
         var isDisabled = false
         var expiry: CalendarTime?
         /// Sessions are bound to these numbers: the key's creation, and the user's epoch.
-        var generation: [UInt64] = []
+        package var generation: [UInt64] = []
 
         package init() {}
     }
@@ -78,7 +78,7 @@ package final class Credential: Sendable {
     package let owner: S3User
     /// Valid too, while ``secret`` is being rotated.
     package let previousSecret: SecretKey?
-    let status: Status
+    package let status: Status
 
     package init(
         secret: SecretKey,

@@ -167,10 +167,19 @@ package final class S3Service: HTTPResponder {
         let share = self.shedder.share(at: started)
         self.overload.update(isSlow: share < .max)
         // All anonymous clients count as one user, since an attacker easily gets more addresses.
-        let address = request.sender.user == nil ? request.exchange.client.limitKey : nil
+        // Requests for keys count as another one, so that public downloads starve no renewal.
+        let isForKeys =
+            request.sender.user == nil
+            && S3Operation.ofOtherAPI(
+                request.method,
+                target: request.target,
+                headers: request.headers
+            ) != nil
+        let address =
+            request.sender.user == nil && !isForKeys ? request.exchange.client.limitKey : nil
         if let address, !self.anonymousSlots.take(for: address, atMost: share) { throw Self.noSlot }
         defer { address.map(self.anonymousSlots.release) }
-        let user = request.sender.user?.id ?? ""
+        let user = request.sender.user?.id ?? (isForKeys ? "other APIs" : "")
         guard self.slots.take(for: user, atMost: address == nil ? share : .max) else {
             throw Self.noSlot
         }

@@ -184,6 +184,9 @@ struct KeyRoster {
 }
 
 extension KeyReport {
+    /// Whether it is the root key, or one of root's service accounts.
+    var isOfRoot: Bool { self.source == .root || self.user == User(KeyUser.root) }
+
     init(_ key: AccessKey) {
         self.init(
             id: key.id,

@@ -37,7 +37,7 @@ extension NodeAccess {
         var owner = ""
         if let key = request.owner {
             let found = try await self.roster().key(key)
-            owner = found.source == .root ? "" : found.user.id
+            owner = found.isOfRoot ? "" : found.user.id
         }
         var settings = BucketSettings(access: AccessList(owner: owner))
         if request.objectLock == true { settings.enableObjectLock() }
@@ -66,8 +66,8 @@ extension NodeAccess {
         }
         let name = try Self.bucketName(bucket, kind: .unknown)
         let key = try await self.roster().key(key)
-        guard key.source != .root else {
-            throw AdminError(.invalid, "\(key.id) is the root key, which has all permissions")
+        guard !key.isOfRoot else {
+            throw AdminError(.invalid, "\(key.id) is a key of root, who has all permissions")
         }
         for _ in 0..<Self.attemptsMax {
             let policy = try await self.store.bucket(name).settings[.policy]

@@ -38,9 +38,10 @@ package struct NodeAccess: Sendable {
         return key
     }
 
-    /// `isOfMinIO` gives the key's policy MinIO's meaning, and allows a service account of root.
+    /// `isOfMinIO` gives the key's policy MinIO's meaning, and needs an existing user or root.
     func createKey(_ request: KeyRequest, isOfMinIO: Bool = false) async throws -> NewKey {
-        var key = try await self.roster().newKey(
+        let roster = try await self.roster()
+        var key = try roster.newKey(
             request,
             generated: (RootKeyFile.newAccessKey(), SecretFile.random(40)),
             allowsRoot: isOfMinIO
@@ -52,7 +53,15 @@ package struct NodeAccess: Sendable {
             throw AdminError(.invalid, "invalid expiry (valid: in the future, and before 2106)")
         }
         let stored = try await self.store.protected(key)
-        try await self.change { $0.keys.append(stored) }
+        let user = key.user.name
+        let needsUser = isOfMinIO || roster.hasUser(named: user)
+        try await self.change { editor in
+            // A user that was deleted meanwhile must not return without its restrictions.
+            guard !needsUser || editor.roster.hasUser(named: user) else {
+                throw AdminError.absent(user, of: .users)
+            }
+            editor.keys.append(stored)
+        }
         let made = try await self.roster().keys.first { $0.id == key.id } ?? KeyReport(key)
         return NewKey(key: made, secretKey: key.secret.revealed)
     }
@@ -116,7 +125,11 @@ extension AdminError {
         case .notReady where !error.detail.isEmpty:
             self.init(.unavailable, "\(error.detail) (check with: triolet status)")
         case .quorumUnavailable, .notReady:
-            self.init(.unavailable, "no quorum, nothing was changed (check with: triolet health)")
+            self.init(
+                .unavailable,
+                "no quorum, or no free byte on the disks; nothing was changed (check with:"
+                    + " triolet status)"
+            )
         case .internalError where error.undecodable != nil:
             self.init(.conflict, "\(error.detail) (check with: triolet status)")
         default: self.init(.unavailable, "nothing was changed, retry: \(error)")

@@ -167,7 +167,7 @@ extension RoleRecord {
                 "invalid claims (valid: \(count) times CLAIM=PATTERN, of \(bytes) bytes each)"
             )
         }
-        let open = ["iss", "aud"] + pairs.filter { $0[1].allSatisfy { $0 == "*" } }.map { $0[0] }
+        let open = ["iss", "aud"] + pairs.filter { $0[1].allSatisfy("*?".contains) }.map { $0[0] }
         guard pairs.contains(where: { !open.contains($0[0]) }) else {
             throw AdminError(
                 .invalid,

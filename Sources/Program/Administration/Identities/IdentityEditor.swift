@@ -75,6 +75,9 @@ struct IdentityEditor {
     mutating func set(_ role: IdentityDocument.Role) throws(AdminError) {
         try Self.check(role.name, of: .roles)
         var record = try RoleRecord(checking: role)
+        guard self.identities.issuers[role.issuer] != nil else {
+            throw .absent(role.issuer, of: .issuers)
+        }
         record.isDisabled = role.disabled ?? self.identities.roles[role.name]?.isDisabled ?? false
         self.identities.roles[role.name] = record
     }
@@ -95,6 +98,7 @@ struct IdentityEditor {
         switch kind {
         case .users where members.isEmpty:
             var user = try self.existingUser(name)
+            try self.checkNotInherited(patch.detach ?? [], by: user)
             user.policies = attached(to: user.policies)
             user.isDisabled = patch.disabled ?? user.isDisabled
             self.identities.users[name] = user
@@ -116,6 +120,21 @@ struct IdentityEditor {
             ).sorted()
             self.identities.groups[name] = group
         default: throw AdminError(.invalid, "this change does not apply to \(kind)")
+        }
+    }
+
+    /// Refuses to detach a policy that a user has only through a group, which would revoke nothing.
+    private func checkNotInherited(_ policies: [String], by user: UserRecord) throws(AdminError) {
+        let name = user.user.name
+        for (groupName, group) in self.identities.groups.sortedByName
+        where group.members.contains(name) {
+            for policy in policies
+            where group.policies.contains(policy) && !user.policies.contains(policy) {
+                throw AdminError(
+                    .conflict,
+                    "\(name) has \(policy) through the group \(groupName): change that"
+                )
+            }
         }
     }
 
@@ -171,9 +190,10 @@ struct IdentityEditor {
 
 extension AdminError {
     static func absent(_ name: String, of kind: IdentityKind) -> AdminError {
-        AdminError(
-            .unknown,
-            "no such \(kind.singular): \(name) (list all with: triolet \(kind.singular) list)"
-        )
+        let cure =
+            kind == .users && name.contains(":")
+            ? "a web identity has only its role; explain it as role/NAME/SUBJECT"
+            : "list all with: triolet \(kind.singular) list"
+        return AdminError(.unknown, "no such \(kind.singular): \(name) (\(cure))")
     }
 }

@@ -62,14 +62,15 @@ struct MinIOCall {
         )
         key.expiry = old?.expiry
         key.policy = old?.policy
-        // A script that runs again ends no session.
-        if let old, old.secret == key.secret { key = old }
+        let unchanged = old?.secret == key.secret ? old?.created : nil
         let stored = try await self.access.store.protected(key)
         try await self.access.change { editor in
             var user = IdentityDocument.User(name: name)
             user.disabled = fields["status"]?.text == "disabled"
             user.createsBuckets = editor.roster.hasUser(named: name) ? nil : false
             try editor.set(user)
+            // A script that runs again ends no session.
+            if editor.keys.contains(where: { $0.id == name && $0.created == unchanged }) { return }
             editor.keys.removeAll { $0.id == name && $0.user.name == name }
             editor.keys.append(stored)
         }
@@ -219,12 +220,6 @@ struct MinIOCall {
         let rootKey = self.access.settings.rootKey
         let user = text("targetUser") ?? rootKey
         self.event.target = user
-        if user != rootKey {
-            _ = try IdentityEditor(
-                try await self.access.store.accessKeys(),
-                settings: self.access.settings
-            ).existingUser(user)
-        }
         var request = KeyRequest(
             user: user == rootKey ? KeyUser.root.name : user,
             name: text("name"),

@@ -43,10 +43,16 @@ struct UserCommand: IdentityCommand {
         @OptionGroup var port: AdminOption
 
         func run() async throws {
+            let users = try await self.port.call(Endpoints.identities).users ?? []
+            let isKnown = users.contains { $0.name == self.name }
             var user = IdentityDocument.User(name: self.name)
             user.createsBuckets = self.createsBuckets
             try await self.port.send(IdentityDocument(users: [user]), to: Endpoints.setIdentities)
-            try self.port.report("stored", .users, named: self.name)
+            try self.port.report(
+                isKnown ? "changed" : "created, without a key",
+                .users,
+                named: self.name
+            )
         }
     }
 }
