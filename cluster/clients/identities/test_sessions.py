@@ -134,6 +134,12 @@ def test_a_fork_shows_a_session_nothing_that_its_policy_hides(root, bucket, stat
     assert status(session, "PUT", "/" + unique("fork"), headers={"x-tigris-fork-source-bucket": bucket}) == fork
 
 
+def test_a_narrow_session_of_the_owner_does_not_fork_past_the_buckets_policy(root, bucket):
+    root.s3.put_bucket_policy(Bucket=bucket, Policy=policy(deny("s3:GetObject", f"{bucket}/secret", Principal="*")))
+    session = root.session(allow(["s3:Get*", "s3:List*", "s3:Create*"]))
+    assert status(session, "PUT", "/" + unique("fork"), headers={"x-tigris-fork-source-bucket": bucket}) == 403
+
+
 def test_disabling_a_user_ends_the_job_of_its_session(cluster, root, bucket):
     for number in range(500):
         root.request("PUT", f"/{bucket}/many/{'a' * 900}{number}")

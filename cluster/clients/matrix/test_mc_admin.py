@@ -113,7 +113,10 @@ def observe(origin, mc, directory):
 
 
 @pytest.mark.on_request
-def test_an_init_script_gives_the_rights_that_it_gives_on_minio(program, minio, tmp_path):
+def test_an_init_script_gives_the_rights_that_it_gives_on_minio(store, program, minio, tmp_path):
+    """An init script with [`mc admin`](mc-admin.md), beside MinIO 2025-01-20"""
+    store.note("mc (Debian 13)", "2025-04-03")
+
     def triolet(port):
         variables = ["MINIO_ROOT_USER=admin", "MINIO_ROOT_PASSWORD=password", "TRIOLET_CONSOLE_LISTEN=none"]
         variables += [f"TRIOLET_ADMIN_LISTEN=127.0.0.1:{port + 1}", f"TRIOLET_PEER_LISTEN=127.0.0.1:{port + 2}"]

@@ -57,7 +57,7 @@ extension Authorizer {
     /// Authorizes a fork, in which no policy that names its source protects an object any more.
     ///
     /// So every boundary has to allow reading all objects, and no Deny may concern any of them. The
-    /// bucket's own policy does not bind its owner here, who could replace it.
+    /// bucket's own policy does not bind an owner without a boundary, who could replace it.
     static func authorizeFork(
         of access: BucketAccess,
         as fork: BucketName,
@@ -71,7 +71,7 @@ extension Authorizer {
         let rules = access.rules
         let binding =
             (rules.policies + rules.boundaries).map(\.parsed)
-            + [isOwner ? nil : access.policy].compactMap(\.self)
+            + [isOwner && rules.boundaries.isEmpty ? nil : access.policy].compactMap(\.self)
         let denials = binding.flatMap(\.statements).filter { !$0.isAllowing }
         var request = access.request(
             Action(.listObjectsV2),

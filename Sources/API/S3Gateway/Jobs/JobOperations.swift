@@ -131,7 +131,8 @@ final class JobOperations: StoreClient {
         }
         guard case .user(let verified, let user) = request.sender else { return [] }
         let context = try request.policyContext(version: nil)
-        var budget = PolicyBudget()
+        let rules = IdentityRules(policies: user.rules.policies)
+        var budget = PolicyBudget(steps: PolicyBudget.requestSteps / 4)
         return all.filter { job in
             guard Authorizer.allows(user, .getJobs, onPropertyOf: job.sender.user) else {
                 return false
@@ -145,13 +146,11 @@ final class JobOperations: StoreClient {
                 on: source.bucket.arn,
                 context: context.with("s3:prefix", source.text)
             )
-            return
-                switch IdentityRules(policies: user.rules.policies).decision(on: listing, &budget)
-            {
+            return switch rules.decision(on: listing, &budget) {
             case .allowed: true
             case .denied: false
             // A web identity may have started the job in another role.
-            case .silent: isOwn || user.role == nil
+            case .silent: isOwn || user.role == nil || user.role?.name == job.sender.role
             }
         }
     }
