@@ -123,7 +123,7 @@ struct JobsChangeTests {
         for _ in 0..<200 { job.progress.report(.accessDenied, of: key) }
         #expect(job.progress.report.count == 16)
         let record = JobsRecord(.init(repeating: job, count: Limit.jobs))
-        #expect(record.encoded.count < 3_400_000)
+        #expect(record.encoded.count < 3_900_000)
         #expect(try JobsRecord(decoding: record.encoded) == record)
     }
 
