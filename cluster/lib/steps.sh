@@ -60,13 +60,6 @@ build_release() {
     cluster/swift build -c release --product triolet
 }
 
-# Builds the simulation in the time that waiting tests leave idle. Its step later waits for the lock of this build,
-# and reports any error.
-prebuild_simulation() {
-    TRIOLET_BUILD=simulation nice -n 19 cluster/swift build -c release --build-tests >"$logs/prebuild.log" 2>&1 &
-    trap 'jobs -pr | xargs -r kill' EXIT
-}
-
 # Runs pytest with the clients of cluster/lib/requirements.txt.
 pytest() {
     cluster/venv $venv cluster/lib/requirements.txt
