@@ -11,7 +11,8 @@ enum MinIOExtensions {
     /// Words in the paths of `mc admin`, and the commands for the same purpose.
     private static let commands: KeyValuePairs<String, String> = [
         "quota": "triolet quota", "polic": "triolet policy", "group": "triolet group",
-        "idp": "triolet issuer", "user": "triolet user", "account": "triolet key",
+        "idp": "triolet issuer", "add-user": "triolet key", "user": "triolet user",
+        "account": "triolet key",
         "access-key": "triolet key",
         "iam": "triolet settings", "bucket-metadata": "triolet settings",
         "config": "triolet config",
