@@ -302,9 +302,9 @@ def test_requests_of_one_user_that_never_end_keep_out_no_other_user(cluster):
         assert request(address(cluster, 2) + "/api/buckets", token=other)[0] == 200
 
 
-def test_a_request_without_a_session_causes_a_short_line_in_the_log(cluster):
-    assert request(address(cluster) + "/long" + "a" * 30_000, "POST")[0] == 404
-    paths = wait_until(
-        lambda: [line["path"] for line in cluster.log(1) if line.get("path", "").startswith("/long")], "no line"
-    )
-    assert len(paths[0]) == 1_024
+def test_requests_without_a_session_cause_few_and_short_lines_in_the_log(tmp_path):
+    for cluster in started(tmp_path, nodes=1):
+        for _ in range(300):
+            assert request(address(cluster) + "/long" + "a" * 30_000, "POST")[0] == 404
+        lengths = [len(line["target"]) for line in cluster.log(1) if line["component"] == "audit"]
+        assert set(lengths) == {1_024} and 100 <= len(lengths) < 300
