@@ -71,8 +71,8 @@ STYLES = {
             "entrypoint": ["/bin/sh", "-c", "minio server /data --address ':9000' --console-address ':9001' & wait"],
             "environment": {"MINIO_API_CORS_ALLOW_ORIGIN": "*"},
         },
-        ["mb s/files", "anonymous set download s/files"],
-        ["admin user svcacct add s admin"],
+        ["mb s/files", "anonymous set download s/files", "admin user svcacct add s admin"],
+        ["admin user svcacct list s admin"],
         200,
     ),
     "chart": (
@@ -92,8 +92,10 @@ STYLES = {
             "anonymous set none s/files",
             "mb --with-lock s/locked",
             "retention set --default compliance 30d s/locked",
+            "admin user add s console console123",
+            "admin policy attach s readwrite --user=console",
         ],
-        ["admin user add s console console123", "admin policy attach s readwrite --user=console"],
+        ["admin config get s region"],
         403,
     ),
 }
