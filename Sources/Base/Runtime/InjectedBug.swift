@@ -83,6 +83,12 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
     case moveIgnoresSourceChange = "a move deletes a source that has changed since its copy (JOB-4)"
     case jobReplacesLaterWrite = "a resumed job replaces a client's write to the target (JOB-2)"
 
+    // Imports.
+    case deletionNotRemembered = "a deletion during a move leaves a tombstone (UP-1)"
+    case importIgnoresOrigin = "an import commits whatever has happened during its download (UP-2)"
+    case importTrustsLength = "an import commits a body that has ended early (UP-5)"
+    case importTrustsList = "a finish deletes the keys that the source's list lacks (UP-9)"
+
     // Object lock.
     case deletionIgnoresRetention = "the deletion of a version takes every retention for ended (K1)"
     case batchIgnoresRetention = "a batch of deletions takes every retention for ended (K1)"

@@ -141,15 +141,21 @@ extension Identities {
     }
 }
 
-/// Replaces keys and issuers by the same ones with newly encrypted secrets, unless they changed.
+/// Replaces records by the same ones with newly encrypted secrets, unless they changed.
 package struct ReencryptAccessKeysChange: RegisterChange {
     private let keys: [AccessKey: AccessKey]
     private let issuers: [IssuerRecord: IssuerRecord]
+    private let remotes: [RemoteRecord: RemoteRecord]
 
-    /// Both have the new form of each record under the form that was read.
-    package init(keys: [AccessKey: AccessKey], issuers: [IssuerRecord: IssuerRecord]) {
+    /// All have the new form of each record under the form that was read.
+    package init(
+        keys: [AccessKey: AccessKey],
+        issuers: [IssuerRecord: IssuerRecord],
+        remotes: [RemoteRecord: RemoteRecord]
+    ) {
         self.keys = keys
         self.issuers = issuers
+        self.remotes = remotes
     }
 
     package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError)
@@ -159,6 +165,7 @@ package struct ReencryptAccessKeysChange: RegisterChange {
         var record = try AccessKeysRecord(decoding: body)
         record.keys = record.keys.map { self.keys[$0] ?? $0 }
         record.identities.issuers = record.identities.issuers.mapValues { self.issuers[$0] ?? $0 }
+        record.remotes = record.remotes.mapValues { self.remotes[$0] ?? $0 }
         return .write(body: record.encoded, hasGarbage: false, ())
     }
 }

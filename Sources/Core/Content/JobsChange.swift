@@ -22,7 +22,7 @@ package enum JobsChange: RegisterChange {
         case userLimit
         /// The cluster has as many active jobs as the user may reach.
         case clusterLimit
-        /// A rollback or a fork writes to the bucket already.
+        /// A rollback, a fork or an import writes to the bucket already.
         case conflict
     }
 
@@ -38,6 +38,9 @@ package enum JobsChange: RegisterChange {
         switch (self, index.map { jobs[$0] }) {
         case (.create(let new), nil):
             if new.definition.snapshot != nil, jobs.restoring(new.targetBucket) != nil {
+                return .keep(.conflict)
+            }
+            if new.run != nil, jobs.importing(new.targetBucket)?.state.isActive == true {
                 return .keep(.conflict)
             }
             if let refusal = Self.refusal(of: new.sender.party, jobs: jobs) {

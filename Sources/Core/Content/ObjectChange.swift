@@ -243,10 +243,12 @@ extension ObjectRecord {
         )
     }
 
-    private var body: [UInt8]? {
+    /// The encoded record; nil for a tombstone.
+    var body: [UInt8]? {
         let isEmpty =
             self.versions.isEmpty && self.garbage.isEmpty
             && self.pending == nil && self.archive == nil && self.revisions.isEmpty
+            && self.origin == nil
         return isEmpty ? nil : self.encoded
     }
 }

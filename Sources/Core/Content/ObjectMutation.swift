@@ -7,6 +7,7 @@ package struct WriteContext: Hashable, Sendable {
     package let generation: UInt64
     /// The generation that the newest snapshot closes; 0 if there is none.
     package let closed: UInt64
+    package var origins = Origins.removed
 
     package init(generation: UInt64 = 0, closed: UInt64 = 0) {
         self.generation = generation
@@ -15,6 +16,7 @@ package struct WriteContext: Hashable, Sendable {
 
     package init(of bucket: BucketRecord) {
         self.init(generation: bucket.generation, closed: bucket.closedGeneration)
+        if bucket.settings.isMovingIn { self.origins = .marked }
     }
 }
 
@@ -63,6 +65,10 @@ package struct ObjectMutation<Base: RegisterChange>: RegisterChange {
                 return .keep(.full)
             }
             decision = revised
+        }
+        // 4. Record that a client has changed the key, if an import could undo that.
+        if self.context.concernsOrigin(value) {
+            decision = try self.context.mark(decision, of: self.base, after: value)
         }
         return decision.map { .executed($0) }
     }

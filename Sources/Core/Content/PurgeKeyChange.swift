@@ -15,6 +15,7 @@ package struct PurgeKeyChange: RegisterChange {
     ) throws(RecordError) -> ChangeDecision<Void> {
         let before = try ObjectRecord(value)
         var record = before
+        record.origin = nil
         if let ceiling = record.prune(at: ballot, { _ in true }) { return .retry(above: ceiling) }
         var isComplete = record.revisions.isEmpty
         switch record.replacePages(by: [], at: ballot) {

@@ -200,6 +200,7 @@ package struct ApplyRenameChange: RegisterChange {
         }
         record.pending = nil
         if self.isCommitted { record.insertNewest(incoming.version) }
+        if self.isCommitted, record.origin != nil { record.origin = .local }
         assert(
             record.holders.contains { $0.id == self.arrival } == self.isCommitted,
             "The version exists exactly if the rename was committed."

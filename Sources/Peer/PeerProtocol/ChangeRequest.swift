@@ -5,7 +5,7 @@ package import StoreModel
 /// Forwarded change: the receiver proposes a change of a register in the sender's place.
 ///
 ///     receiver's incarnation u32 | sender's incarnation u32 | number u64 | register key
-///     | generation u64 | deadline u64 | ceiling? | kind u8
+///     | generation u64 | deadline u64 | ceiling? | kind u8, with 4 added to mark the origin
 ///     | with 2 added to the kind: closed generation u64 | change: u32 length, bytes
 ///
 /// Source: docs/protocol/registers.md, "Forwarded changes".
@@ -33,6 +33,8 @@ package struct ChangeRequest: Hashable, Sendable, BinaryRecord {
     package var ceiling: Ballot?
     /// The generation that the bucket's newest snapshot closes; 0 if it has none.
     package var closed: UInt64 = 0
+    /// Whether the bucket moves in from another store, so that the change marks its key as local.
+    package var marksOrigin = false
     package let kind: Kind
     /// In the format of its kind (docs/protocol/messages.md).
     package let change: [UInt8]
@@ -64,7 +66,9 @@ package struct ChangeRequest: Hashable, Sendable, BinaryRecord {
         self.generation = try reader.read()
         self.deadline = try reader.read()
         self.ceiling = try reader.readOptional(Ballot.init(from:))
-        let tag: UInt8 = try reader.read()
+        let flagged: UInt8 = try reader.read()
+        self.marksOrigin = (5...8).contains(flagged)
+        let tag = self.marksOrigin ? flagged - 4 : flagged
         guard let kind = Kind(rawValue: tag > 2 ? tag - 2 : tag) else { throw .unknownTag(tag) }
         self.kind = kind
         if tag > 2 {
@@ -82,7 +86,7 @@ package struct ChangeRequest: Hashable, Sendable, BinaryRecord {
         writer.write(self.generation)
         writer.write(self.deadline)
         writer.writeOptional(self.ceiling) { $1.encode(into: &$0) }
-        writer.write(self.kind.rawValue + (self.closed > 0 ? 2 : 0))
+        writer.write(self.kind.rawValue + (self.closed > 0 ? 2 : 0) + (self.marksOrigin ? 4 : 0))
         if self.closed > 0 { writer.write(self.closed) }
         writer.writeBytes(self.change)
     }

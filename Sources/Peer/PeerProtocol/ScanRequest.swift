@@ -4,7 +4,7 @@ package import StoreModel
 ///
 ///     what u8 (1 objects, 2 buckets, 3 garbage, 4 tombstones, 5 damaged, 6 unconfirmed,
 ///     7 contents, 8 chunk manifests, 10 parts, 11 part rows, 12 manifests, 13 versions, 14 judged,
-///     15 snapshot, 16 changed, 17 revised, 19 uploads)
+///     15 snapshot, 16 changed, 17 revised, 19 uploads, 20 origins)
 ///     | parameters of the subject | after? | limit u32
 ///
 /// Byte strings have a u32 length; optional ones a u8 for presence first.
@@ -32,6 +32,8 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
         case changed(BucketID, UInt64, prefix: [UInt8])
         /// Objects with revisions, of one bucket or of all; these are reported without content.
         case revised(BucketID?)
+        /// Keys of a bucket that have an origin, also those without versions: ``ListedOrigin``.
+        case origins(BucketID)
         /// Parts of an upload, by number.
         case parts(BucketID, UploadID)
         /// Parts of any upload of any bucket, by upload and number; their records are reported.
@@ -70,7 +72,7 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
         /// Whether clients list these rows.
         package var isListing: Bool {
             switch self {
-            case .objects, .versions, .uploads, .snapshot, .changed: true
+            case .objects, .versions, .uploads, .snapshot, .changed, .origins: true
             default: false
             }
         }
@@ -166,6 +168,7 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
                 prefix: try text(&reader)
             )
         case 17: self.subject = .revised(try reader.readOptional(BucketID.init(from:)))
+        case 20: self.subject = .origins(try BucketID(from: &reader))
         case 11: self.subject = .partRows
         case 10: self.subject = .parts(try BucketID(from: &reader), try UploadID(from: &reader))
         case 2: self.subject = .buckets
@@ -210,6 +213,9 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
         case .revised(let bucket):
             writer.write(UInt8(17))
             writer.writeOptional(bucket) { $1.encode(into: &$0) }
+        case .origins(let bucket):
+            writer.write(UInt8(20))
+            bucket.encode(into: &writer)
         case .partRows: writer.write(UInt8(11))
         case .parts(let bucket, let upload):
             writer.write(UInt8(10))

@@ -50,6 +50,7 @@ struct RowScan: Sendable {
             .versions(let bucket, let prefix, _), .judged(let bucket, let prefix),
             .snapshot(let bucket, _, let prefix, _), .changed(let bucket, _, let prefix):
             return try await self.names(in: RowRange.objects(of: bucket), prefix)
+        case .origins(let bucket): return try await self.names(in: RowRange.objects(of: bucket), [])
         case .uploads(let bucket, let prefix, _):
             return try await self.names(in: RowRange.uploads(of: bucket), prefix)
         case .parts(let bucket, let upload):
@@ -221,6 +222,7 @@ struct RowScan: Sendable {
                     }.encoded
                 )
             case .versions: return VersionList(record).map { .live($0.encoded) } ?? .deleted
+            case .origins: return ListedOrigin(of: record).map { .live($0.encoded) } ?? .deleted
             case .judged:
                 return record.versions.isEmpty ? .deleted : .live(record.lifecycleFields.encoded)
             default: return record.current.map { .live($0.withoutContent.encoded) } ?? .deleted

@@ -61,10 +61,10 @@ struct BucketSettingsTests {
         #expect(settings.access.owner == "o")
     }
 
-    @Test("Only versioning, lifecycle rules, object lock and encryption fence writes")
+    @Test("Only versioning, lifecycle rules, object lock, encryption and moves fence writes")
     func fencing() {
         for kind in BucketDocument.Kind.allCases {
-            let isFenced = kind == .lifecycle || kind == .objectLock || kind == .encryption
+            let isFenced = [.lifecycle, .objectLock, .encryption, .upstream].contains(kind)
             #expect(BucketSetting.document(kind, nil).bindsWrites == isFenced)
             #expect(BucketSetting.replacement(kind, of: nil, by: []).bindsWrites == isFenced)
         }

@@ -26,6 +26,11 @@ package struct BucketDocument: Hashable, Sendable, BinaryRecord {
         case snapshotSchedule = 9
         /// A ``BucketCode``.
         case code = 10
+        /// An ``Upstream``.
+        case upstream = 11
+
+        /// The kinds that a backup restores; a move cannot go on without the origins of its keys.
+        package static let restored = Self.allCases.filter { $0 != .upstream }
 
         /// The list of these rules for all kinds; a new kind does not compile without its line.
         package var traits: Traits {
@@ -33,7 +38,7 @@ package struct BucketDocument: Hashable, Sendable, BinaryRecord {
             case .policy, .cors, .tagging, .publicAccessBlock, .ownershipControls:
                 Traits(format: .first, bindsWrites: false)
             case .lifecycle: Traits(format: .first, bindsWrites: true)
-            case .objectLock, .encryption: Traits(format: .second, bindsWrites: true)
+            case .objectLock, .encryption, .upstream: Traits(format: .second, bindsWrites: true)
             case .snapshotSchedule, .code: Traits(format: .second, bindsWrites: false)
             }
         }

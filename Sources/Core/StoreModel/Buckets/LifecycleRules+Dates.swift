@@ -137,11 +137,11 @@ extension LifecycleRules {
 }
 
 extension BucketSettings {
-    /// The bucket's lifecycle rules; nil if there are none.
+    /// The bucket's lifecycle rules; nil if there are none, and while the bucket moves in.
     ///
     /// They were validated when they were set. If they cannot be decoded, no rule applies.
     package var lifecycle: LifecycleRules? {
-        self[.lifecycle].flatMap { try? LifecycleRules(decoding: $0) }
+        self[.lifecycle].flatMap { self.isMovingIn ? nil : try? LifecycleRules(decoding: $0) }
     }
 }
 

@@ -1,7 +1,8 @@
 /// The record of the register `access keys`: all keys and identities created at runtime.
 ///
 ///     version u8 | keys: u32 count, each, in the order of their ids
-///     | in version 2: for each key an optional expiry u64 and an optional policy | identities
+///     | from version 2: for each key an optional expiry u64 and an optional policy | identities
+///     | in version 3: remotes
 ///
 /// Version 1 is written as long as it can express the record, since release 0.2.0 reads only that.
 /// Source: docs/protocol/identities.md.
@@ -11,6 +12,8 @@ package struct AccessKeysRecord: Hashable, Sendable, BinaryRecord {
         didSet { self.keys.sort { $0.id < $1.id } }
     }
     package var identities = Identities()
+    /// Other stores, by their names.
+    package var remotes: [String: RemoteRecord] = [:]
 
     /// - Precondition: at most ``Limit/accessKeys`` keys with distinct ids.
     package init(_ keys: [AccessKey] = []) {
@@ -26,10 +29,12 @@ package struct AccessKeysRecord: Hashable, Sendable, BinaryRecord {
 
     /// The oldest cluster format whose nodes read the record.
     package var format: ClusterFormat {
-        self.identities == Identities()
+        self.identities == Identities() && self.remotes.isEmpty
             && self.keys.allSatisfy { $0.expiry == nil && $0.policy == nil && $0.user != .root }
             ? .first : .second
     }
+
+    private var version: UInt8 { self.format == .first ? 1 : self.remotes.isEmpty ? 2 : 3 }
 
     /// A user exists as long as it has a key, or a record among the identities.
     package var users: [KeyUser] {
@@ -42,31 +47,33 @@ package struct AccessKeysRecord: Hashable, Sendable, BinaryRecord {
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         let version: UInt8 = try reader.read()
-        guard version == 1 || version == 2 else { throw .unsupportedVersion(version) }
+        guard (1...3).contains(version) else { throw .unsupportedVersion(version) }
         var keys = try reader.readList(limit: Limit.accessKeys, AccessKey.init(from:))
         guard Self.areOrdered(keys) else { throw .invalid("order of access keys") }
-        for index in keys.indices where version == 2 {
+        for index in keys.indices where version >= 2 {
             keys[index].expiry = try reader.readOptional { reader throws(RecordError) in
                 try reader.read()
             }
             keys[index].policy = try reader.readOptional(StoredPolicy.init(from:))
         }
         self.keys = keys
-        if version == 2 { self.identities = try Identities(from: &reader) }
-        guard (version == 1) == (self.format == .first) else {
+        if version >= 2 { self.identities = try Identities(from: &reader) }
+        if version == 3 { self.remotes = try reader.readTable() }
+        guard version == self.version else {
             throw .invalid("version of access keys")
         }
     }
 
     package func encode(into writer: inout ByteWriter) {
-        let version: UInt8 = self.format == .first ? 1 : 2
+        let version = self.version
         writer.write(version)
         writer.writeList(self.keys) { $1.encode(into: &$0) }
-        guard version == 2 else { return }
+        guard version >= 2 else { return }
         for key in self.keys {
             writer.writeOptional(key.expiry) { $0.write($1) }
             writer.writeOptional(key.policy) { $1.encode(into: &$0) }
         }
         self.identities.encode(into: &writer)
+        if version == 3 { writer.writeTable(self.remotes) }
     }
 }

@@ -45,6 +45,8 @@ package struct JobDefinition: Hashable, Sendable, BinaryRecord {
         case rollback = 4
         /// Fills a new bucket with the objects of a snapshot.
         case fork = 5
+        /// Fills a bucket from another store; that bucket stands in the place of the source.
+        case `import` = 6
     }
 
     /// What happens to an object that a target key has when the job starts.
@@ -57,7 +59,7 @@ package struct JobDefinition: Hashable, Sendable, BinaryRecord {
 
     package let operation: Operation
     package let source: KeyPrefix
-    /// Nil exactly for a deletion and a rollback.
+    /// Nil exactly for a deletion, a rollback and an import.
     package let target: KeyPrefix?
     /// Whether the prefixes are whole keys: the job concerns one object.
     package var isSingleKey = false
@@ -129,7 +131,7 @@ package struct JobDefinition: Hashable, Sendable, BinaryRecord {
 }
 
 extension JobDefinition.Operation {
-    fileprivate var hasTarget: Bool { self != .delete && self != .rollback }
+    fileprivate var hasTarget: Bool { self == .copy || self == .move || self == .fork }
     fileprivate var readsSnapshot: Bool { self == .rollback || self == .fork }
 }
 

@@ -72,9 +72,43 @@ package enum JobProblem: UInt8, Error, Hashable, Sendable, BinaryRecord, CaseIte
     /// The source is under SSE-C, which the target's bucket blocks.
     case customerKeyBlocked = 22
 
+    // The following occur only in imports, whose source is another store.
+
+    case writtenHere = 23
+    /// The source has lost the key, or its newest version, since that was imported.
+    case vanished = 24
+    /// The object is imported, but its ETag looks like an MD5 and is not that of its content.
+    case opaqueETag = 25
+    /// An administrator has named the key, or a list had it, and the source does not have it.
+    case notAtSource = 26
+    /// The same for a listed key, at a time when the source should have no writers.
+    case listedButMissing = 27
+    case notImported = 28
+    case differs = 29
+    case sourceUnavailable = 30
+    case sourceDenied = 31
+    case sourceInvalid = 32
+    case sourceDamaged = 33
+    case needsCustomerKey = 34
+    case needsClusterKeys = 35
+    case unsupportedMetadata = 36
+    case archived = 37
+    /// The source has got a version below one that is imported already.
+    case outOfOrder = 38
+    case lockNotEnabled = 39
+    /// A finish has left the move open.
+    case keysFailed = 40
+    /// A client has changed the key before all versions were here, or the source lists none.
+    case versionsLeftBehind = 41
+    /// A client has tagged or locked an imported version, and the source has a newer one.
+    case outdated = 42
+
     /// Whether the request has asked for this outcome, so that it is no failure.
     package var isSkip: Bool {
-        [.targetExists, .targetIdentical, .targetIsBucket, .writtenLater].contains(self)
+        [
+            .targetExists, .targetIdentical, .targetIsBucket, .writtenLater, .writtenHere,
+            .vanished, .opaqueETag, .notAtSource, .versionsLeftBehind,
+        ].contains(self)
     }
 }
 

@@ -75,6 +75,8 @@ package struct JobRecord: Hashable, Sendable, BinaryRecord {
 
     /// Whether a copy has got a new time although the job keeps times (rule JOB-5).
     package var hasRenewedTimes = false
+    /// Set exactly for an import.
+    package var run: ImportRun?
 
     /// What the sender has to know, although no key fails for it.
     package var warnings: [String] {
@@ -109,6 +111,9 @@ package struct JobRecord: Hashable, Sendable, BinaryRecord {
         self.failure = failure
         self.position = nil
         self.page = nil
+        self.run?.cursor = nil
+        self.run?.ofPage = KeyCount()
+        self.run?.waitingSince = nil
         self.sender.context = []
     }
 
@@ -135,6 +140,7 @@ package struct JobRecord: Hashable, Sendable, BinaryRecord {
             Page(last: try ObjectKey(from: &reader), count: try KeyCount(from: &reader))
         }
         self.progress = try JobProgress(from: &reader)
+        if self.definition.operation == .import { self.run = try ImportRun(from: &reader) }
         guard flags & 2 != 0 else { return }
         self.formats = try reader.readList(
             limit: PathBoundFormat.allCases.count,
@@ -163,6 +169,11 @@ package struct JobRecord: Hashable, Sendable, BinaryRecord {
             page.count.encode(into: &writer)
         }
         self.progress.encode(into: &writer)
+        assert(
+            (self.definition.operation == .import) == (self.run != nil),
+            "The operation decides."
+        )
+        self.run?.encode(into: &writer)
         if !self.formats.isEmpty { writer.writeList(self.formats) { $1.encode(into: &$0) } }
     }
 }
@@ -195,6 +206,11 @@ package struct JobsRecord: Hashable, Sendable, BinaryRecord {
 }
 
 extension [JobRecord] {
+    /// The last import into a bucket; only that one can be active.
+    package func importing(_ bucket: BucketID) -> JobRecord? {
+        self.last { $0.run != nil && $0.targetBucket == bucket }
+    }
+
     /// The active rollback or fork that writes to a bucket.
     package func restoring(_ bucket: BucketID) -> JobRecord? {
         self.first {

@@ -44,7 +44,7 @@ package enum PathBoundFormat: UInt8, CaseIterable, Hashable, Sendable, BinaryRec
     package func warning(about operation: JobDefinition.Operation) -> String? {
         let effect: String
         switch operation {
-        case .delete: return nil
+        case .delete, .import: return nil
         case .copy, .fork:
             effect =
                 "The copy still points at the original: a clean-up in it deletes the"

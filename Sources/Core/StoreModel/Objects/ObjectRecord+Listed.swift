@@ -35,12 +35,11 @@ extension ObjectRecord {
     /// - Returns: nil, or an error, if the record must be decoded.
     private static func onlyVersion(in body: [UInt8]) throws(RecordError) -> [UInt8]? {
         var reader = ByteReader(body)
-        // The record has no flags, and one version.
-        guard try reader.read(UInt8.self) == Self.formatVersion, try reader.read(UInt8.self) == 0,
-            try reader.read(UInt32.self) == 1
-        else {
-            return nil
-        }
+        // The record has one version, and no flags but that of an origin.
+        guard try reader.read(UInt8.self) == Self.formatVersion else { return nil }
+        let flags: UInt8 = try reader.read()
+        if flags == Self.originFlag { _ = try KeyOrigin(from: &reader) }
+        guard flags & ~Self.originFlag == 0, try reader.read(UInt32.self) == 1 else { return nil }
         let start = reader.offset
         guard try Version.skipDescription(&reader) else { return nil }
         let content = reader.offset
@@ -78,7 +77,9 @@ extension Version {
     static func skipDescription(_ reader: inout ByteReader) throws(RecordError) -> Bool {
         _ = try VersionID(from: &reader)
         let flags: UInt8 = try reader.read()
-        guard flags & ~Self.keptTimeFlag < 2 else { return false }
+        guard flags & ~(Self.keptTimeFlag | Self.opaqueETagFlag | Self.millisecondsFlag) < 2 else {
+            return false
+        }
         try reader.skipASCII(limit: Self.etagBytes)
         guard try reader.read(UInt64.self) <= Limit.assembledBytes else { return false }
         _ = try StorageClass(from: &reader)

@@ -66,14 +66,14 @@ package struct Garbage: Hashable, Sendable, BinaryRecord {
 /// The record of one object key.
 ///
 ///     version u8 = 6 | flags u8 | if bit 0: fence u64, pending rename? | if bit 1: archive root
-///     | if bit 2: since u64, revisions: bytes with a list
+///     | if bit 2: since u64, revisions: bytes with a list | if bit 3: origin
 ///     | versions: u32 count, each | garbage: u32 count, each | last modified u64
 ///
 /// In a record with an archive root each version follows its sequence number.
 ///
 /// Versions are newest first and include delete markers; at most one is the null version, and a
 /// bucket that was never versioned has no other. A record without versions exists only
-/// while it has garbage, revisions or a pending rename.
+/// while it has garbage, revisions, an origin or a pending rename.
 package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
     package var versions: [Version]
     /// At most ``Limit/garbage``, oldest first.
@@ -92,6 +92,8 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
     package var since: UInt64 = 0
     /// Oldest first, at most ``Limit/revisions``; there are none while ``since`` is 0.
     package var revisions: [Revision] = []
+    /// Set during a move from another store; the first change after the move removes it.
+    package var origin: KeyOrigin?
 
     package init(
         versions: [Version],
@@ -133,6 +135,7 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
             archive: head.archive
         )
         self.since = head.since
+        self.origin = head.origin
         if let bytes = head.revisions { self.revisions = try [Revision](decoding: bytes) }
     }
 
@@ -140,6 +143,7 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
     private static let renameFlag: UInt8 = 1
     private static let archiveFlag: UInt8 = 2
     private static let snapshotFlag: UInt8 = 4
+    static let originFlag: UInt8 = 8
 
     /// The fields of an encoded record that precede its versions.
     struct Head {
@@ -149,12 +153,15 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
         var since: UInt64 = 0
         /// Encoded, since most readers of a head do not need them.
         var revisions: [UInt8]?
+        var origin: KeyOrigin?
 
         init(from reader: inout ByteReader) throws(RecordError) {
             let version: UInt8 = try reader.read()
             guard version == ObjectRecord.formatVersion else { throw .unsupportedVersion(version) }
             let flags: UInt8 = try reader.read()
-            guard flags <= renameFlag | archiveFlag | snapshotFlag else { throw .unknownTag(flags) }
+            guard flags <= renameFlag | archiveFlag | snapshotFlag | originFlag else {
+                throw .unknownTag(flags)
+            }
             if flags & renameFlag != 0 {
                 self.fence = try reader.read()
                 self.pending = try reader.readOptional(PendingRename.init(from:))
@@ -166,12 +173,18 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
                 guard self.since > 0 else { throw .invalid("generation of a record") }
                 self.revisions = try reader.readBytes(limit: Limit.registerValueBytes)
             }
+            if flags & originFlag != 0 { self.origin = try KeyOrigin(from: &reader) }
         }
     }
 
     /// Whether ``since`` of an encoded record is above 0.
     package static func hasGeneration(in body: [UInt8]?) -> Bool {
         body.map { $0.count > 1 && $0[1] & Self.snapshotFlag != 0 } ?? false
+    }
+
+    /// Whether an encoded record has an ``origin``.
+    package static func hasOrigin(in body: [UInt8]?) -> Bool {
+        body.map { $0.count > 1 && $0[1] & Self.originFlag != 0 } ?? false
     }
 
     /// Whether an encoded record has revisions, or may have some because it cannot be read.
@@ -196,6 +209,7 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
         writer.write(
             (isRenaming ? Self.renameFlag : 0) | (self.archive == nil ? 0 : Self.archiveFlag)
                 | (self.since == 0 ? 0 : Self.snapshotFlag)
+                | (self.origin == nil ? 0 : Self.originFlag)
         )
         if isRenaming {
             writer.write(self.fence)
@@ -207,6 +221,7 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
             writer.write(self.since)
             writer.writeBytes(self.revisions.encoded)
         }
+        self.origin?.encode(into: &writer)
         if self.archive != nil {
             writer.writeNumbered(self.versions)
         } else {

@@ -52,6 +52,8 @@ package struct Version: Hashable, Sendable, BinaryRecord {
     package static let etagBytes = 64
     /// The flag of the binary form that announces ``keptTime``.
     static let keptTimeFlag: UInt8 = 16
+    static let opaqueETagFlag: UInt8 = 32
+    static let millisecondsFlag: UInt8 = 64
 
     package var id: VersionID
     /// Whether clients know it by the id `null`; a key has at most one such version.
@@ -62,6 +64,8 @@ package struct Version: Hashable, Sendable, BinaryRecord {
     package var isMarker: Bool
     /// Without quotes.
     package var etag: String
+    /// Whether another store has chosen the ETag, which does not follow from the content's MD5.
+    package var hasOpaqueETag = false
     /// Bytes of content, at most ``Limit/assembledBytes``.
     package var size: UInt64
     package var storageClass: StorageClass
@@ -71,6 +75,8 @@ package struct Version: Hashable, Sendable, BinaryRecord {
     ///
     /// It is not after ``modified``. Source: docs/protocol/jobs.md, rule JOB-5.
     package var keptTime: HybridTime?
+    /// Whether lists show the milliseconds of ``lastModified``, as those of another store did.
+    package var listsMilliseconds = false
     package var metadata: ObjectMetadata
     /// The checksum that clients see, and after it the CRC64NVME of the content if that is another.
     package var checksums: [Checksum]
@@ -148,7 +154,7 @@ package struct Version: Hashable, Sendable, BinaryRecord {
     package init(from reader: inout ByteReader) throws(RecordError) {
         let id = try VersionID(from: &reader)
         let flags: UInt8 = try reader.read()
-        guard flags < 32 else { throw .unknownTag(flags) }
+        guard flags < 128 else { throw .unknownTag(flags) }
         let etag = try reader.readString(limit: Self.etagBytes)
         let size: UInt64 = try reader.read()
         guard size <= Limit.assembledBytes else { throw .invalid("size of a version") }
@@ -184,6 +190,8 @@ package struct Version: Hashable, Sendable, BinaryRecord {
         )
         self.isMarker = isMarker
         self.keptTime = keptTime
+        self.hasOpaqueETag = flags & Self.opaqueETagFlag != 0
+        self.listsMilliseconds = flags & Self.millisecondsFlag != 0
         if flags & 4 != 0 { self.lock = try ObjectLock(from: &reader) }
         if flags & 8 != 0 { self.encryption = try VersionEncryption(from: &reader) }
     }
@@ -197,6 +205,8 @@ package struct Version: Hashable, Sendable, BinaryRecord {
         self.id.encode(into: &writer)
         var additions: UInt8 = (self.lock.isEmpty ? 0 : 4) | (self.encryption == nil ? 0 : 8)
         if self.keptTime != nil { additions |= Self.keptTimeFlag }
+        if self.hasOpaqueETag { additions |= Self.opaqueETagFlag }
+        if self.listsMilliseconds { additions |= Self.millisecondsFlag }
         writer.write(UInt8(self.isNull ? 1 : 0) | UInt8(self.isMarker ? 2 : 0) | additions)
         writer.writeString(self.etag)
         writer.write(self.size)
@@ -216,6 +226,11 @@ package struct Version: Hashable, Sendable, BinaryRecord {
 
     /// The time in responses and in the conditions of clients: `Last-Modified`.
     package var lastModified: HybridTime { self.keptTime ?? self.modified }
+
+    /// The fraction of ``lastModified`` in lists, 0 to 999; `aws s3 sync` and Delta compare it.
+    package var listedMilliseconds: UInt16 {
+        self.listsMilliseconds ? UInt16(self.lastModified.milliseconds % 1_000) : 0
+    }
 
     /// The checksum that clients see; empty if there is none.
     package var shownChecksums: [Checksum] {

@@ -31,6 +31,7 @@ extension BucketSettings {
             case .objectLock: _ = try LockConfiguration(decoding: bytes)
             case .encryption: _ = try BucketEncryption(decoding: bytes)
             case .snapshotSchedule: _ = try SnapshotSchedule(decoding: bytes)
+            case .upstream: _ = try Upstream(decoding: bytes)
             case .code: _ = try BucketCode(decoding: bytes)
             case .policy, .cors, .tagging, .publicAccessBlock, .ownershipControls: break
             }

@@ -1,0 +1,110 @@
+/// What the record of an import's job has beyond that of other jobs.
+///
+/// Bytes: docs/format/records.md, "Imports".
+package struct ImportRun: Hashable, Sendable, BinaryRecord {
+    package enum Mode: UInt8, Hashable, Sendable, BinaryRecord, CaseIterable {
+        /// Copies what differs.
+        case copy = 1
+        /// Only compares.
+        case check = 2
+        /// Copies what differs, and then ends the move.
+        case finish = 3
+        /// Ends the move without asking the source.
+        case abandon = 4
+    }
+
+    /// The phases in their order.
+    package enum Phase: UInt8, Hashable, Sendable, BinaryRecord {
+        /// The job visits the keys that the source lists.
+        case listedKeys = 1
+        /// The job visits the keys that are known here, and that the source does not list.
+        case unlistedKeys = 2
+        /// The job ends the move.
+        case closing = 3
+    }
+
+    /// Longest ``cursor``, in bytes.
+    package static let cursorBytes = 4 << 10
+    /// Longest ``sourceError``, in bytes.
+    package static let errorBytes = 400
+
+    package let mode: Mode
+    /// Whether a finish deletes what has vanished from the source.
+    package var deletesVanished = false
+    /// Whether a finish ends the move although keys have failed.
+    package var acceptsLoss = false
+    /// Whether the bucket had no keys at the start, so that none can be unlisted.
+    package var isFirst = false
+    /// The limit of the content that is read; 0 for none.
+    package var bytesPerSecond: UInt64 = 0
+
+    package var phase = Phase.listedKeys
+    /// The position in the source's list; nil at its beginning.
+    package var cursor: [UInt8]?
+    package var counts = ImportCounts()
+    /// What is done of the page in progress, including the bytes of unfinished objects.
+    package var ofPage = KeyCount()
+    /// Since when the source does not answer; nil if it does.
+    package var waitingSince: HybridTime?
+    /// Why the job waits for the source, or has failed because of it; otherwise empty.
+    package var sourceError = ""
+
+    package init(_ mode: Mode) { self.mode = mode }
+
+    package init(from reader: inout ByteReader) throws(RecordError) {
+        self.mode = try Mode(from: &reader)
+        self.deletesVanished = try reader.readBool()
+        self.acceptsLoss = try reader.readBool()
+        self.isFirst = try reader.readBool()
+        self.bytesPerSecond = try reader.read()
+        self.phase = try Phase(from: &reader)
+        self.cursor = try reader.readOptional { reader throws(RecordError) in
+            try reader.readBytes(limit: Self.cursorBytes)
+        }
+        for subject in ImportCounts.Subject.allCases { self.counts[subject] = try reader.read() }
+        self.ofPage = try KeyCount(from: &reader)
+        self.waitingSince = try reader.readOptional(HybridTime.init(from:))
+        self.sourceError = try reader.readString(limit: Self.errorBytes)
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        assert(self.cursor?.count ?? 0 <= Self.cursorBytes, "A cursor is bounded.")
+        assert(self.sourceError.utf8.count <= Self.errorBytes, "An error is bounded.")
+        self.mode.encode(into: &writer)
+        writer.write(self.deletesVanished)
+        writer.write(self.acceptsLoss)
+        writer.write(self.isFirst)
+        writer.write(self.bytesPerSecond)
+        self.phase.encode(into: &writer)
+        writer.writeOptional(self.cursor) { $0.writeBytes($1) }
+        for subject in ImportCounts.Subject.allCases { writer.write(self.counts[subject]) }
+        self.ofPage.encode(into: &writer)
+        writer.writeOptional(self.waitingSince) { $1.encode(into: &$0) }
+        writer.writeString(self.sourceError)
+    }
+}
+
+/// The numbers in the report of an import.
+package struct ImportCounts: Hashable, Sendable {
+    package enum Subject: Int, CaseIterable, Sendable {
+        // These count versions, by the strongest proof of their content.
+        case verifiedByMD5, verifiedByChecksum, verifiedByLength
+        /// The content that this job has stored, in bytes.
+        case copiedBytes
+        // These count keys.
+        case unchanged, writtenHere, vanished, deleted, absent
+    }
+
+    private var values = [UInt64](repeating: 0, count: Subject.allCases.count)
+
+    package init() {}
+
+    package subscript(subject: Subject) -> UInt64 {
+        get { self.values[subject.rawValue] }
+        set { self.values[subject.rawValue] = newValue }
+    }
+
+    package static func += (left: inout Self, right: Self) {
+        for subject in Subject.allCases { left[subject] &+= right[subject] }
+    }
+}

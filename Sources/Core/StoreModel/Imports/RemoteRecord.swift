@@ -1,0 +1,44 @@
+/// Another S3 store that an administrator has named, with the key for it.
+///
+///     url | region | access key | authorities | secret: a text each | encrypted secret?
+///     | imported names: u32 count, a text each
+package struct RemoteRecord: Hashable, Sendable, BinaryRecord, SecretHolder {
+    /// Scheme, host and port.
+    package let url: String
+    package var region: String
+    package let accessKey: String
+    /// The certificates to trust, as PEM; empty for those of the system.
+    package var authorities = ""
+    package var secret: SecretText
+    package var encryptedSecret: EncryptedSecret?
+    /// The users and keys that came from there; one that is deleted here is not imported again.
+    package var importedNames: [String] = []
+
+    package init(url: String, region: String, accessKey: String, secret: SecretText) {
+        self.url = url
+        self.region = region
+        self.accessKey = accessKey
+        self.secret = secret
+    }
+
+    package var secretLabel: String { "\(self.url) \(self.accessKey)" }
+
+    package init(from reader: inout ByteReader) throws(RecordError) {
+        self.url = try reader.readText()
+        self.region = try reader.readText()
+        self.accessKey = try reader.readText()
+        self.authorities = try reader.readText()
+        self.secret = SecretText(try reader.readString(limit: Limit.accessKeyBytes))
+        self.encryptedSecret = try reader.readOptional(EncryptedSecret.init(from:))
+        self.importedNames = try reader.readTexts()
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        for text in [self.url, self.region, self.accessKey, self.authorities, self.secret.revealed]
+        {
+            writer.writeString(text)
+        }
+        writer.writeOptional(self.encryptedSecret) { $1.encode(into: &$0) }
+        writer.writeTexts(self.importedNames)
+    }
+}

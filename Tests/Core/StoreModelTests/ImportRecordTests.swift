@@ -1,0 +1,54 @@
+import StoreModel
+import Testing
+
+/// The bytes of docs/format/records.md, "Imports".
+struct ImportRecordTests {
+    @Test("An origin follows the flags of a record, and lists ignore it")
+    func origin() throws {
+        var version = Version(
+            marker: VersionID(high: 1, low: 2),
+            isNull: true,
+            modified: HybridTime(microseconds: 3),
+            access: AccessList()
+        )
+        version.isMarker = false
+        version.hasOpaqueETag = true
+        version.listsMilliseconds = true
+        var record = ObjectRecord(versions: [version], garbage: [], modified: version.modified)
+        let plain = record.encoded
+        for (origin, bytes) in [(KeyOrigin.local, [1]), (.imported(writes: 7), [0, 0, 0, 0, 7])]
+            as [(KeyOrigin, [UInt8])]
+        {
+            record.origin = origin
+            #expect(record.encoded == [6, 8] + bytes + plain.dropFirst(2))
+            #expect(try ObjectRecord(decoding: record.encoded) == record)
+            #expect(try ObjectRecord.listed(in: record.encoded) == .version(version.encoded))
+        }
+    }
+
+    @Test("Only a record with remotes has version 3, which release 0.2.0 never gets")
+    func remotes() throws {
+        var record = AccessKeysRecord()
+        #expect(record.encoded.first == 1)
+        record.remotes["old"] = RemoteRecord(
+            url: "u",
+            region: "r",
+            accessKey: "a",
+            secret: SecretText("password")
+        )
+        record.remotes["old"]?.importedNames = ["ann"]
+        #expect(record.encoded.first == 3 && record.format == .second)
+        #expect(try AccessKeysRecord(decoding: record.encoded) == record)
+    }
+
+    @Test("The longest run of an import takes less than the sender that it does without")
+    func run() throws {
+        var run = ImportRun(.finish)
+        run.cursor = [UInt8](repeating: 1, count: ImportRun.cursorBytes)
+        run.sourceError = String(repeating: "e", count: ImportRun.errorBytes)
+        run.waitingSince = HybridTime(microseconds: 1)
+        run.counts[.absent] = 2
+        #expect(try ImportRun(decoding: run.encoded) == run)
+        #expect(run.encoded.count < JobSender.textBytesMax)
+    }
+}
