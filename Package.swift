@@ -272,8 +272,8 @@ let package = Package(
                 "ChunkClient", "ChunkStore", "Content", "Coordinator", "Cryptography", "Encryption",
                 "Maintenance", "Manifests", "Membership", "MetadataClient", "MetadataStore", "Node",
                 "ObjectStore", "PeerProtocol", "Placement", "Register", "Runtime", "Salvage",
-                "SimulatedRuntime", "StorageNode", "StoreModel", "TestSupport", "Wire", .nioCore,
-                .logging,
+                "SimulatedRuntime", "Simulation", "StorageNode", "StoreModel", "TestSupport",
+                "Wire", .nioCore, .logging,
             ],
             path: "Tests/Cluster/CoordinatorTests"
         ),
@@ -379,11 +379,11 @@ let package = Package(
         .target(
             name: "Administration",
             dependencies: [
-                "AdminAPI", "ChunkStore", "Console", "Content", "Coordinator", "Cryptography",
-                "Encryption", "HTTPServer", "Maintenance", "Membership", "MetadataClient", "Node",
-                "NodeSettings", "ObjectStore", "PeerProtocol", "Placement", "Platform", "Runtime",
-                "S3Gateway", "S3Protocol", "StorageNode", "StoreModel", .nioHTTP1, .logging,
-                .metrics, .nioCore,
+                "AdminAPI", "CLibdeflate", "ChunkStore", "Console", "Content", "Coordinator",
+                "Cryptography", "Encryption", "HTTPServer", "Maintenance", "Membership",
+                "MetadataClient", "Node", "NodeSettings", "ObjectStore", "PeerProtocol",
+                "Placement", "Platform", "Runtime", "S3Gateway", "S3Protocol", "StorageNode",
+                "StoreModel", .nioHTTP1, .logging, .metrics, .nioCore,
             ],
             path: "Sources/Program/Administration"
         ),

@@ -141,10 +141,9 @@ package final class ChangeReceiver: ChangeHandler {
     ) async throws -> [UInt8] {
         // Only changes of objects are forwarded.
         guard case .object = request.key else { throw RecordError.invalid("register") }
-        let mutation = ObjectMutation(
-            change,
-            context: WriteContext(generation: request.generation, closed: request.closed)
-        )
+        var context = WriteContext(generation: request.generation, closed: request.closed)
+        if request.marksOrigin { context.origins = .marked }
+        let mutation = ObjectMutation(change, context: context)
         return try await self.metadata.writer.change(request.key, mutation, terms).outcome.encoded
     }
 }

@@ -25,10 +25,11 @@ extension Coordinator {
         for (name, issuer) in record.identities.issuers {
             record.identities.issuers[name] = try plain(issuer)
         }
+        for (name, remote) in record.remotes { record.remotes[name] = try plain(remote) }
         return record
     }
 
-    /// The form in which a new key or issuer is stored: encrypted, if the cluster has keys.
+    /// The form in which a new secret is stored: encrypted, if the cluster has keys.
     package func protected<Holder: SecretHolder>(_ holder: Holder) async throws(ClusterError)
         -> Holder
     {

@@ -108,12 +108,15 @@ package final class Coordinator: Sendable {
         self.jobs = JobRegistry(
             operations: self.operations,
             activity: ClientActivity(metadata: self.metadata, local: inFlightOperations),
-            settings: settings.jobs
+            settings: settings.jobs,
+            logger: makeLogger("triolet.jobs")
         )
         self.snapshots = SnapshotRegistry(jobs: self.jobs)
         // After a restart requests may arrive before the node has joined the cluster again.
         if let index = layouts.layout?.index(of: network.own) { ballots.become(node: index) }
     }
+
+    package var imports: ImportRegistry { ImportRegistry(jobs: self.jobs) }
 
     /// The layout in force; nil before the first.
     package var layout: LayoutRecord? { self.metadata.layouts.layout?.record }

@@ -59,7 +59,7 @@ package final class VersionArchive: Sendable {
     package func change<Change: PagedChange>(
         _ target: ObjectLocation,
         _ terms: WriteTerms,
-        making make: (BucketRecord) -> Change
+        making make: (BucketRecord) throws(ClusterError) -> Change
     ) async throws(ClusterError) -> Change.Outcome {
         // No ceiling exceeds this ballot, so a dry run with it visits all pages the change needs.
         let highest = Ballot(round: Ballot.highestRound, node: .max, incarnation: 0, sequence: 0)
@@ -68,14 +68,14 @@ package final class VersionArchive: Sendable {
         for _ in 0..<Self.attemptsMax {
             let outcome = try await self.metadata.change(target, terms) { current in
                 bucket = current
-                return ChangeWithPages(make(current), pages)
+                return ChangeWithPages(try make(current), pages)
             }
             let value: RegisterValue?
             switch outcome {
             case .executed(let outcome): return outcome
             case .needsPages(let found): value = found
             }
-            let change = make(bucket)
+            let change = try make(bucket)
             do throws(ClusterError) {
                 pages = try await self.withPages(of: target.key) { pages in
                     // The dry run ignores errors, because the real change reports them.

@@ -52,6 +52,7 @@ package struct ListedVersion: Hashable, Sendable {
     package let modified: HybridTime
     /// The time that clients see.
     package let lastModified: HybridTime
+    package let listedMilliseconds: UInt16
     package let checksums: [Checksum]
     /// A canonical id; empty for the root user.
     package let owner: String
@@ -67,6 +68,7 @@ package struct ListedVersion: Hashable, Sendable {
         self.storageClass = version.storageClass
         self.modified = version.modified
         self.lastModified = version.lastModified
+        self.listedMilliseconds = version.listedMilliseconds
         self.checksums = version.shownChecksums
         self.owner = version.access.owner
         self.lock = version.lock

@@ -55,6 +55,8 @@ package struct ObjectSummary: Hashable, Sendable {
     package let storageClass: StorageClass
     /// See ``Version/lastModified``.
     package let modified: HybridTime
+    /// See `Version.listedMilliseconds`.
+    package var listedMilliseconds: UInt16 = 0
     package let metadata: ObjectMetadata
     package let checksums: [Checksum]
     /// The parts that it was uploaded in; empty if they are not known.

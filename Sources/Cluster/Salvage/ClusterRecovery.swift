@@ -70,7 +70,7 @@ package final class ClusterRecovery: SalvageTarget {
             try await self.retrying { try await coordinator.restoreBucket(name, record: record) }
         }
         try await self.restoreDocuments(
-            BucketDocument.Kind.allCases.filter { !Self.lastDocuments.contains($0) },
+            BucketDocument.Kind.restored.filter { !Self.lastDocuments.contains($0) },
             salvage: salvage
         )
         try await self.retrying { try await self.restore(salvage.accessKeys) }
@@ -98,7 +98,12 @@ package final class ClusterRecovery: SalvageTarget {
         for (name, issuer) in identities.issuers.sortedByName {
             identities.issuers[name] = try await self.coordinator.protected(issuer)
         }
-        try await self.coordinator.changeAccessKeys { [keys, identities] record in
+        var remotes = found.remotes
+        for (name, remote) in remotes.sortedByName {
+            remotes[name] = try await self.coordinator.protected(remote)
+        }
+        try await self.coordinator.changeAccessKeys { [keys, identities, remotes] record in
+            record.remotes.merge(remotes) { present, _ in present }
             let present = Set(record.keys.map(\.id))
             record.keys += keys.filter { !present.contains($0.id) }
             record.identities.policies.merge(identities.policies) { present, _ in present }
@@ -127,6 +132,8 @@ package final class ClusterRecovery: SalvageTarget {
     private func restoreDocuments(_ kinds: [BucketDocument.Kind], salvage: Salvage) async throws {
         for (name, record) in salvage.buckets {
             for kind in kinds where record.settings[kind] != nil {
+                // The move has ended with its cluster, so the bucket may be incomplete.
+                if kind == .lifecycle, record.settings.isMovingIn { continue }
                 try await self.retrying {
                     try await self.coordinator.set(.document(kind, record.settings[kind]), of: name)
                 }

@@ -14,7 +14,9 @@ struct OnePathTests {
     @Test("Only a draft builds a change that adds a version")
     func draft() throws {
         let draft = "VersionDraft+Commit.swift"
-        for change in ["CompleteUploadChange(", "PrepareRenameChange(", "RestoreChange("] {
+        for change in [
+            "CompleteUploadChange(", "PrepareRenameChange(", "RestoreChange(", "ImportChange(.add",
+        ] {
             #expect(try self.files(with: change) == [draft], "\(change)")
         }
         // The receiver decodes what the draft of another node has built.
@@ -24,10 +26,12 @@ struct OnePathTests {
     @Test("A new user of drafts needs its way in cluster/clients/ways.py")
     func ways() throws {
         // A recovery is no way of clients: it fills a new cluster with versions as they were.
+        // Nor is an import; cluster/clients/imports crosses it with the rules.
         #expect(
             try self.files(with: ".withDraft(") == [
                 "ObjectWriter.swift", "ObjectCopier.swift", "ObjectCopier+Jobs.swift",
                 "ObjectRenamer.swift", "UploadCompleter.swift", "Coordinator+Restore.swift",
+                "KeyImporter+Transfer.swift",
             ]
         )
     }

@@ -20,6 +20,12 @@ extension BucketRegistry {
             guard active.snapshots.isEmpty else {
                 throw ClusterError(.bucketNotEmpty, "\(name) has snapshots: delete them first")
             }
+            guard active.settings.moveState ?? .finished == .finished else {
+                throw ClusterError(
+                    .bucketNotEmpty,
+                    "\(name) moves in from another store: finish or abandon that import first"
+                )
+            }
             return .beginDelete(generation: active.generation)
         }
         guard case .deleting(let deleting) = begun else { throw ClusterError(.busy) }

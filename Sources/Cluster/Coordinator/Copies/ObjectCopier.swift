@@ -179,7 +179,7 @@ final class ObjectCopier: Sendable {
             as: plan.request.storageClass,
             bytesMax: size,
             key: key,
-            parts: parts
+            parts: parts.map { list in { @Sendable in list } }
         )
         plan.progress.completed(chunks: chunks, bytes: size)
         stored.checksums = content.checksums
@@ -260,6 +260,7 @@ final class ObjectCopier: Sendable {
         let modified = max(plan.began, self.metadata.ballots.now())
         var version = draft.version(of: content, attributes: attributes, modified: modified)
         version.keptTime = request.keptTime
+        version.listsMilliseconds = request.keptTime != nil && plan.version.listsMilliseconds
         return try await draft.commit(
             version,
             if: request.condition,

@@ -21,7 +21,7 @@ struct RangeDigests: Hashable, Sendable {
     ) {
         if range == 0..<version.size {
             self.checksums = version.checksums.filter { $0.parts == 0 }
-            if !version.isMultipart { self.etag = version.etag }
+            if !version.isMultipart, !version.hasOpaqueETag { self.etag = version.etag }
         }
         guard let parts, let indices = parts.indices(equalTo: range) else { return }
         let covered = indices.map { parts[$0] }

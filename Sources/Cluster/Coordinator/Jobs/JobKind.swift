@@ -44,11 +44,13 @@ extension JobKind {
 }
 
 extension JobDefinition.Operation {
-    var kind: any JobKind.Type {
+    /// Nil for an import, whose keys are those of another store: see ``ImportStep``.
+    var kind: (any JobKind.Type)? {
         switch self {
         case .copy, .move, .delete: PrefixJob.self
         case .rollback: RollbackJob.self
         case .fork: ForkJob.self
+        case .import: nil
         }
     }
 }

@@ -1,4 +1,5 @@
 import Content
+import Logging
 import MetadataClient
 package import ObjectStore
 import PeerProtocol
@@ -22,9 +23,16 @@ package final class JobRegistry: JobStore {
     let operations: ClientOperations
     let activity: ClientActivity
     let settings: JobSettings
+    let logger: Logger
     private let alarm = Mutex(Alarm())
 
-    init(operations: ClientOperations, activity: ClientActivity, settings: JobSettings) {
+    init(
+        operations: ClientOperations,
+        activity: ClientActivity,
+        settings: JobSettings,
+        logger: Logger
+    ) {
+        self.logger = logger
         self.metadata = operations.versions.metadata
         self.operations = operations
         self.activity = activity
@@ -87,6 +95,11 @@ package final class JobRegistry: JobStore {
             runner: self.metadata.caller.own
         )
         job.updated = now
+        return try await self.create(job)
+    }
+
+    /// Stores the record of a new job, unless too many are active.
+    func create(_ job: JobRecord) async throws(ClusterError) -> Result<JobRecord, JobRefusal> {
         defer { self.wake() }
         switch try await self.metadata.writer.change(.jobs, JobsChange.create(job)).outcome {
         case .stored(let job): return .success(job)

@@ -14,6 +14,7 @@ struct JobStep: Sendable {
         .encryption, .ownershipControls, .publicAccessBlock,
     ]
 
+    let type: any JobKind.Type
     let registry: JobRegistry
     let authority: any JobAuthority
     let share: JobShare
@@ -42,7 +43,7 @@ struct JobStep: Sendable {
                     authority: self.authority,
                     operations: self.registry.operations
                 )
-                let kind = job.definition.operation.kind.init(context)
+                let kind = self.type.init(context)
                 if job.state == .counting {
                     room = try await self.count(&job, as: kind)
                 } else if try await !self.process(&job, as: kind, context: context) {
@@ -57,14 +58,14 @@ struct JobStep: Sendable {
         }
         // If this fails for a fork or a rollback, the scheduler of snapshots opens the bucket.
         guard stored != nil, !job.state.isActive else { return }
-        try await job.definition.operation.kind.finish(job, operations: self.registry.operations)
+        try await self.type.finish(job, operations: self.registry.operations)
     }
 
     /// Reads the job's buckets and the sender's rights; a problem ends the job.
     private func basis(of job: JobRecord) async throws(ClusterError) -> Result<JobBasis, JobProblem>
     {
         do throws(ClusterError) {
-            return try await job.definition.operation.kind.basis(
+            return try await self.type.basis(
                 of: job,
                 operations: self.registry.operations,
                 authority: self.authority

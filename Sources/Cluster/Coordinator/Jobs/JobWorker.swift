@@ -76,16 +76,27 @@ struct JobWorker: Worker {
     }
 
     private mutating func start(_ job: JobRecord, share: JobShare) {
-        let step = JobStep(registry: self.registry, authority: self.authority, share: share)
+        let registry = self.registry
+        let authority = self.authority
         let environment = self.metadata.environment
         let ending = Ending()
         let task = environment.background.run {
-            let result = await outcome { () throws(ClusterError) in try await step.advance(job) }
+            let result = await outcome { () throws(ClusterError) in
+                guard let type = job.definition.operation.kind else {
+                    return try await ImportStep(of: job, registry: registry, share: share).advance()
+                }
+                try await JobStep(
+                    type: type,
+                    registry: registry,
+                    authority: authority,
+                    share: share
+                ).advance(job)
+            }
             if case .failure = result {
-                await environment.time.sleep(for: step.registry.settings.interval)
+                await environment.time.sleep(for: registry.settings.interval)
             }
             ending.result.withLock { $0 = result }
-            step.registry.wake()
+            registry.wake()
         }
         self.running.append((job.id, task, ending))
     }

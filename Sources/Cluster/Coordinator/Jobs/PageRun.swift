@@ -6,7 +6,7 @@ import StoreModel
 /// Works through one page of a job: in batches, with retries, and yielding to clients.
 struct PageRun: Sendable {
     /// Tries of a key with transient errors; the pauses between them add up to 25 seconds.
-    private static let triesMax = 9
+    static let triesMax = 9
 
     let registry: JobRegistry
     let job: JobRecord
@@ -105,13 +105,15 @@ struct PageRun: Sendable {
 
 extension JobProblem {
     /// The problem of a key whose operation has failed with this error.
-    fileprivate init(_ code: ClusterError.Code) {
+    init(_ code: ClusterError.Code) {
         switch code {
         case .quotaExceeded: self = .quotaExceeded
         case .storageFull: self = .storageFull
         case .bucketNotFound, .sourceBucketNotFound: self = .noSuchBucket
         case .dataUnavailable: self = .dataUnavailable
         case .locked: self = .locked
+        case .lockNotEnabled: self = .lockNotEnabled
+        case .noClusterKeys: self = .needsClusterKeys
         case .customerKeyBlocked: self = .customerKeyBlocked
         case .rollbackInProgress: self = .rollbackInProgress
         case .snapshotNotFound: self = .noSuchSnapshot
@@ -125,7 +127,7 @@ extension JobProblem {
     }
 
     /// Whether the following keys would fail in the same way.
-    fileprivate var endsJob: Bool {
+    var endsJob: Bool {
         [
             .quotaExceeded, .storageFull, .noSuchBucket, .targetNotVersioned, .noSuchSnapshot,
             .rollbackInProgress,

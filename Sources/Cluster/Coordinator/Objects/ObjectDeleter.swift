@@ -115,19 +115,24 @@ final class ObjectDeleter: Sendable {
     /// Checks disk space and quota for the delete marker, if the deletion adds one.
     ///
     /// A marker that hides an object is never refused. A marker on a key without a current object
-    /// only adds data, so it can be refused.
+    /// only adds data, so it can be refused. So can the deletion that a move has to remember.
     private func admitMarker(of request: DeleteRequest, at target: ObjectLocation)
         async throws(ClusterError) -> QuotaReservation?
     {
-        guard request.version == nil, target.bucket.settings.versioning != .never else {
+        let settings = target.bucket.settings
+        let isRemembered = settings.isMovingIn && request.version ?? .null == .null
+        guard isRemembered || request.version == nil && settings.versioning != .never else {
             return nil
         }
         do throws(ClusterError) {
             return try await self.metadata.admitVersion(of: 0, at: target)
         } catch {
             // A node that has not read the quotas yet refuses no deletion.
-            guard error.code != .notReady, try await self.metadata.record(target).current == nil
-            else { return nil }
+            guard error.code != .notReady else { return nil }
+            let record = try await self.metadata.record(target)
+            guard (request.version == nil ? record.current : record.newest) == nil else {
+                return nil
+            }
             throw error
         }
     }
@@ -170,7 +175,10 @@ final class ObjectDeleter: Sendable {
         while results.count < requests.count {
             let left = requests[results.count...]
             let first = requests[results.count]
-            let versions = left.prefix(DeleteVersionsChange.countMax).prefix { $0.version != nil }
+            // A move remembers the deletion of an absent null version only if that is a single one.
+            let versions = left.prefix(DeleteVersionsChange.countMax).prefix {
+                $0.version != nil && ($0.version != .null || bucket?.settings.isMovingIn == false)
+            }
             if versions.count > 1 {
                 results += await self.deleteVersions(Array(versions), retries: &retries)
             } else {

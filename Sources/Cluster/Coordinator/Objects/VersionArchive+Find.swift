@@ -115,7 +115,7 @@ extension ClusterError {
 extension Version {
     /// What clients see of the version.
     func summary(in bucket: BucketRecord, expiry: LifecycleExpiry? = nil) -> ObjectSummary {
-        ObjectSummary(
+        var summary = ObjectSummary(
             version: self.id,
             name: self.name(in: bucket),
             etag: self.etag,
@@ -131,6 +131,8 @@ extension Version {
             lock: self.lock,
             encryption: self.encryption.flatMap { $0.isPartial ? nil : $0.key }
         )
+        summary.listedMilliseconds = self.listedMilliseconds
+        return summary
     }
 
     /// What clients see of the current version of a key: with its expiry by the lifecycle rules.

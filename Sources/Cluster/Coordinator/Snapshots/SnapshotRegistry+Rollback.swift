@@ -49,6 +49,10 @@ extension SnapshotRegistry {
             throw ClusterError(conflictWith: other.id)
         }
         try bucket.checkHasNoRollback()
+        // It would delete what has arrived since the snapshot, and no run would bring that back.
+        guard !bucket.settings.isMovingIn else {
+            throw ClusterError(.snapshotConflict, "the bucket moves in: finish that import first")
+        }
         // On a full disk it would delete what the snapshot lacks, and restore nothing.
         for partition in PartitionID.all { try self.metadata.checkRoom(in: partition) }
 

@@ -12,6 +12,7 @@ struct DraftContent: Sendable {
     /// The bytes that clients read.
     let size: UInt64
     var etag: String
+    var hasOpaqueETag = false
     var checksums: [Checksum] = []
     /// See ``Version/parts``.
     var parts: [PartRun] = []
@@ -26,6 +27,7 @@ extension DraftContent {
         self.init(
             size: version.size,
             etag: version.etag,
+            hasOpaqueETag: version.hasOpaqueETag,
             checksums: version.checksums,
             parts: version.parts,
             stored: version.content,

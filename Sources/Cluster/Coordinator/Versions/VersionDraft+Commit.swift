@@ -34,6 +34,7 @@ extension VersionDraft {
             attributes: attributes
         )
         version.encryption = content.encryption
+        version.hasOpaqueETag = content.hasOpaqueETag
         return version
     }
 
@@ -150,6 +151,29 @@ extension VersionDraft {
         }
     }
 
+    /// Adds a version of another store, if the key still has this origin (rule UP-2).
+    ///
+    /// It gets no default retention. `isNull` is nil if the bucket's versioning decides that.
+    ///
+    /// - Throws: `cancelled` if the move is closed, and as ``commit(_:if:request:)``.
+    func commit(imported version: Version, isNull: Bool?, after origin: KeyOrigin)
+        async throws(ClusterError) -> ImportChange.Outcome
+    {
+        try await self.propose(version) { terms throws(ClusterError) in
+            var terms = terms
+            terms.keepsOrigin = true
+            return try await self.metadata.change(self.target, terms) { bucket in
+                try bucket.checkAcceptsImports()
+                try bucket.checkAccepts(version.lock)
+                try self.checkStillValid(version, in: bucket)
+                var version = version
+                version.isNull = isNull ?? !bucket.keepsVersions
+                try await self.metadata.keyring.renew(&version)
+                return ImportChange(.add(version), after: origin)
+            }
+        }
+    }
+
     /// Runs the change of the key, again after a compaction if its record is full, and records
     /// whether the version was added.
     private func propose<Outcome: AdditionOutcome>(
@@ -249,6 +273,16 @@ extension RestoreChange.Outcome: AdditionOutcome {
         if case .restored(let version) = self { version } else { nil }
     }
     fileprivate var refusal: WriteRefusal? {
+        if case .refused(let refusal) = self { refusal } else { nil }
+    }
+}
+
+extension ImportChange.Outcome: AdditionOutcome {
+    fileprivate var addedVersion: Version? {
+        if case .done(let newest) = self { newest } else { nil }
+    }
+
+    var refusal: WriteRefusal? {
         if case .refused(let refusal) = self { refusal } else { nil }
     }
 }

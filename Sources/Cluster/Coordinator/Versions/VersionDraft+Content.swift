@@ -15,14 +15,14 @@ extension VersionDraft {
     /// Stores a body: inline if it is short, otherwise in chunks of a manifest of its own.
     ///
     /// `announced` is its length in bytes, if that is known. `key` encrypts it, and the manifest
-    /// lists `parts`.
+    /// lists what `parts` returns once the body has ended.
     func store(
         _ body: any BodySource,
         announced: UInt64?,
         as storageClass: StorageClass,
         bytesMax: UInt64 = Limit.objectBytes,
         key: ContentKey? = nil,
-        parts: PartList? = nil
+        parts: (@Sendable () async -> PartList?)? = nil
     ) async throws(ClusterError) -> DraftContent {
         let manifests = self.manifests
         let body = self.room.reservation.metering(body, announced: announced)
@@ -41,7 +41,7 @@ extension VersionDraft {
             open: { () throws(ClusterError) in try await manifests.open(writer) },
             creation: { parts == nil ? manifests.creation(writer, segments: $0) : nil },
             finish: { segments, progress throws(ClusterError) in
-                try await manifests.finish(writer, segments, progress, parts: parts)
+                try await manifests.finish(writer, segments, progress, parts: await parts?())
             }
         )
         let epoch = manifests.chunks.placementEpoch

@@ -128,10 +128,11 @@ struct KeyRotation: MaintenancePart {
         }
         let keys = try replacements(of: record.keys)
         let issuers = try replacements(of: record.identities.issuers.sortedByName.map(\.value))
-        guard !keys.isEmpty || !issuers.isEmpty else { return }
+        let remotes = try replacements(of: record.remotes.sortedByName.map(\.value))
+        guard !keys.isEmpty || !issuers.isEmpty || !remotes.isEmpty else { return }
         _ = try await self.metadata.writer.change(
             .accessKeys,
-            ReencryptAccessKeysChange(keys: keys, issuers: issuers)
+            ReencryptAccessKeysChange(keys: keys, issuers: issuers, remotes: remotes)
         )
     }
 
@@ -275,10 +276,9 @@ struct KeyRotation: MaintenancePart {
         let new = try await self.keyring.renewed(old)
         guard new != old else { return }
         let change = EditChange(version.name, .key(new), ifStill: version.id)
+        let terms = WriteTerms(ignoresFreeze: true, keepsOrigin: true)
         let outcome = try await self.metadata.makingRoom(at: target) { () throws(ClusterError) in
-            try await self.manifests.archive.change(target, WriteTerms(ignoresFreeze: true)) { _ in
-                change
-            }
+            try await self.manifests.archive.change(target, terms) { _ in change }
         } refusal: {
             $0 == .full ? .tooManyVersions : nil
         }

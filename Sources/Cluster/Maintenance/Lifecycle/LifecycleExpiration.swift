@@ -152,7 +152,8 @@ extension LifecycleExpiration {
                 }
                 return
             }
-            guard bucket.id == id, bucket.state == .active, bucket.settings[.lifecycle] != nil
+            guard bucket.id == id, bucket.state == .active, bucket.settings[.lifecycle] != nil,
+                !bucket.settings.isMovingIn
             else { return }
             guard let rules = bucket.settings.lifecycle else {
                 // Reported once, with the objects.

@@ -16,6 +16,8 @@ package struct WriteTerms: Sendable {
     package var deadline: Duration?
     /// Whether the change is allowed during a rollback, since it changes nothing that one restores.
     var ignoresFreeze: Bool
+    /// Whether the change is not that of a client, and so leaves the `KeyOrigin` to an import.
+    package var keepsOrigin: Bool
 
     package init(
         generation: UInt64 = 0,
@@ -23,7 +25,8 @@ package struct WriteTerms: Sendable {
         reference: ReferenceGuard? = nil,
         mayYield: Bool = false,
         deadline: Duration? = nil,
-        ignoresFreeze: Bool = false
+        ignoresFreeze: Bool = false,
+        keepsOrigin: Bool = false
     ) {
         self.generation = generation
         self.promised = promised
@@ -31,6 +34,7 @@ package struct WriteTerms: Sendable {
         self.mayYield = mayYield
         self.deadline = deadline
         self.ignoresFreeze = ignoresFreeze
+        self.keepsOrigin = keepsOrigin
     }
 }
 

@@ -58,7 +58,7 @@ package struct ChangeForwarder: Sendable {
         change: Change,
         as kind: ChangeRequest.Kind,
         terms: WriteTerms,
-        closed: UInt64
+        context: WriteContext
     ) async throws(RegisterError) -> Change.Outcome? {
         let bytes = change.encoded
         guard let node = self.affinityNode(of: key), bytes.count <= ChangeRequest.changeBytesMax
@@ -79,7 +79,8 @@ package struct ChangeForwarder: Sendable {
             change: bytes
         )
         request.receiver = receiver
-        request.closed = closed
+        request.closed = context.closed
+        request.marksOrigin = context.origins == .marked
         request.number = self.incarnations.nextNumber()
         request.ceiling = terms.reference?.ceiling
         switch try await self.send(request, to: node, within: left) {

@@ -116,7 +116,14 @@ extension MetadataClient {
             }
             do {
                 let change = try await make(retries.bucket)
-                let mutation = ObjectMutation(change, context: WriteContext(of: retries.bucket))
+                var context = WriteContext(of: retries.bucket)
+                if terms.keepsOrigin { context.origins = .kept }
+                #if INJECTED_BUGS
+                if self.settings.injects(.deletionNotRemembered), change is DeleteChange {
+                    context.origins = .removed
+                }
+                #endif
+                let mutation = ObjectMutation(change, context: context)
                 switch try await propose(mutation, &retries) {
                 case .executed(let outcome): return outcome
                 case .pending(let rename): try await self.end(rename, before: &retries)
@@ -149,7 +156,7 @@ extension MetadataClient {
             change: change,
             as: kind,
             terms: terms,
-            closed: change.context.closed
+            context: change.context
         )
         if outcome != nil { contended.insert(key, at: self.environment.time.now) }
         return outcome

@@ -1,0 +1,138 @@
+import MetadataClient
+import ObjectStore
+import PeerProtocol
+import Runtime
+import StoreModel
+import Synchronization
+
+/// Imports the keys of one page side by side: with retries, within limits, and yielding to clients.
+final class ImportPage: Sendable {
+    /// Tries of a key for which the source fails, although it answers other requests.
+    private static let sourceTriesMax = 5
+    /// Requests to the source at a time, for all imports of a node.
+    private static let requestsMax = 32
+    /// The part of a limit that allows one request, in bytes per second: stores end slower ones.
+    private static let requestRateMin: UInt64 = 256 << 10
+
+    let step: ImportStep
+    let bucket: BucketRecord
+    let source: any RemoteStore
+    private let requests: AsyncSemaphore
+    /// Limits the downloads of more than one chunk, each of which holds several in memory.
+    private let longRequests: AsyncSemaphore
+    /// The instant from which the limit of bandwidth allows the bytes that were read so far.
+    private let paidUntil: Mutex<MonotonicInstant>
+
+    init(of step: ImportStep, into bucket: BucketRecord, from source: any RemoteStore) {
+        self.step = step
+        self.bucket = bucket
+        self.source = source
+        let rate = step.run.bytesPerSecond
+        let allowed = rate == 0 ? .max : Int(rate / Self.requestRateMin)
+        self.requests = AsyncSemaphore(
+            permits: max(1, min(allowed, Self.requestsMax / step.share.ownJobs))
+        )
+        self.longRequests = AsyncSemaphore(permits: step.share.longKeys)
+        self.paidUntil = Mutex(step.metadata.environment.time.now)
+    }
+
+    private var time: any TimeSource { self.step.metadata.environment.time }
+
+    /// The query for all keys of the move.
+    var query: RemoteQuery {
+        var query = RemoteQuery(includesVersions: self.step.job.definition.includesVersions)
+        query.limit = self.step.registry.settings.pageEntries
+        return query
+    }
+
+    /// Records a result for each key in the step's tally.
+    ///
+    /// - Throws: if the source is down, if all further keys would fail, and after a cancellation.
+    func process(_ keys: [RemoteKey]) async throws {
+        let taken = Atomic(0)
+        let failure = await RequestBatcher.batching {
+            await withTaskGroup(of: (any Error)?.self) { group -> (any Error)? in
+                for _ in 0..<min(keys.count, self.step.share.batchKeys) {
+                    group.addTask { @Sendable in
+                        while case let index = taken.add(1, ordering: .relaxed).oldValue,
+                            index < keys.count
+                        {
+                            do { try await self.process(key: keys[index]) } catch { return error }
+                        }
+                        return nil
+                    }
+                }
+                defer { group.cancelAll() }
+                for await case let error? in group { return error }
+                return nil
+            }
+        }
+        if let failure { throw failure }
+    }
+
+    private func process(key entry: RemoteKey) async throws {
+        let start = self.time.now
+        var importer = KeyImporter(of: entry, page: self)
+        var pause = self.step.registry.settings.retryPause
+        for number in 1...PageRun.triesMax {
+            guard !Task.isCancelled else { throw ClusterError(.cancelled) }
+            do { try await importer.attempt() } catch {
+                guard !Task.isCancelled else { throw ClusterError(.cancelled) }
+                let problem = JobProblem(ofImport: error)
+                if try await number < self.triesMax(after: problem) {
+                    await self.time.sleep(for: pause)
+                    pause *= 2
+                    continue
+                }
+                importer.result.note(problem)
+                importer.result.detail = "\(error)"
+            }
+            break
+        }
+        self.step.tally.record(importer.result, of: entry)
+        // A limit is the administrator's own choice of what clients can spare.
+        if self.step.run.bytesPerSecond == 0, self.step.registry.activity.areClientsActive() {
+            await self.time.sleep(
+                for: self.step.share.pause(after: self.time.now.elapsed(since: start))
+            )
+        }
+    }
+
+    /// How often a key with this problem is tried; throws if the problem is not that of one key.
+    private func triesMax(after problem: JobProblem) async throws -> Int {
+        if problem.endsJob { throw problem }
+        switch problem {
+        case .unavailable: return PageRun.triesMax
+        case .sourceChanged, .sourceDamaged: return Self.sourceTriesMax
+        case .sourceUnavailable, .sourceDenied:
+            _ = try await self.request { try await $0.list(.probe, from: nil) }
+            return problem == .sourceDenied ? 1 : Self.sourceTriesMax
+        default: return 1
+        }
+    }
+
+    /// Runs `work` when it is its turn to use the source; it expects to read `bytes` of content.
+    func request<Value>(bytes: UInt64 = 0, _ work: (any RemoteStore) async throws -> Value)
+        async throws -> Value
+    {
+        let isLong = bytes > Limit.chunkBytes
+        if isLong { await self.longRequests.acquire() }
+        defer { if isLong { self.longRequests.release() } }
+        await self.requests.acquire()
+        defer { self.requests.release() }
+        guard !Task.isCancelled else { throw ClusterError(.cancelled) }
+        return try await work(self.source)
+    }
+
+    /// Returns when the limit of bandwidth allows bytes that have just been read (token bucket).
+    func pace(bytes: Int) async {
+        guard self.step.run.bytesPerSecond > 0 else { return }
+        let now = self.time.now
+        let cost = Duration.seconds(Double(bytes) / Double(self.step.run.bytesPerSecond))
+        let end = self.paidUntil.withLock { paid in
+            paid = max(paid, now.advanced(by: .milliseconds(-100))).advanced(by: cost)
+            return paid
+        }
+        if now < end { await self.time.sleep(for: now.duration(to: end)) }
+    }
+}

@@ -1,0 +1,234 @@
+import Content
+import Encryption
+import MetadataClient
+package import ObjectStore
+import PeerProtocol
+import Register
+import Runtime
+package import StoreModel
+
+/// Begins and ends moves from other stores, and starts their runs.
+///
+/// Problem: a bucket is copied from another store, in several runs that crash and overlap, while
+/// clients may already use it here. Idea: the bucket names its ``Upstream``, and each key's record
+/// says in its ``KeyOrigin`` whether a client has changed it. A run is a job (``ImportStep``) that
+/// compares each key with the source (``KeyImporter``), and so needs no memory of earlier runs.
+///
+/// Invariant: the import never replaces or revives what a client has written or deleted here.
+///
+/// Source: docs/protocol/imports.md.
+package struct ImportRegistry: Sendable {
+    package enum Refusal: Error, Hashable, Sendable {
+        /// The bucket has no move.
+        case notBegun
+        /// The move has ended, or is being ended.
+        case finished
+        /// Another run is active.
+        case running
+        case tooManyJobs
+    }
+
+    let jobs: JobRegistry
+
+    private var metadata: MetadataClient { self.jobs.metadata }
+    private var buckets: BucketRegistry { self.jobs.operations.buckets }
+
+    /// Creates a bucket with these settings, or gives them to one that the caller has found empty.
+    ///
+    /// - Precondition: the settings have an upstream, and include those that the bucket has.
+    /// - Throws: `bucketAlreadyOwned` if the bucket has another owner or another move.
+    package func begin(_ name: BucketName, settings: BucketSettings) async throws(ClusterError) {
+        precondition(settings.moveState == .open, "A move begins open.")
+        guard let present = try await self.buckets.existingBucket(name)?.settings else {
+            return try await self.buckets.createBucket(name, settings: settings)
+        }
+        let taken = ClusterError(.bucketAlreadyOwned, bucket: name)
+        guard present.access.owner == settings.access.owner,
+            present.upstream ?? settings.upstream == settings.upstream
+        else { throw taken }
+        if settings.versioning != present.versioning, settings.versioning != .never {
+            try await self.buckets.set(.versioning(settings.versioning), of: name)
+        }
+        // The upstream comes last, so that a move which has begun has all its settings.
+        for kind in BucketDocument.Kind.restored + [.upstream]
+        where settings[kind] != present[kind] || kind == .upstream {
+            try await self.buckets.set(.replacement(kind, of: nil, by: settings[kind]), of: name)
+        }
+        let stored = try await self.metadata.bucketRecord(name).settings
+        guard stored.upstream == settings.upstream, stored.access.owner == settings.access.owner
+        else { throw taken }
+    }
+
+    /// Makes keys known to all later runs, whether or not the source lists them.
+    ///
+    /// - Throws: ``Refusal``; `storageFull`, or another `ClusterError`.
+    package func name(_ keys: [ObjectKey], in name: BucketName) async throws {
+        let bucket = try await self.metadata.writableBucket(name)
+        guard let state = bucket.settings.moveState else { throw Refusal.notBegun }
+        guard state == .open else { throw Refusal.finished }
+        // A finish could be past their place already.
+        guard try await self.jobs.jobs().importing(bucket.id)?.state.isActive != true else {
+            throw Refusal.running
+        }
+        try await self.change(keys, by: .name, in: name, bucket: bucket)
+    }
+
+    /// Starts a run; it counts the source's keys first unless `total` has their number.
+    ///
+    /// - Throws: ``Refusal``, or a `ClusterError`.
+    package func start(_ run: ImportRun, into name: BucketName, total: KeyCount? = nil) async throws
+        -> JobRecord
+    {
+        let bucket = try await self.metadata.writableBucket(name)
+        guard let upstream = bucket.settings.upstream, let keys = KeyPrefix("", in: name) else {
+            throw Refusal.notBegun
+        }
+        let ends = run.mode == .finish || run.mode == .abandon
+        guard upstream.state == .open || ends && upstream.state != .finished else {
+            throw Refusal.finished
+        }
+        var run = run
+        if run.mode == .abandon || upstream.state != .open { run.phase = .closing }
+        if run.mode == .copy {
+            let known = try await self.origins(in: name, bucket: bucket, after: nil, limit: 1)
+            run.isFirst = known.keys.isEmpty && known.next == nil
+        }
+        var definition = JobDefinition(.import, keys)
+        definition.includesVersions = upstream.includesVersions
+        var job = JobRecord(
+            id: JobID(value: self.metadata.environment.random.next()),
+            definition: definition,
+            sender: .administrator,
+            buckets: (bucket.id, bucket.id),
+            created: self.metadata.ballots.now(),
+            runner: self.metadata.caller.own
+        )
+        job.run = run
+        job.progress.total = total ?? KeyCount()
+        if total != nil || run.phase == .closing { job.state = .running }
+        return try await self.jobs.create(job).mapError {
+            $0 == .conflict ? Refusal.running : .tooManyJobs
+        }.get()
+    }
+
+    /// The source of a move, with the key that its remote has now.
+    ///
+    /// - Throws: `RemoteError`, or a `ClusterError`.
+    func source(of upstream: Upstream) async throws -> any RemoteStore {
+        let body = try await self.metadata.read(.accessKeys).body
+        let record = try self.metadata.records.decoding(.accessKeys) {
+            try AccessKeysRecord(body: body)
+        }
+        guard let stored = record.remotes[upstream.remote],
+            let connector = self.jobs.settings.remotes
+        else {
+            throw RemoteError(.sourceDenied, "the remote \(upstream.remote) is deleted")
+        }
+        guard let remote = stored.decrypted(with: self.metadata.keyring.keys) else {
+            throw ClusterError(.keyUnavailable)
+        }
+        return try connector.store(upstream.bucket, at: remote)
+    }
+
+    /// A page of the keys that have an origin, in order.
+    func origins(in name: BucketName, bucket: BucketRecord, after position: [UInt8]?, limit: Int)
+        async throws(ClusterError)
+        -> (keys: [(key: ObjectKey, state: ListedOrigin?)], next: [UInt8]?)
+    {
+        let listing = self.jobs.operations.lister.listing(of: bucket, name: name) {
+            ListedOrigin(of: $0)?.encoded
+        }
+        do throws(ClusterError) {
+            let page = try await listing.entries(.origins(bucket.id), after: position, limit: limit)
+            var keys: [(key: ObjectKey, state: ListedOrigin?)] = []
+            for case .row(.object(_, let key), let body) in page.entries {
+                keys.append((key, try? ListedOrigin(decoding: body)))
+            }
+            return (keys, page.next)
+        } catch {
+            // A damaged key has no state; the job reports it, and goes on behind it.
+            guard let record = error.undecodable, record.endsListing,
+                case .object(_, let key) = record.key
+            else { throw error }
+            return ([(key, nil)], key.bytes)
+        }
+    }
+
+    /// Does one step of the end of a move; all steps may be repeated (rule UP-7).
+    ///
+    /// - Returns: the position of the next step; nil once the move is finished.
+    func close(_ upstream: Upstream, of name: BucketName, after position: [UInt8]?)
+        async throws(ClusterError) -> [UInt8]?
+    {
+        // Each call also repeats the fence, which a runner before this one may have missed.
+        func advance(from old: Upstream.State, to new: Upstream.State) async throws(ClusterError) {
+            var before = upstream
+            var after = upstream
+            before.state = old
+            after.state = new
+            try await self.buckets.set(
+                .replacement(.upstream, of: before.encoded, by: after.encoded),
+                of: name
+            )
+        }
+        if position == nil {
+            try await advance(from: .open, to: .closed)
+            let closed = try await self.metadata.writableBucket(name)
+            // An import that only one replica has could surface later. Deciding it needs all nodes,
+            // and a move must be able to end without them.
+            try? await SnapshotBarrier(of: closed, name: name, registry: self.buckets).decideRows(
+                generation: closed.generation
+            )
+            try await advance(from: .closed, to: .clearing)
+        }
+        let bucket = try await self.metadata.writableBucket(name)
+        guard !bucket.settings.isMovingIn else { throw ClusterError(.bucketNotFound) }
+        let page = try await self.origins(
+            in: name,
+            bucket: bucket,
+            after: position,
+            limit: self.jobs.settings.pageEntries
+        )
+        try await self.change(
+            page.keys.filter { $0.state?.isEmpty == true }.map(\.key),
+            by: .forget,
+            in: name,
+            bucket: bucket
+        )
+        if page.next == nil { try await advance(from: .clearing, to: .finished) }
+        return page.next
+    }
+
+    private func change(
+        _ keys: [ObjectKey],
+        by change: OriginChange,
+        in name: BucketName,
+        bucket: BucketRecord
+    ) async throws(ClusterError) {
+        let outcomes = await self.metadata.inBatches(keys) { key in
+            await outcome { () throws(ClusterError) in
+                let target = ObjectLocation(name: ObjectName(name, key), bucket: bucket)
+                if change == .name {
+                    guard try await self.metadata.record(target).origin == nil else { return }
+                    try self.metadata.checkRoom(in: target.key.partition)
+                }
+                let terms = WriteTerms(ignoresFreeze: true, keepsOrigin: true)
+                try await self.metadata.change(target, terms) { bucket in
+                    if change == .name { try bucket.checkAcceptsImports() }
+                    return change
+                }
+            }
+        }
+        guard outcomes.count == keys.count else { throw ClusterError(.cancelled) }
+        for (_, outcome) in outcomes { try outcome.get() }
+    }
+}
+
+extension BucketRecord {
+    /// Each write of an import calls this with the generation that its accept carries (rule UP-7).
+    func checkAcceptsImports() throws(ClusterError) {
+        guard self.settings.moveState == .open else {
+            throw ClusterError(.cancelled, "the move has ended")
+        }
+    }
+}

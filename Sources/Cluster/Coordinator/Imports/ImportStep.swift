@@ -1,0 +1,216 @@
+import MetadataClient
+import ObjectStore
+import Runtime
+import StoreModel
+
+/// One step of an import between two checkpoints: one page of its present phase.
+///
+///     count ─► keys that the source lists ─► keys that only we know ─► close, for a finish
+///
+/// Unlike a ``JobStep`` it sends heartbeats all the time, since even a list of the source may take
+/// minutes, and it waits for a source that is down. Source: docs/protocol/imports.md, "A run".
+struct ImportStep: Sendable {
+    /// Pages of the source that are searched for the keys of one own page.
+    private static let searchedPagesMax = 4
+
+    private enum Ending: Sendable {
+        case worked(Result<JobRecord, any Error>)
+        case cancelled
+        /// Another node runs the job by now, or this node stops.
+        case abandoned
+    }
+
+    let job: JobRecord
+    let run: ImportRun
+    let registry: JobRegistry
+    let share: JobShare
+    let tally: ImportTally
+    private let began: HybridTime
+
+    init(of job: JobRecord, registry: JobRegistry, share: JobShare) {
+        guard let run = job.run else { preconditionFailure("Job \(job.id) is no import.") }
+        self.job = job
+        self.run = run
+        self.registry = registry
+        self.share = share
+        self.began = registry.metadata.ballots.now()
+        self.tally = ImportTally(of: job, logger: registry.logger)
+    }
+
+    var metadata: MetadataClient { self.registry.metadata }
+    var name: BucketName { self.job.definition.source.bucket }
+    private var imports: ImportRegistry { ImportRegistry(jobs: self.registry) }
+
+    /// Does the step, and stores the job's record.
+    func advance() async throws(ClusterError) {
+        let ending = await withTaskGroup(of: Ending.self) { group in
+            guard !self.mustStop(self.job) else { return Ending.cancelled }
+            group.addTask { await self.sendHeartbeats() }
+            group.addTask {
+                do { return .worked(.success(try await self.work())) } catch {
+                    return .worked(.failure(error))
+                }
+            }
+            defer { group.cancelAll() }
+            return await group.next() ?? .abandoned
+        }
+        guard !Task.isCancelled else { return }
+        var job = self.tally.job
+        switch ending {
+        case .abandoned: return
+        case .cancelled: job.end(as: .cancelled)
+        case .worked(.success(let advanced)): job = advanced
+        case .worked(.failure(let error)): job = try self.job(after: error)
+        }
+        try await self.registry.update(job)
+        if job.run?.waitingSince != nil {
+            await self.metadata.environment.time.sleep(for: self.registry.settings.interval)
+        }
+    }
+
+    /// A move that is being closed cannot open again, so its job ignores a cancellation.
+    private func mustStop(_ job: JobRecord) -> Bool {
+        job.isCancelling && self.run.phase != .closing
+    }
+
+    /// Keeps the job on this node, and shows the progress of the page.
+    private func sendHeartbeats() async -> Ending {
+        while true {
+            await self.metadata.environment.time.sleep(for: self.registry.settings.interval)
+            if Task.isCancelled { return .abandoned }
+            var job = self.job
+            job.run?.ofPage = self.tally.ofPage
+            if job.run?.ofPage != KeyCount() { job.run?.endWaiting() }
+            // A lost heartbeat must not end a long download; a second runner would do no harm.
+            let result = await outcome { () throws(ClusterError) in
+                try await self.registry.update(job)
+            }
+            guard case .success(let stored) = result else { continue }
+            guard let stored else { return .abandoned }
+            if self.mustStop(stored) { return .cancelled }
+        }
+    }
+
+    /// The job after a step that has failed: it waits for the source, or ends.
+    ///
+    /// - Throws: an error of the cluster after which the step is simply repeated.
+    private func job(after error: any Error) throws(ClusterError) -> JobRecord {
+        if let error = error as? ClusterError, error.code != .bucketNotFound { throw error }
+        let problem = JobProblem(ofImport: error)
+        let now = self.metadata.ballots.now()
+        var since = self.run.waitingSince ?? now
+        if self.tally.ofPage.keys > 0 {
+            // The time in which the source has worked is no part of an outage.
+            let worked = now.microseconds.elapsed(since: self.began.microseconds)
+            since = min(now, HybridTime(microseconds: since.microseconds &+ worked))
+        }
+        let waited = Duration.microseconds(now.microseconds.elapsed(since: since.microseconds))
+        let waits = problem == .sourceUnavailable && waited < self.registry.settings.sourceOutageMax
+        // The page is repeated after the wait, so its keys must not count yet.
+        var job = waits ? self.job : self.tally.job
+        job.run?.sourceError = (error as? RemoteError)?.description ?? ""
+        if waits { job.run?.waitingSince = since } else { job.end(as: .failed, failure: problem) }
+        return job
+    }
+
+    /// - Returns: the job after its next page.
+    private func work() async throws -> JobRecord {
+        let bucket = try await self.metadata.writableBucket(self.name)
+        guard bucket.id == self.job.targetBucket, let upstream = bucket.settings.upstream else {
+            throw JobProblem.noSuchBucket
+        }
+        guard self.run.phase != .closing else {
+            var job = self.job
+            job.position = try await self.imports.close(
+                upstream,
+                of: self.name,
+                after: job.position
+            )
+            if job.position == nil { job.end(as: .done) }
+            return job
+        }
+        guard upstream.state == .open else { throw JobProblem.noSuchBucket }
+        let page = ImportPage(
+            of: self,
+            into: bucket,
+            from: try await self.imports.source(of: upstream)
+        )
+        return self.run.phase == .listedKeys
+            ? try await self.visitListedKeys(page) : try await self.visitUnlistedKeys(page)
+    }
+
+    private func visitListedKeys(_ page: ImportPage) async throws -> JobRecord {
+        let listed = try await page.source.list(page.query, from: self.run.cursor)
+        if self.job.state == .running { try await page.process(listed.keys) }
+        var job = self.tally.job
+        job.run?.cursor = listed.next
+        if job.state == .counting {
+            job.progress.total += listed.count
+            if listed.next == nil { job.state = .running }
+        } else if listed.next == nil {
+            job.run?.phase = .unlistedKeys
+            if self.run.isFirst { job.end(as: .done) }
+        }
+        return job
+    }
+
+    /// Visits the keys that an administrator has named, and those that may have vanished.
+    private func visitUnlistedKeys(_ page: ImportPage) async throws -> JobRecord {
+        let own = try await self.imports.origins(
+            in: self.name,
+            bucket: page.bucket,
+            after: self.job.position,
+            limit: self.registry.settings.pageEntries
+        )
+        var unlisted = own.keys.filter { $0.state?.origin != .local }
+        // The list only saves requests: each key that it lacks gets its own (rule UP-9).
+        var query = page.query
+        query.after = self.job.position.flatMap { ObjectKey($0) }
+        var cursor: [UInt8]?
+        // A named key that has not arrived, although nothing has failed, was not in the first list.
+        let hasFailures = self.job.progress.failed.keys > 0
+        let overlooked = unlisted.filter { !hasFailures && $0.state?.origin == .untouched }
+        unlisted.removeAll { !hasFailures && $0.state?.origin == .untouched }
+        for _ in 0..<Self.searchedPagesMax {
+            guard let last = unlisted.last?.key else { break }
+            let listed = try await page.source.list(query, from: cursor)
+            let keys = Set(listed.keys.map(\.key))
+            unlisted.removeAll { keys.contains($0.key) }
+            cursor = listed.next
+            if cursor == nil || keys.contains(where: { $0 >= last }) { break }
+        }
+        try await page.process((overlooked + unlisted).map { RemoteKey($0.key) })
+
+        var job = self.tally.job
+        job.position = own.next
+        guard own.next == nil else { return job }
+        if self.run.mode != .finish {
+            job.end(as: .done)
+        } else if job.progress.failed.keys == 0 || self.run.acceptsLoss {
+            job.run?.phase = .closing
+        } else {
+            job.end(as: .failed, failure: .keysFailed)
+        }
+        return job
+    }
+}
+
+extension ImportRun {
+    mutating func endWaiting() {
+        self.waitingSince = nil
+        self.sourceError = ""
+    }
+}
+
+extension JobProblem {
+    /// The problem behind any error of an import.
+    init(ofImport error: any Error) {
+        switch error {
+        case let problem as JobProblem: self = problem
+        case let error as RemoteError: self = error.problem
+        case let error as ClusterError:
+            self = (error.cause as? RemoteError)?.problem ?? JobProblem(error.code)
+        default: self = .internalError
+        }
+    }
+}

@@ -1,0 +1,103 @@
+import Logging
+import ObjectStore
+import StoreModel
+import Synchronization
+
+/// What an import has found or done at one key.
+struct KeyResult: Sendable {
+    /// Whether this job has changed the key, also in an earlier try.
+    var isChanged = false
+    /// Whether that change has deleted what had vanished.
+    var isDeleted = false
+    /// Whether a client has changed the key here.
+    var isLocal = false
+    var counts = ImportCounts()
+    /// A failure, or else something that the report should name.
+    private(set) var problem: JobProblem?
+    /// The error behind a failure, for the log.
+    var detail = ""
+
+    mutating func note(_ problem: JobProblem) {
+        if self.problem?.isSkip != false { self.problem = problem }
+    }
+}
+
+/// Adds the results of the keys of one page to the record of their job.
+final class ImportTally: Sendable {
+    /// Keys of each harmless kind that the report names, so that vanished keys find room in it.
+    private static let examplesMax = 10
+
+    private let logger: Logger
+    private let state: Mutex<(job: JobRecord, ofPage: KeyCount)>
+
+    init(of job: JobRecord, logger: Logger) {
+        var job = job
+        job.run?.ofPage = KeyCount()
+        job.run?.endWaiting()
+        self.logger = logger
+        self.state = Mutex((job, KeyCount()))
+    }
+
+    /// The job with all keys that have a result.
+    var job: JobRecord { self.state.withLock { $0.job } }
+
+    /// See `ImportRun.ofPage`.
+    var ofPage: KeyCount { self.state.withLock { $0.ofPage } }
+
+    /// Shows the bytes of a download as progress, until its key has a result.
+    func show(bytes: UInt64) { self.state.withLock { $0.ofPage += KeyCount(bytes: bytes) } }
+
+    func withdraw(bytes: UInt64) {
+        self.state.withLock { $0.ofPage = $0.ofPage - KeyCount(bytes: bytes) }
+    }
+
+    func record(_ result: KeyResult, of entry: RemoteKey) {
+        // A store that lists out of order may have listed such a key, which then counts already.
+        let isUnlisted = entry.versions.isEmpty
+        if isUnlisted, !result.isChanged, result.problem == nil { return }
+        let count = entry.count
+        let bucket = self.state.withLock { state in
+            state.ofPage += count
+            if isUnlisted { state.job.progress.total += count }
+            Self.add(result, of: entry.key, count: count, to: &state.job)
+            return state.job.definition.source.bucket
+        }
+        guard let problem = result.problem, problem != .notImported else { return }
+        self.logger.info(
+            "an import reports a key",
+            metadata: [
+                "bucket": "\(bucket)", "key": "\(entry.key)", "problem": "\(problem)",
+                "error": "\(result.detail)",
+            ]
+        )
+    }
+
+    private static func add(
+        _ result: KeyResult,
+        of key: ObjectKey,
+        count: KeyCount,
+        to job: inout JobRecord
+    ) {
+        job.run?.counts += result.counts
+        let reason: ImportCounts.Subject? =
+            switch result.problem {
+            case _ where result.isLocal: .writtenHere
+            case .vanished?: .vanished
+            case .notAtSource?: .absent
+            default: result.isDeleted ? .deleted : result.isChanged ? nil : .unchanged
+            }
+        if result.problem?.isSkip == false {
+            job.progress.failed += count
+        } else if let reason {
+            job.progress.skipped += count
+            job.run?.counts[reason] &+= 1
+        } else {
+            job.progress.done += count
+        }
+        guard let problem = result.problem,
+            !problem.isSkip || problem == .vanished || problem == .versionsLeftBehind
+                || job.progress.report.count(where: { $0.problem == problem }) < Self.examplesMax
+        else { return }
+        job.progress.report(problem, of: key)
+    }
+}

@@ -1,0 +1,226 @@
+import Content
+import Encryption
+import MetadataClient
+import NIOCore
+import ObjectStore
+import Runtime
+import StoreModel
+
+/// Downloads, verifies and commits one version (rule UP-5).
+extension KeyImporter {
+    /// How far a kept time may be ahead, in seconds: signatures allow clocks to differ so much.
+    private static let skewSecondsMax: UInt64 = 900
+
+    /// - Returns: nil if the source does not have the version; no object for a delete marker.
+    func transfer(_ listed: RemoteVersion) async throws -> (
+        outcome: ImportChange.Outcome, object: RemoteObject?
+    )? {
+        let id = VersionID(
+            at: max(self.metadata.ballots.now(), self.job.created),
+            random: self.mark(of: listed)
+        )
+        return try await self.versions.withDraft(
+            at: self.target,
+            admission: .quota(bytes: listed.size),
+            id: id
+        ) {
+            draft throws(ClusterError) in
+            guard !listed.isMarker else {
+                let marker = Version(
+                    marker: id,
+                    isNull: false,
+                    modified: id.time,
+                    access: self.access
+                )
+                return (
+                    try await self.commit(marker, of: listed, at: listed.modified, in: draft), nil
+                )
+            }
+            let downloaded: (version: Version, object: RemoteObject)?
+            do {
+                downloaded = try await self.page.request(bytes: listed.size) { _ in
+                    try await self.download(listed, into: draft)
+                }
+            } catch { throw error as? ClusterError ?? ClusterError(.bodyInvalid, cause: error) }
+            guard let (version, object) = downloaded else { return nil }
+            // Only lists have milliseconds.
+            let time =
+                listed.modified.seconds == object.modified.seconds
+                ? listed.modified : object.modified
+            return (try await self.commit(version, of: listed, at: time, in: draft), object)
+        }
+    }
+
+    private var access: AccessList { AccessList(owner: self.target.bucket.settings.access.owner) }
+
+    private func commit(
+        _ version: Version,
+        of listed: RemoteVersion,
+        at time: HybridTime,
+        in draft: VersionDraft
+    )
+        async throws(ClusterError) -> ImportChange.Outcome
+    {
+        var version = version
+        if time.seconds <= version.modified.seconds + Self.skewSecondsMax {
+            version.keptTime = time
+            version.listsMilliseconds = true
+            version.modified = max(version.modified, time)
+        }
+        await self.metadata.environment.failpoint(.job)
+        #if INJECTED_BUGS
+        if self.metadata.settings.injects(.importIgnoresOrigin),
+            try await self.metadata.record(self.target).origin == .local
+        {
+            return .done(newest: try await draft.commit(version, if: .none).version)
+        }
+        #endif
+        return try await draft.commit(
+            imported: version,
+            isNull: listed.id.map { $0 == RemoteVersion.nullID },
+            after: self.origin
+        )
+    }
+
+    private func download(_ listed: RemoteVersion, into draft: VersionDraft) async throws -> (
+        version: Version, object: RemoteObject
+    )? {
+        guard let remote = try await self.page.source.open(self.key, version: listed.id) else {
+            return nil
+        }
+        let object = remote.object
+        // The quotas have admitted the listed size.
+        guard object.size <= listed.size else {
+            throw RemoteError(.sourceChanged, "it is longer than the list says")
+        }
+        try self.target.bucket.checkAccepts(object.attributes.lock)
+        let body = ImportedBody(remote, page: self.page)
+        let parts: @Sendable () async -> PartList? = { await remote.partsAtEnd()?.list }
+        var content = try await draft.store(
+            body,
+            announced: object.size,
+            as: object.attributes.storageClass,
+            bytesMax: object.size,
+            key: try await self.newKey(for: object),
+            parts: remote.partSizes.isEmpty ? nil : parts
+        )
+        let computed = await remote.partsAtEnd()?.etag ?? content.etag
+        content.etag = object.etag ?? computed
+        content.hasOpaqueETag = content.etag.lowercased() != computed
+        content.checksums = await remote.checksumsAtEnd()
+        content.parts = [PartRun](sizes: remote.partSizes)
+
+        var attributes = object.attributes
+        attributes.access = self.access
+        let version = draft.version(
+            of: content,
+            attributes: attributes,
+            modified: self.metadata.ballots.now()
+        )
+        try await self.verify(version, from: remote, id: listed.id)
+        return (version, object)
+    }
+
+    /// Throws unless the stored content is that of the source, as far as that can be known.
+    private func verify(_ version: Version, from remote: any RemoteContent, id: String?)
+        async throws
+    {
+        let object = remote.object
+        let changed = RemoteError(.sourceChanged, "it has changed while it was read")
+        switch ContentProof(of: version, claimed: object, parts: remote.partSizes.count) {
+        case .md5, .checksum: return
+        case .refuted: throw RemoteError(.sourceDamaged, "the content has another checksum")
+        case .length: break
+        case .doubtful:
+            // Damage on the way does not happen twice in the same manner.
+            guard let second = try await self.page.source.open(self.key, version: id),
+                second.object.isSameVersion(as: object)
+            else { throw changed }
+            let body = ImportedBody(second, page: self.page)
+            while try await body.next() != nil {}
+            guard await second.checksumsAtEnd() == version.checksums else { throw changed }
+        }
+        let again = try await self.page.source.describe(self.key, version: id, copy: nil)
+        guard again?.isSameVersion(as: object) == true else { throw changed }
+    }
+
+    /// An object under a key that this cluster lacks is encrypted with the default key.
+    private func newKey(for object: RemoteObject) async throws(ClusterError) -> ContentKey? {
+        let keyring = self.metadata.keyring
+        do throws(ClusterError) {
+            return try await keyring.newKey(object.encryption, in: self.target.bucket)
+        } catch {
+            guard error.code == .unknownKey, object.encryption != nil else { throw error }
+            return try await keyring.newKey(.named(KeyVersion.defaultName), in: self.target.bucket)
+        }
+    }
+}
+
+/// What shows that a version has the content of its source; pure.
+enum ContentProof: Hashable {
+    case md5, checksum
+    /// The source has no digest that could be computed here.
+    case length
+    /// The ETag has the form of an MD5, but is another; clients of some stores can choose it.
+    case doubtful
+    /// The ETag proves nothing, and the checksum is wrong.
+    case refuted
+
+    /// `parts` is the number of parts whose sizes are known.
+    init(of stored: Version, claimed object: RemoteObject, parts: Int) {
+        // The digests of an object of parts can be computed only with the sizes of those.
+        let isComputable = object.partCount ?? 0 == parts
+        if object.etag != nil, !stored.hasOpaqueETag {
+            self = .md5
+        } else if let claimed = object.checksum, stored.checksums.first?.value == claimed.value {
+            self = .checksum
+        } else if let claimed = object.checksum, isComputable || claimed.algorithm == .crc64nvme,
+            [0, parts].contains(Int(claimed.parts))
+        {
+            self = .refuted
+        } else {
+            let digest = object.etag.flatMap { Hexadecimal.bytes(String($0.prefix { $0 != "-" })) }
+            let isUnderKMS = object.encryption ?? .managed != .managed
+            self = digest?.count == 16 && isComputable && !isUnderKMS ? .doubtful : .length
+        }
+    }
+
+    var subject: ImportCounts.Subject {
+        switch self {
+        case .md5: .verifiedByMD5
+        case .checksum: .verifiedByChecksum
+        case .length, .doubtful, .refuted: .verifiedByLength
+        }
+    }
+}
+
+/// Content of the source that has exactly its announced length, and keeps the limit of bandwidth.
+private actor ImportedBody: BodySource {
+    private let content: any RemoteContent
+    private let page: ImportPage
+    private var bytes: UInt64 = 0
+
+    init(_ content: any RemoteContent, page: ImportPage) {
+        self.content = content
+        self.page = page
+    }
+
+    deinit { self.page.step.tally.withdraw(bytes: self.bytes) }
+
+    func next() async throws -> ByteBuffer? {
+        guard !Task.isCancelled else { throw ClusterError(.cancelled) }
+        let buffer = try await self.content.next()
+        let count = buffer?.readableBytes ?? 0
+        self.bytes += UInt64(count)
+        self.page.step.tally.show(bytes: UInt64(count))
+        #if INJECTED_BUGS
+        if self.page.step.metadata.settings.injects(.importTrustsLength) { return buffer }
+        #endif
+        let size = self.content.object.size
+        guard buffer == nil ? self.bytes == size : self.bytes <= size else {
+            throw RemoteError(.sourceUnavailable, "it has sent \(self.bytes) of \(size) bytes")
+        }
+        await self.page.pace(bytes: count)
+        return buffer
+    }
+}

@@ -1,0 +1,351 @@
+import Content
+import Manifests
+import MetadataClient
+import ObjectStore
+import Runtime
+import StoreModel
+
+/// Makes one key equal to that of the source, unless a client has changed it here.
+///
+/// Each attempt reads the key's record, then asks the source, and writes only if the record still
+/// has the origin that was read. So attempts may be repeated, and may run on two nodes at once.
+/// Source: docs/protocol/imports.md, "One key".
+struct KeyImporter {
+    let page: ImportPage
+    let target: ObjectLocation
+    private let entry: RemoteKey
+    /// The result of the last attempt.
+    var result = KeyResult()
+    /// The origin and the newest version, as they were read or last written.
+    private(set) var origin = KeyOrigin.untouched
+    private var newest: Version?
+    /// Whether an attempt has failed, perhaps because the list is out of date.
+    private var isRetry = false
+    /// The versions at which earlier attempts have failed, once for each attempt.
+    private var failedVersions: [String?] = []
+
+    init(of entry: RemoteKey, page: ImportPage) {
+        self.page = page
+        self.entry = entry
+        self.target = ObjectLocation(
+            name: ObjectName(page.step.name, entry.key),
+            bucket: page.bucket
+        )
+    }
+
+    var key: ObjectKey { self.entry.key }
+    var job: JobRecord { self.page.step.job }
+    var metadata: MetadataClient { self.page.step.metadata }
+    var versions: VersionWriter { self.page.step.registry.operations.versions }
+    private var run: ImportRun { self.page.step.run }
+    private var archive: VersionArchive { self.versions.manifests.archive }
+
+    /// - Throws: `JobProblem`, `RemoteError` or `ClusterError`.
+    mutating func attempt() async throws {
+        self.result = KeyResult()
+        defer { self.isRetry = true }
+        if let problem = self.entry.problem { throw problem }
+        let record = try await self.metadata.record(self.target)
+        self.origin = record.effectiveOrigin
+        self.newest = record.newest
+        let includesVersions = self.job.definition.includesVersions
+        guard self.origin != .local else {
+            self.result.isLocal = true
+            return self.result.note(try await self.problem(ofLocal: record))
+        }
+        #if INJECTED_BUGS
+        if self.metadata.settings.injects(.importTrustsList), self.entry.versions.isEmpty,
+            record.current != nil
+        {
+            return try await self.handleAbsence()
+        }
+        #endif
+
+        var history = self.entry.versions
+        if includesVersions,
+            history.isEmpty || self.isRetry
+                || self.origin != .untouched && history.last.map(self.mark) != self.newest?.id.low
+        {
+            // The page is older than the record, so it must not be the reason for a change.
+            history = try await self.listAgain()
+        }
+        if includesVersions, !history.isEmpty {
+            try await self.importHistory(history, into: record)
+        } else {
+            try await self.importCurrent(history.last, over: record.current)
+            if includesVersions, self.result.problem == nil, self.newest?.isMarker == false {
+                self.result.note(.versionsLeftBehind)
+            }
+        }
+    }
+
+    /// What is missing of a key that a client has changed, and that therefore stays as it is.
+    private func problem(ofLocal record: ObjectRecord) async throws(ClusterError) -> JobProblem {
+        guard let last = self.entry.versions.last else { return .writtenHere }
+        guard self.job.definition.includesVersions else {
+            guard let current = record.current, current.id.low >> 40 == self.keyHash else {
+                return .writtenHere
+            }
+            return current.lastModified.seconds < last.modified.seconds ? .outdated : .writtenHere
+        }
+        guard try await self.copies(in: record)[self.mark(of: last)] == nil else {
+            return .writtenHere
+        }
+        return self.entry.versions.contains { self.mark(of: $0) == record.current?.id.low }
+            ? .outdated : .versionsLeftBehind
+    }
+
+    private mutating func importCurrent(_ listed: RemoteVersion?, over stored: Version?)
+        async throws
+    {
+        var wanted = listed
+        if stored != nil || listed == nil || self.isRetry || self.run.mode == .check {
+            guard let object = try await self.describe(nil, like: stored) else {
+                return try await self.handleAbsence()
+            }
+            if let stored, self.isCopy(stored, of: object) {
+                return try await self.update(stored, to: object)
+            }
+            let id = self.job.definition.includesVersions ? object.versionID : nil
+            wanted = RemoteVersion(
+                id: id,
+                size: object.size,
+                modified: listed?.modified ?? object.modified
+            )
+        }
+        if let wanted, try await !self.add(wanted) { try await self.handleAbsence() }
+    }
+
+    /// Adds the versions that follow the last imported one, and compares the others.
+    private mutating func importHistory(_ history: [RemoteVersion], into record: ObjectRecord)
+        async throws
+    {
+        let names = try await self.copies(in: record)
+        let marks = history.map(self.mark)
+        let imported = marks.lastIndex { names[$0] != nil } ?? -1
+        for (index, listed) in history.enumerated() {
+            do {
+                if index <= imported {
+                    try await self.compare(listed, with: names[marks[index]], in: record)
+                } else if try await !self.add(listed) {
+                    self.noteMissing()
+                }
+            } catch {
+                let problem = JobProblem(ofImport: error)
+                self.failedVersions.append(listed.id)
+                guard self.skips(listed, after: problem) else { throw error }
+                self.failedVersions.removeLast()
+                self.result.note(problem)
+            }
+        }
+        guard imported == history.count - 1, self.newest?.id.low != marks[imported] else { return }
+        try await self.uncover(history[imported], among: Set(marks))
+    }
+
+    /// The names of the key's versions, by their marks.
+    private func copies(in record: ObjectRecord) async throws(ClusterError) -> [UInt64: VersionName]
+    {
+        func entry(_ version: Version) -> (UInt64, VersionName) { (version.id.low, version.name) }
+        let entries =
+            record.archive == nil
+            ? record.versions.map(entry)
+            : try await self.archive.versions(
+                of: self.target,
+                after: nil,
+                limit: 2 * RemoteKey.versionsMax,
+                as: entry
+            )
+        return Dictionary(entries) { newer, _ in newer }
+    }
+
+    /// Whether newer versions go ahead of one that has failed, which can then never follow.
+    private func skips(_ listed: RemoteVersion, after problem: JobProblem) -> Bool {
+        switch problem {
+        case .needsCustomerKey, .unsupportedMetadata: true
+        case .archived, .needsClusterKeys, .sourceDenied, .sourceInvalid, .locked, .lockNotEnabled:
+            self.run.acceptsLoss
+        case .sourceDamaged, .sourceChanged, .sourceUnavailable:
+            self.run.acceptsLoss && self.failedVersions.count { $0 == listed.id } >= 2
+        default: false
+        }
+    }
+
+    /// Compares a version of the source with its copy; `name` is nil if it has none.
+    private mutating func compare(
+        _ listed: RemoteVersion,
+        with name: VersionName?,
+        in record: ObjectRecord
+    ) async throws {
+        var stored = name.flatMap { record[$0] }
+        if stored == nil, let name {
+            stored = try await self.archive.read(self.target) { $1.version(name, of: $0) }
+        }
+        guard !listed.isMarker else {
+            return stored.map { self.count($0, as: nil) } ?? self.result.note(.outOfOrder)
+        }
+        guard let object = try await self.describe(listed.id, like: stored) else {
+            if stored == nil { self.noteMissing() }
+            return
+        }
+        if let stored, self.isCopy(stored, of: object) {
+            return try await self.update(stored, to: object)
+        }
+        // The source has replaced the version under its id, as it does with the null version.
+        guard let stored, stored.id == self.newest?.id else { return self.result.note(.outOfOrder) }
+        _ = try await self.add(listed)
+    }
+
+    /// Removes the versions above the source's newest one, which the source has lost.
+    private mutating func uncover(_ last: RemoteVersion, among listed: Set<UInt64>) async throws {
+        // The key's own answer has to confirm the list (rule UP-9).
+        let current = try await self.describe(nil, like: nil)
+        guard current?.versionID == (last.isMarker ? nil : last.id) else {
+            throw JobProblem.sourceChanged
+        }
+        while let newest = self.newest, newest.id.low != self.mark(of: last) {
+            guard !listed.contains(newest.id.low) else { throw JobProblem.outOfOrder }
+            // A delete marker has no content that could be lost.
+            guard newest.isMarker || self.run.deletesVanished else {
+                return self.result.note(.vanished)
+            }
+            try await self.change(.removeNewest)
+            if !newest.isMarker { self.result.isDeleted = true }
+        }
+    }
+
+    /// Acts on the source's answer that the key has no object.
+    private mutating func handleAbsence() async throws {
+        guard self.newest?.isMarker == false else {
+            if self.origin == .untouched || !self.entry.versions.isEmpty { self.noteMissing() }
+            return
+        }
+        guard self.run.deletesVanished else { return self.result.note(.vanished) }
+        if try await self.metadata.writableBucket(self.target.name.bucket).settings.versioning
+            == .never
+        {
+            try await self.change(.removeNewest)
+        } else {
+            var marker = RemoteVersion(id: nil, size: 0, modified: self.metadata.ballots.now())
+            marker.isMarker = true
+            _ = try await self.add(marker)
+        }
+        self.result.isDeleted = true
+    }
+
+    /// While the source has writers, a listed version may simply have been deleted since.
+    private mutating func noteMissing() {
+        self.result.note(
+            self.run.mode == .copy || self.entry.versions.isEmpty ? .notAtSource : .listedButMissing
+        )
+    }
+
+    private mutating func update(_ stored: Version, to object: RemoteObject) async throws {
+        self.count(stored, as: object)
+        let wanted = object.attributes
+        guard Set(stored.tags) != Set(wanted.tags) || stored.lock != wanted.lock else { return }
+        try self.target.bucket.checkAccepts(wanted.lock)
+        try await self.change(.update(stored.name, tags: wanted.tags, lock: wanted.lock))
+    }
+
+    /// - Returns: false if the source does not have the version.
+    private mutating func add(_ listed: RemoteVersion) async throws -> Bool {
+        guard self.run.mode != .check else {
+            throw self.newest == nil ? JobProblem.notImported : .differs
+        }
+        guard let (outcome, object) = try await self.transfer(listed) else { return false }
+        try self.apply(outcome)
+        if let added = self.newest { self.count(added, as: object) }
+        return true
+    }
+
+    private mutating func change(_ step: ImportChange.Step) async throws {
+        guard self.run.mode != .check else { throw JobProblem.differs }
+        var change = ImportChange(step, after: self.origin)
+        // A GOVERNANCE retention follows the source, but no lock yields to a deletion.
+        change.authority = await self.metadata.lockAuthority(
+            in: self.target.bucket,
+            bypassingGovernance: step != .removeNewest
+        )
+        let outcome = try await self.metadata.makingRoom(at: self.target) {
+            () throws(ClusterError) in
+            try await self.archive.change(self.target, WriteTerms(keepsOrigin: true)) {
+                bucket throws(ClusterError) in
+                try bucket.checkAcceptsImports()
+                return change
+            }
+        } refusal: {
+            $0.refusal
+        }
+        try self.apply(outcome)
+    }
+
+    private mutating func apply(_ outcome: ImportChange.Outcome) throws(ClusterError) {
+        guard case .done(let newest) = outcome else {
+            throw ClusterError(outcome.refusal ?? .preconditionFailed)
+        }
+        self.origin = self.origin.next
+        self.newest = newest
+        self.result.isChanged = true
+    }
+
+    /// Counts a version by what it says itself, so that a repeated page gives the same numbers.
+    private mutating func count(_ stored: Version, as object: RemoteObject?) {
+        if stored.id.time >= self.job.created, self.run.mode != .check {
+            self.result.isChanged = true
+            self.result.counts[.copiedBytes] += stored.size
+        }
+        guard let object else { return }
+        let proof = ContentProof(of: stored, claimed: object, parts: stored.parts.parts)
+        self.result.counts[proof.subject] += 1
+        if proof == .doubtful { self.result.note(.opaqueETag) }
+    }
+
+    private func isCopy(_ stored: Version, of object: RemoteObject) -> Bool {
+        object.etag ?? stored.etag == stored.etag && object.size == stored.size
+            && stored.keptTime.map { $0.seconds == object.modified.seconds } ?? true
+            && object.attributes.metadata == stored.metadata
+            && (object.encryption == nil || stored.encryption != nil)
+    }
+
+    /// The first 24 bits of a mark without a version id; they tell an import from a client's write.
+    private var keyHash: UInt64 { Idempotency.hash { self.key.encode(into: &$0) } >> 40 }
+
+    /// The last 64 bits of the id of a version's copy, by which later runs find it.
+    func mark(of listed: RemoteVersion) -> UInt64 {
+        guard let id = listed.id else {
+            return self.keyHash << 40 | self.metadata.environment.random.next() >> 24
+        }
+        return Idempotency.hash { writer in
+            self.key.encode(into: &writer)
+            writer.writeString(id)
+            writer.write(listed.isMarker)
+            if id == RemoteVersion.nullID { writer.write(listed.modified.seconds) }
+        }
+    }
+
+    private func describe(_ id: String?, like stored: Version?) async throws -> RemoteObject? {
+        try await self.page.request {
+            try await $0.describe(self.key, version: id, copy: stored)
+        }
+    }
+
+    /// The versions that the source lists now; the page's if the source only lists them there.
+    private func listAgain() async throws -> [RemoteVersion] {
+        var query = self.page.query
+        query.prefix = self.key
+        // The key comes before all others that begin with it.
+        query.limit = min(query.limit, 50)
+        // All keys of a page may do this at once.
+        query.versionsMax = min(query.versionsMax, self.entry.versions.count + Limit.listEntries)
+        let found = try await self.page.request { try await $0.list(query, from: nil) }.keys.first {
+            $0.key == self.key
+        }
+        if let problem = found?.problem { throw problem }
+        // A store that lists folders first may have the key on a later page. The old list then has
+        // to do, unless its delete marker could replace a newer null version.
+        let hasNullMarker = self.entry.versions.contains {
+            $0.isMarker && $0.id == RemoteVersion.nullID
+        }
+        return found?.versions ?? (hasNullMarker ? [] : self.entry.versions)
+    }
+}

@@ -1,0 +1,130 @@
+package import StoreModel
+
+/// Reaches other stores: the gateway has one for real ones, and the simulation has its own.
+package protocol RemoteConnector: Sendable {
+    /// Sends nothing yet; the secret of `remote` is plain.
+    func store(_ bucket: String, at remote: RemoteRecord) throws(RemoteError) -> any RemoteStore
+}
+
+/// One bucket of another store, which can only be read.
+///
+/// Each call is bounded in time and memory, and returns only values that a record can hold.
+package protocol RemoteStore: Sendable {
+    /// A page of keys, in the store's order; a store may omit keys that it has.
+    ///
+    /// `cursor` is the ``RemotePage/next`` of the page before, with the same query.
+    func list(_ query: RemoteQuery, from cursor: [UInt8]?) async throws(RemoteError) -> RemotePage
+
+    /// Describes a version, or the current object if `version` is nil.
+    ///
+    /// If `copy` has tags or a lock, the store has to confirm that those are gone.
+    ///
+    /// - Returns: nil only if the store says that this key or version does not exist.
+    func describe(_ key: ObjectKey, version: String?, copy: Version?) async throws(RemoteError)
+        -> RemoteObject?
+
+    /// Starts to read a version; nil as in ``describe(_:version:copy:)``.
+    func open(_ key: ObjectKey, version: String?) async throws(RemoteError) -> (any RemoteContent)?
+}
+
+/// The bytes of an object of another store; ``BodySource/next()`` throws ``RemoteError``.
+///
+/// ``BodySource/checksumsAtEnd()`` has what was computed here: the object's own checksum if it
+/// is right, and last the CRC64NVME.
+package protocol RemoteContent: BodySource {
+    var object: RemoteObject { get }
+    /// The sizes of the object's parts, which add up to its size; empty if they are not known.
+    var partSizes: [UInt64] { get }
+    /// The parts with their digests, and the ETag that follows from them; nil without parts.
+    func partsAtEnd() async -> (list: PartList, etag: String)?
+}
+
+/// The keys that a list is to have.
+package struct RemoteQuery: Sendable {
+    /// Whether each key comes with all its versions and delete markers.
+    package var includesVersions: Bool
+    /// Limits a list of versions to one page, whose keys begin with this one.
+    package var prefix: ObjectKey?
+    /// A store that does not list in order may skip further keys.
+    package var after: ObjectKey?
+    /// Entries of one request; the versions of a key are never divided between pages.
+    package var limit = Limit.listEntries
+    /// A key with about this many further versions has the problem `tooManyVersions`.
+    package var versionsMax = RemoteKey.versionsMax
+
+    /// The shortest list that all stores answer, which shows that the bucket can be reached.
+    package static var probe: RemoteQuery {
+        var query = RemoteQuery(includesVersions: false)
+        query.limit = 2
+        return query
+    }
+
+    package init(includesVersions: Bool) { self.includesVersions = includesVersions }
+}
+
+package struct RemotePage: Sendable {
+    package var keys: [RemoteKey]
+    /// At most `ImportRun.cursorBytes`; nil after the last page.
+    package var next: [UInt8]?
+
+    package init(keys: [RemoteKey], next: [UInt8]?) {
+        self.keys = keys
+        self.next = next
+    }
+
+    package var count: KeyCount { self.keys.reduce(KeyCount()) { $0 + $1.count } }
+}
+
+/// A key in a list of another store.
+package struct RemoteKey: Sendable {
+    /// Versions of one key that a list returns.
+    package static let versionsMax = 100_000
+
+    package let key: ObjectKey
+    /// Oldest first; empty if no list has the key.
+    package var versions: [RemoteVersion]
+    /// Why the key cannot be imported; its name may then be shortened.
+    package var problem: JobProblem?
+
+    package init(_ key: ObjectKey, versions: [RemoteVersion] = []) {
+        self.key = key
+        self.versions = versions
+    }
+
+    /// One key, with the size of all its versions.
+    package var count: KeyCount {
+        self.versions.reduce(KeyCount(keys: 1)) { $0 + KeyCount(bytes: $1.size) }
+    }
+}
+
+/// A version or a delete marker in a list of another store.
+package struct RemoteVersion: Hashable, Sendable {
+    package static let nullID = "null"
+
+    /// Nil stands for whichever version is the current one.
+    package let id: String?
+    package let size: UInt64
+    package let modified: HybridTime
+    package var isMarker = false
+
+    package init(id: String?, size: UInt64, modified: HybridTime) {
+        self.id = id
+        self.size = size
+        self.modified = modified
+    }
+}
+
+/// Why another store has given no usable answer.
+package struct RemoteError: Error, Hashable, Sendable, CustomStringConvertible {
+    package let problem: JobProblem
+    /// Printable ASCII, at most `ImportRun.errorBytes`: it may quote the other store.
+    package let description: String
+
+    package init(_ problem: JobProblem, _ detail: String) {
+        self.problem = problem
+        let bytes = detail.utf8.prefix(ImportRun.errorBytes).map {
+            (0x20...0x7E).contains($0) ? $0 : UInt8(ascii: "?")
+        }
+        self.description = String(decoding: bytes, as: UTF8.self)
+    }
+}
