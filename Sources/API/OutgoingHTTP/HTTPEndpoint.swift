@@ -9,8 +9,8 @@ import Synchronization
 /// A server to which async-http-client sends requests, under the rules of all outgoing HTTP.
 ///
 /// Every wait has a timeout, and every answer a bound. No redirect is followed, no proxy is used,
-/// and nothing is decompressed or retried. Each request has a connection of its own, so
-/// ``HTTPFailure/notConnected(_:_:)`` proves that nothing was sent.
+/// and nothing is decompressed or retried. Unless ``reusesConnections`` is set, each request has a
+/// connection of its own, so that an idle one cannot fail a write with an unknown outcome.
 package struct HTTPEndpoint: Sendable {
     /// The body of a request.
     package enum Body: Sendable {
@@ -19,12 +19,18 @@ package struct HTTPEndpoint: Sendable {
         case stream(bytes: UInt64, next: @Sendable () async throws -> ByteBuffer?)
     }
 
-    /// The library sets timeouts per client, so each timeout in the code has one, for good.
-    private static let clients = Mutex<[TimeAmount: HTTPClient]>([:])
+    private struct ClientSettings: Hashable {
+        let idleTimeout: TimeAmount
+        let reusesConnections: Bool
+    }
+
+    /// The library sets these per client, so each combination in the code has one, for good.
+    private static let clients = Mutex<[ClientSettings: HTTPClient]>([:])
 
     package let origin: HTTPOrigin
     /// The longest time without any byte in either direction.
     package var idleTimeout: TimeAmount = .seconds(120)
+    package var reusesConnections = false
     private var tls: TLSConfiguration?
 
     package init(_ origin: HTTPOrigin) { self.origin = origin }
@@ -52,6 +58,24 @@ package struct HTTPEndpoint: Sendable {
         body: Body? = nil,
         receive: (HTTPResponseHead, inout HTTPResponseBody) async throws -> Result
     ) async throws -> Result {
+        var (head, body) = try await self.open(method, target, headers: headers, body: body)
+        return try await receive(head, &body)
+    }
+
+    /// Sends a request, and returns when the head of its response has arrived.
+    ///
+    /// Dropping the body before its end closes the connection.
+    ///
+    /// - Throws: ``HTTPFailure``, also after `deadline`; or the error of `body`.
+    package func open(
+        _ method: HTTPMethod,
+        _ target: String,
+        headers: HTTPHeaders,
+        body: Body? = nil,
+        deadline: NIODeadline = .distantFuture
+    )
+        async throws -> (head: HTTPResponseHead, body: HTTPResponseBody)
+    {
         precondition(target.utf8.first == UInt8(ascii: "/"), "A target cannot change the host.")
         let scheme = self.tls == nil ? "http" : "https"
         var request = HTTPClientRequest(url: "\(scheme)://\(self.origin)\(target)")
@@ -66,15 +90,18 @@ package struct HTTPEndpoint: Sendable {
             }
         }
         do {
-            let response = try await self.client.execute(request, deadline: .distantFuture)
-            var body = HTTPResponseBody(parts: response.body.makeAsyncIterator())
+            let response = try await self.client.execute(request, deadline: deadline)
+            let body = HTTPResponseBody(
+                origin: self.origin,
+                parts: response.body.makeAsyncIterator()
+            )
             let head = HTTPResponseHead(
                 version: response.version,
                 status: response.status,
                 headers: response.headers
             )
-            return try await receive(head, &body)
-        } catch { throw self.failure(of: error) ?? error }
+            return (head, body)
+        } catch { throw self.origin.failure(of: error) ?? error }
     }
 
     /// Sends a request whose response is a text of at most `bytesMax`.
@@ -93,7 +120,11 @@ package struct HTTPEndpoint: Sendable {
 
     private var client: HTTPClient {
         Self.clients.withLock { clients in
-            if let client = clients[self.idleTimeout] { return client }
+            let key = ClientSettings(
+                idleTimeout: self.idleTimeout,
+                reusesConnections: self.reusesConnections
+            )
+            if let client = clients[key] { return client }
             var settings = HTTPClient.Configuration(redirectConfiguration: .disallow)
             settings.timeout = .init(
                 connect: .seconds(5),
@@ -101,33 +132,38 @@ package struct HTTPEndpoint: Sendable {
                 write: self.idleTimeout
             )
             settings.httpVersion = .http1Only
-            settings.maximumUsesPerConnection = 1
+            settings.maximumUsesPerConnection = self.reusesConnections ? nil : 1
+            // Servers close idle connections after five seconds or more.
+            settings.connectionPool.idleTimeout = .seconds(3)
             settings.connectionPool.retryConnectionEstablishment = false
             settings.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = 1_024
             let client = HTTPClient(configuration: settings)
-            clients[self.idleTimeout] = client
+            clients[key] = client
             return client
         }
     }
+}
 
+extension HTTPOrigin {
     /// Describes an error without the libraries' names of types; nil if it is not theirs.
-    private func failure(of error: any Error) -> HTTPFailure? {
+    fileprivate func failure(of error: any Error) -> HTTPFailure? {
         switch error {
         case let error as NIOConnectionError:
             let cause = error.connectionErrors.first?.error as? IOError
-            return .notConnected(self.origin, cause?.plainText ?? "the host name is unknown")
+            return .notConnected(self, cause?.plainText ?? "the host name is unknown")
         case let error as IOError:
             return error.errnoCode == ECONNREFUSED
-                ? .notConnected(self.origin, error.plainText) : .broken(error.plainText)
+                ? .notConnected(self, error.plainText) : .broken(error.plainText)
         case let error as HTTPClientError:
             return switch error {
             case .connectTimeout, .tlsHandshakeTimeout, .getConnectionFromPoolTimeout:
-                .notConnected(self.origin, "timed out connecting")
-            case .readTimeout, .writeTimeout: .broken("timed out waiting for the server")
+                .notConnected(self, "timed out connecting")
+            case .readTimeout, .writeTimeout, .deadlineExceeded:
+                .broken("timed out waiting for the server")
             case .remoteConnectionClosed: .broken("the server closed the connection early")
             default: .broken(error.shortDescription)
             }
-        case NIOSSLError.handshakeFailed, is NIOSSLExtraError: return .untrusted(self.origin)
+        case NIOSSLError.handshakeFailed, is NIOSSLExtraError: return .untrusted(self)
         case is HTTPParserError, NIOSSLError.uncleanShutdown:
             return .broken("the response is incomplete, or it is not HTTP")
         default: return nil
@@ -148,13 +184,16 @@ package struct HTTPResponseBody {
     /// The default bound of a body that is read as a whole, in bytes.
     package static let textBytesMax = 4 << 20
 
+    fileprivate let origin: HTTPOrigin
     fileprivate var parts: HTTPClientResponse.Body.AsyncIterator
 
     /// The next part; nil at the end.
     ///
     /// Throws if the body ends early.
     package mutating func next() async throws -> ByteBuffer? {
-        try await self.parts.next(isolation: #isolation)
+        do { return try await self.parts.next(isolation: #isolation) } catch {
+            throw self.origin.failure(of: error) ?? error
+        }
     }
 
     /// The whole body as text, at most `limit` bytes.
