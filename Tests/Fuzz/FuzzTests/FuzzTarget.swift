@@ -30,6 +30,7 @@ struct FuzzTarget: Sendable {
         FuzzTarget("session-token", TokenTarget.checkSessionToken),
         FuzzTarget("web-token", TokenTarget.checkWebToken),
         FuzzTarget("sts", TokenTarget.checkRequest),
+        FuzzTarget("remote", RemoteTarget.check),
         FuzzTarget("slow-policy", bytesMax: 1_024, SlowRuleTarget.checkPolicy),
         FuzzTarget("slow-cors", bytesMax: 1_024, SlowRuleTarget.checkCORS),
         FuzzTarget("slow-lifecycle", bytesMax: 1_024, SlowRuleTarget.checkLifecycle),

@@ -88,7 +88,7 @@ extension JobDefinition {
         writer.element(
             "Operation",
             Self.operations.first { $0.value == self.operation }?.key
-                ?? (self.operation == .fork ? "Fork" : "Rollback")
+                ?? [.fork: "Fork", .import: "Import"][self.operation] ?? "Rollback"
         )
         writer.element("Bucket", self.source.bucket.text)
         writer.element("Snapshot", ifPresent: self.snapshot?.created.snapshotVersion)
@@ -182,6 +182,31 @@ extension JobProblem {
         case .locked: ("ObjectLocked", "A retention or a legal hold protects a version.")
         case .targetNotVersioned:
             ("TargetNotVersioned", "Old versions need a target with versioning enabled.")
+        case .writtenHere: ("WrittenHere", "A client has changed or deleted the key here.")
+        case .vanished: ("Vanished", "The source no longer has the key or its newest version.")
+        case .opaqueETag:
+            ("OpaqueETag", "It is imported, but its ETag is not the MD5 of its content.")
+        case .notAtSource: ("NotAtSource", "The source has no current object with this key.")
+        case .listedButMissing: ("ListedButMissing", "The source lists it, but does not return it.")
+        case .notImported: ("NotImported", "Only the source has it.")
+        case .differs: ("Differs", "The source has another version, or other tags or locks.")
+        case .sourceUnavailable: ("SourceUnavailable", "The source fails, or does not answer.")
+        case .sourceDenied: ("SourceDenied", "The source refuses the request.")
+        case .sourceInvalid: ("SourceInvalid", "The answer of the source is not valid.")
+        case .sourceDamaged: ("SourceDamaged", "The content does not match its checksum.")
+        case .needsCustomerKey:
+            ("NeedsCustomerKey", "It is under SSE-C: only its owner can copy it.")
+        case .needsClusterKeys:
+            ("NeedsClusterKeys", "It is encrypted: set encryption.key_file on all nodes.")
+        case .unsupportedMetadata:
+            ("UnsupportedMetadata", "Its metadata or tags exceed what S3 allows.")
+        case .archived: ("Archived", "It is in an archive: restore it at the source.")
+        case .outOfOrder: ("OutOfOrder", "A version is missing below one that is imported already.")
+        case .lockNotEnabled: ("LockNotEnabled", "It is locked, and the bucket has no object lock.")
+        case .versionsLeftBehind:
+            ("VersionsLeftBehind", "It was changed here early, or its versions are not listed.")
+        case .outdated: ("Outdated", "A client has edited it here, but the source's is newer.")
+        case .keysFailed: ("KeysFailed", "Keys have failed, so the move is not finished.")
         }
     }
 

@@ -6,8 +6,8 @@ import Synchronization
 struct IssuerMetadata: Sendable {
     let keys: WebKeySet
     /// The two addresses of the code flow; an issuer for programs has none.
-    let authorization: IssuerURL?
-    let token: IssuerURL?
+    let authorization: ServerURL?
+    let token: ServerURL?
     /// Whether a client secret belongs into the form, and not into a header.
     let takesSecretInForm: Bool
 }
@@ -106,7 +106,7 @@ final class IssuerCache: Sendable {
     /// Reads the discovery document and the keys, without the cache.
     func discover(_ issuer: IssuerRecord) async throws(STSError) -> IssuerMetadata {
         let base = issuer.url.hasSuffix("/") ? issuer.url : issuer.url + "/"
-        guard let url = IssuerURL(base + ".well-known/openid-configuration") else {
+        guard let url = ServerURL(base + ".well-known/openid-configuration") else {
             throw .issuer("its URL is invalid")
         }
         let proof = try await self.authorization(for: issuer)
@@ -119,8 +119,8 @@ final class IssuerCache: Sendable {
             )
         }
         // A remote issuer must not direct requests to the plain ports of this machine.
-        func address(_ name: String) -> IssuerURL? {
-            document[name]?.text.flatMap(IssuerURL.init).flatMap {
+        func address(_ name: String) -> ServerURL? {
+            document[name]?.text.flatMap({ ServerURL($0) }).flatMap {
                 $0.isSecure || url.isLoopback ? $0 : nil
             }
         }

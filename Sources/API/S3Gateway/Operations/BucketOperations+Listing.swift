@@ -123,7 +123,7 @@ private struct ListQuery {
             writer.markup("<Contents><Key>")
             names.write(key.bytes, into: &writer)
             writer.markup("</Key><LastModified>")
-            writer.time(summary.modified.calendarTime)
+            writer.time(summary.modified.calendarTime, milliseconds: summary.listedMilliseconds)
             writer.markup("</LastModified><ETag>&quot;")
             writer.text(summary.etag)
             writer.markup("&quot;</ETag>")

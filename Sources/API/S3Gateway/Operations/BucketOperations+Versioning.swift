@@ -191,7 +191,12 @@ private struct VersionsQuery {
                 writer.element("Key", self.parameters.shown(version.key.bytes))
                 writer.element("VersionId", version.name.description)
                 writer.element("IsLatest", version.isLatest ? "true" : "false")
-                writer.element("LastModified", version.lastModified.calendarTime.iso8601)
+                writer.element("LastModified") {
+                    $0.time(
+                        version.lastModified.calendarTime,
+                        milliseconds: version.listedMilliseconds
+                    )
+                }
                 if !version.isMarker { Self.write(version, into: &writer) }
                 writer.owner(owner(version.owner))
                 if !version.isMarker {

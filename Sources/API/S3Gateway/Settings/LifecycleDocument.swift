@@ -29,6 +29,13 @@ enum LifecycleDocument {
         let nodes = root.children.filter { $0.name != "ExpiryUpdatedAt" }
         guard root.name == Self.root, (1...Limit.lifecycleRules).contains(nodes.count)
         else { throw S3Error(.malformedXML) }
+        return try Self.read(rules: nodes, headers: headers)
+    }
+
+    /// Parses 1 to `Limit.lifecycleRules` elements.
+    static func read(rules nodes: [XMLNode], headers: [HeaderField]) throws(S3Error)
+        -> LifecycleRules
+    {
         var parsed: [ParsedLifecycleRule] = []
         for node in nodes { parsed.append(try ParsedLifecycleRule(node)) }
         // Release 0.2.0 refuses to decode two ids that are equal as strings.
@@ -440,5 +447,5 @@ extension CalendarTime {
 
 extension XMLNode {
     /// Whether neither the element nor one below it has text.
-    fileprivate var isBlank: Bool { self.text.isEmpty && self.children.allSatisfy(\.isBlank) }
+    var isBlank: Bool { self.text.isEmpty && self.children.allSatisfy(\.isBlank) }
 }

@@ -9,7 +9,7 @@ package enum ComposedChecksum {
     package typealias Part = (value: [UInt8], bytes: UInt64)
 
     /// Whether the full-object checksum follows from those of the parts.
-    static func isLinear(_ algorithm: Checksum.Algorithm) -> Bool {
+    package static func isLinear(_ algorithm: Checksum.Algorithm) -> Bool {
         switch algorithm {
         case .crc32, .crc32c, .crc64nvme: true
         case .sha1, .sha256, .sha512, .md5, .xxhash64, .xxhash3, .xxhash128: false

@@ -17,6 +17,8 @@ package struct XMLNode: Hashable, Sendable {
     package struct TextLimits: Sendable {
         /// A client trusts the responses of its server.
         package static let none = TextLimits(field: .max, text: .max, sum: .max)
+        /// Another store may repeat a key in any field, and have longer keys than S3.
+        package static let remote = TextLimits(field: 4 << 10, text: 4 << 10, sum: 2 << 20)
         /// The 50 longest tags fit into the sum.
         package static let request = TextLimits(text: Limit.keyBytes, sum: 80 << 10)
 

@@ -89,7 +89,9 @@ package struct XMLWriter: Sendable {
     package mutating func number(_ number: UInt64) { self.bytes.append(number: number) }
 
     /// Appends ``CalendarTime/iso8601``.
-    package mutating func time(_ time: CalendarTime) { time.writeISO8601(into: &self.bytes) }
+    package mutating func time(_ time: CalendarTime, milliseconds: UInt16 = 0) {
+        time.writeISO8601(milliseconds: Int(milliseconds), into: &self.bytes)
+    }
 
     /// Appends escaped text; characters that are invalid in XML 1.0 become references, as in S3.
     ///

@@ -131,6 +131,6 @@ struct IssuerCacheTests {
             "http://a.example", "http://127.0.0.1.example", "http://localhost@a.example",
             "file:///etc", "https://", "https://a:99999", "https://a/ b",
         ]
-        #expect((valid + invalid).filter { IssuerURL($0) != nil } == valid)
+        #expect((valid + invalid).filter { ServerURL($0) != nil } == valid)
     }
 }

@@ -17,7 +17,7 @@ struct OperationTableTests {
     func documents() {
         #expect(
             (BucketDocumentType.all.map(\.kind) + [
-                .objectLock, .encryption, .snapshotSchedule, .code,
+                .objectLock, .encryption, .snapshotSchedule, .code, .upstream,
             ])
             .map(\.rawValue).sorted()
                 == BucketDocument.Kind.allCases.map(\.rawValue).sorted()

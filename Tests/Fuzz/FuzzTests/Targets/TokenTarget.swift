@@ -24,7 +24,7 @@ enum TokenTarget {
     /// The lines are a key set, a header, claims and a signature; only the seeds' claims verify.
     static func checkWebToken(_ bytes: [UInt8]) throws {
         var input = FuzzInput(bytes)
-        if let url = IssuerURL(input.text) {
+        if let url = ServerURL(input.text) {
             try require(
                 url.isSecure || url.host == "localhost"
                     || url.host.allSatisfy { "0123456789.:".contains($0) },

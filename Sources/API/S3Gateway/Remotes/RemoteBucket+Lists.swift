@@ -1,0 +1,264 @@
+package import ObjectStore
+import S3Protocol
+import StoreModel
+
+/// Lists of another store: without a delimiter, and by the store's own tokens.
+extension RemoteBucket {
+    package func list(_ query: RemoteQuery, from cursor: [UInt8]?) async throws(RemoteError)
+        -> RemotePage
+    {
+        guard var position = try? cursor.map(ListCursor.init(decoding:)) ?? ListCursor() else {
+            throw RemoteError(.sourceInvalid, "the position in its list is not valid")
+        }
+        let (keys, token) =
+            query.includesVersions
+            ? try await self.versions(query, after: position.token ?? query.after?.description)
+            : try await self.objects(query, token: position.token)
+        guard let token else { return RemotePage(keys: keys, next: nil) }
+        try position.advance(to: token, isEmpty: keys.isEmpty)
+        return RemotePage(keys: keys, next: position.encoded)
+    }
+
+    private func objects(_ query: RemoteQuery, token: String?) async throws(RemoteError) -> (
+        [RemoteKey], next: String?
+    ) {
+        let page = try await self.page(
+            named: "ListBucketResult",
+            of: query,
+            parameters: [
+                ("list-type", "2"), ("continuation-token", token),
+                ("start-after", token == nil ? query.after?.description : nil),
+            ]
+        )
+        return (
+            Self.keys(of: page.entries),
+            page.isTruncated ? page.document["NextContinuationToken"] ?? "" : nil
+        )
+    }
+
+    /// Lists whole keys; the next page begins behind the last of them.
+    private func versions(_ query: RemoteQuery, after marker: String?) async throws(RemoteError)
+        -> ([RemoteKey], next: String?)
+    {
+        var page = try await self.page(
+            named: "ListVersionsResult",
+            of: query,
+            parameters: [("versions", ""), ("key-marker", marker)]
+        )
+        var entries = page.entries
+        guard page.isTruncated else { return (Self.keys(of: entries), nil) }
+        guard let last = page.lastName else { return ([], try page.nextKey) }
+        guard query.prefix == nil || query.prefix?.bytes == last else {
+            return (Self.keys(of: entries.filter { $0.name != last }), nil)
+        }
+
+        // The last key may have further versions on the following pages.
+        var rest = query
+        rest.limit = 100
+        var count = 0
+        while page.isTruncated, page.lastName == last, count < query.versionsMax {
+            page = try await self.page(
+                named: "ListVersionsResult",
+                of: rest,
+                parameters: [
+                    ("versions", ""), ("key-marker", try page.nextKey),
+                    ("version-id-marker", page.document["NextVersionIdMarker"]),
+                ]
+            )
+            let further = page.entries.filter { $0.name == last }
+            entries += further
+            count += max(100, further.count)
+            rest.limit = Limit.listEntries
+        }
+        if page.entries.isEmpty {
+            // OpenStack Swift 2.30 ends its list at any marker of a version.
+            rest.prefix = ObjectKey(last)
+            page = try await self.page(
+                named: "ListVersionsResult",
+                of: rest,
+                parameters: [("versions", "")]
+            )
+            entries += page.entries.filter { $0.name == last }
+            if page.isTruncated, page.lastName == last { count = query.versionsMax }
+        }
+        var keys = Self.keys(of: entries)
+        if count >= query.versionsMax,
+            let index = keys.firstIndex(where: { $0.key.bytes == last })
+        {
+            keys[index].problem = .tooManyVersions
+        }
+        return (keys, String(decoding: last, as: UTF8.self))
+    }
+
+    private func page(named root: String, of query: RemoteQuery, parameters: [(String, String?)])
+        async throws(RemoteError) -> ListDocument
+    {
+        let common = [
+            ("encoding-type", "url"), ("max-keys", "\(query.limit)"),
+            ("prefix", query.prefix?.description),
+        ]
+        let response = try await self.client.send(.get, "/\(self.name)", query: parameters + common)
+        let page = try ListDocument(try await self.client.document(named: root, in: response))
+        guard !query.includesVersions || page.entries.count <= 2 * Limit.listEntries else {
+            throw RemoteError(.sourceInvalid, "its list has too many entries")
+        }
+        return page
+    }
+
+    /// Groups the entries by their keys, in the order in which those first occur.
+    static func keys(of entries: [ListDocument.Entry]) -> [RemoteKey] {
+        var groups = Dictionary(grouping: entries, by: \.name)
+        return entries.compactMap { entry in
+            guard let group = groups.removeValue(forKey: entry.name) else { return nil }
+            var ids: Set<String?> = []
+            let newestFirst = (group.filter(\.isLatest) + group).map(\.version).filter {
+                ids.insert($0.id).inserted
+            }
+            if let key = ObjectKey(entry.name) {
+                return RemoteKey(key, versions: newestFirst.reversed())
+            }
+            var shortened = ObjectKey(
+                String(decoding: entry.name.prefix(256), as: UTF8.self) + "..."
+            ).map { RemoteKey($0, versions: newestFirst) }
+            shortened?.problem = entry.name.count > Limit.keyBytes ? .keyTooLong : .sourceInvalid
+            return shortened
+        }
+    }
+}
+
+/// One answer to ListObjectsV2 or ListObjectVersions.
+struct ListDocument {
+    struct Entry {
+        let name: [UInt8]
+        let version: RemoteVersion
+        let isLatest: Bool
+    }
+
+    private static let invalid = RemoteError(.sourceInvalid, "its list is not valid")
+
+    let document: XMLNode
+    let isTruncated: Bool
+    private let isEncoded: Bool
+    /// The versions of each key are in order, newest first.
+    private(set) var entries: [Entry] = []
+
+    init(_ document: XMLNode) throws(RemoteError) {
+        guard let isTruncated = Bool(document["IsTruncated"] ?? ""),
+            document["CommonPrefixes"] == nil
+        else { throw Self.invalid }
+        self.document = document
+        self.isTruncated = isTruncated
+        self.isEncoded = document["EncodingType"] == "url"
+        for node in document.children
+        where ["Contents", "Version", "DeleteMarker"].contains(node.name) {
+            self.entries.append(try self.entry(node))
+        }
+        // Some stores list all versions, and then all delete markers; only times relate the two.
+        let kinds = self.entries.map(\.version.isMarker)
+        if zip(kinds, kinds.dropFirst()).count(where: { $0 != $1 }) == 1 { self.mergeMarkers() }
+    }
+
+    private mutating func mergeMarkers() {
+        var first = self.entries.prefix { $0.version.isMarker == self.entries[0].version.isMarker }
+        var second = self.entries[first.endIndex...]
+        self.entries = []
+        while let left = first.first, let right = second.first {
+            let isRightNext =
+                left.name == right.name
+                ? right.version.modified > left.version.modified
+                : right.name.lexicographicallyPrecedes(left.name)
+            self.entries.append(isRightNext ? second.removeFirst() : first.removeFirst())
+        }
+        self.entries += first + second
+    }
+
+    /// The key at which the page ends; MinIO appends the name of its cache to the marker.
+    var lastName: [UInt8]? {
+        let marker = try? self.name(self.document["NextKeyMarker"])
+        return (self.entries.last { $0.name == marker } ?? self.entries.last)?.name
+    }
+
+    var nextKey: String {
+        get throws(RemoteError) {
+            String(decoding: try self.name(self.document["NextKeyMarker"]), as: UTF8.self)
+        }
+    }
+
+    private func entry(_ node: XMLNode) throws(RemoteError) -> Entry {
+        let isMarker = node.name == "DeleteMarker"
+        let id = node.name == "Contents" ? nil : node["VersionId"] ?? ""
+        guard let text = node["LastModified"], let time = CalendarTime(retainUntil: text),
+            let size = isMarker ? 0 : UInt64(node["Size"] ?? ""), size <= Limit.assembledBytes,
+            id.map(RemoteVersion.isID) ?? true
+        else { throw Self.invalid }
+        let fraction = text.utf8.drop { $0 != UInt8(ascii: ".") }.dropFirst().prefix {
+            (0x30...0x39).contains($0)
+        }
+        let milliseconds = (Array(fraction) + "000".utf8).prefix(3).reduce(0) {
+            $0 * 10 + UInt64($1 - 0x30)
+        }
+        var version = RemoteVersion(
+            id: id,
+            size: size,
+            modified: HybridTime(time, milliseconds: milliseconds)
+        )
+        version.isMarker = isMarker
+        return Entry(
+            name: try self.name(node["Key"]),
+            version: version,
+            isLatest: node["IsLatest"] == "true"
+        )
+    }
+
+    private func name(_ text: String?) throws(RemoteError) -> [UInt8] {
+        guard let text,
+            let name = self.isEncoded
+                ? PercentEncoding.decode(text.utf8, plusIsSpace: true) : Array(text.utf8)
+        else { throw Self.invalid }
+        return name
+    }
+}
+
+/// A position in a list, with what it takes to notice a list without an end.
+///
+///     token text? | pages u32 | empty pages u32 | landmark u64
+private struct ListCursor: BinaryRecord {
+    /// Pages of one list, for ten billion keys; and empty pages in a row.
+    private static let pagesMax: (all: UInt32, empty: UInt32) = (10_000_000, 10_000)
+    private static let tokenBytesMax = ImportRun.cursorBytes - 32
+
+    private(set) var token: String?
+    private var pages: UInt32 = 0
+    private var emptyPages: UInt32 = 0
+    /// The hash of an earlier token, which a cycle reaches again (Brent's algorithm).
+    private var landmark: UInt64 = 0
+
+    init() {}
+
+    mutating func advance(to token: String, isEmpty: Bool) throws(RemoteError) {
+        let hash = StableHash.value(ofWords: Array(token.utf8))
+        guard (1...Self.tokenBytesMax).contains(token.utf8.count), hash != self.landmark,
+            self.pages < Self.pagesMax.all, self.emptyPages < Self.pagesMax.empty
+        else { throw RemoteError(.sourceInvalid, "its list does not come to an end") }
+        self.token = token
+        self.pages += 1
+        self.emptyPages = isEmpty ? self.emptyPages + 1 : 0
+        if self.pages.nonzeroBitCount == 1 { self.landmark = hash }
+    }
+
+    init(from reader: inout ByteReader) throws(RecordError) {
+        self.token = try reader.readOptional { reader throws(RecordError) in
+            try reader.readString(limit: Self.tokenBytesMax)
+        }
+        self.pages = try reader.read()
+        self.emptyPages = try reader.read()
+        self.landmark = try reader.read()
+    }
+
+    func encode(into writer: inout ByteWriter) {
+        writer.writeOptional(self.token) { $0.writeString($1) }
+        writer.write(self.pages)
+        writer.write(self.emptyPages)
+        writer.write(self.landmark)
+    }
+}

@@ -1,0 +1,252 @@
+import Encryption
+package import ObjectStore
+import S3Protocol
+package import StoreModel
+
+/// One bucket of another store, read over S3.
+package struct RemoteBucket: RemoteStore {
+    /// Requests for the sizes of one object's parts at a time.
+    private static let parallelParts = 8
+
+    let name: String
+    let client: RemoteClient
+
+    package init(_ name: String, client: RemoteClient) {
+        self.name = name
+        self.client = client
+    }
+
+    package func describe(_ key: ObjectKey, version: String?, copy: Version?)
+        async throws(RemoteError) -> RemoteObject?
+    {
+        let place = Place(bucket: self, key: key, version: version)
+        var response = try await place.send(.head)
+        // Only the body of a GET tells a missing key from a missing bucket or a proxy's 404.
+        if (400..<500).contains(response.status) { response = try await place.send(.get) }
+        return try await self.object(in: response, at: place, copy: copy)
+    }
+
+    package func open(_ key: ObjectKey, version: String?) async throws(RemoteError) -> (
+        any RemoteContent
+    )? {
+        let place = Place(bucket: self, key: key, version: version)
+        let response = try await place.send(.get)
+        guard let object = try await self.object(in: response, at: place, copy: nil) else {
+            return nil
+        }
+        return RemoteDownload(
+            of: object,
+            at: place,
+            partSizes: try await self.partSizes(of: object, at: place),
+            from: response
+        )
+    }
+
+    /// A version in the bucket.
+    struct Place: Sendable {
+        let bucket: RemoteBucket
+        let key: ObjectKey
+        let version: String?
+
+        func send(
+            _ method: RemoteRequest.Method,
+            query: [(String, String?)] = [],
+            headers: [HeaderField] = [HeaderField("x-amz-checksum-mode", "ENABLED")]
+        ) async throws(RemoteError) -> RemoteResponse {
+            try await self.bucket.client.send(
+                method,
+                "/\(self.bucket.name)/\(self.key)",
+                query: query + [("versionId", self.version)],
+                headers: headers
+            )
+        }
+    }
+
+    private func object(in response: RemoteResponse, at place: Place, copy: Version?)
+        async throws(RemoteError) -> RemoteObject?
+    {
+        guard response.status == 200 else {
+            let refusal = await self.client.refusal(in: response)
+            guard refusal.status == 404, ["NoSuchKey", "NoSuchVersion"].contains(refusal.code)
+            else { throw refusal.error }
+            return nil
+        }
+        var object = try RemoteObject(response.headers)
+        guard place.version ?? object.versionID == object.versionID else {
+            throw RemoteError(.sourceInvalid, "it has returned another version")
+        }
+        // A store omits the lock, without an error, if the key may not read it.
+        let lock = object.attributes.lock
+        for (subresource, isGone) in [
+            ("retention", lock.retention == nil && copy?.lock.retention != nil),
+            ("legal-hold", lock.legalHold == nil && copy?.lock.legalHold == true),
+        ] where isGone {
+            let answer = try await place.send(.get, query: [(subresource, "")], headers: [])
+            if answer.status == 403 || answer.isTransientError {
+                throw await self.client.refusal(in: answer).error
+            }
+        }
+        guard
+            copy?.tags.isEmpty == false
+                || response.headers.first("x-amz-tagging-count") ?? "0" != "0"
+        else {
+            return object
+        }
+        let document = try await self.client.content(
+            of: try await place.send(.get, query: [("tagging", "")], headers: []),
+            bytesMax: 64 << 10
+        )
+        do throws(S3Error) {
+            object.attributes.tags = try TagSet.read(document: document, of: .object)
+        } catch {
+            throw RemoteError(
+                error.code == .malformedXML ? .sourceInvalid : .unsupportedMetadata,
+                error.message
+            )
+        }
+        return object
+    }
+
+    /// - Returns: none if the store does not reveal sizes that add up to the object.
+    private func partSizes(of object: RemoteObject, at place: Place) async throws(RemoteError)
+        -> [UInt64]
+    {
+        guard let count = object.partCount, object.size > 0 else { return [] }
+        func fit(_ sizes: [UInt64]) -> Bool {
+            sizes.count == count && sizes.allSatisfy { $0 <= Limit.partBytesMax }
+                && sizes.reduce(0, +) == object.size
+        }
+        let requested =
+            count == 1 ? [object.size] : try await self.requestSizes(ofParts: count, at: place)
+        if fit(requested) { return requested }
+
+        // The numbers of the parts may have gaps. MinIO's attributes then have their sizes, unless
+        // the object is compressed or encrypted.
+        let response = try await place.send(
+            .get,
+            query: [("attributes", "")],
+            headers: [HeaderField("x-amz-object-attributes", "ObjectParts")]
+        )
+        let attributes = try? await self.client.document(
+            named: "GetObjectAttributesResponse",
+            in: response
+        )
+        let listed = (attributes?.all("ObjectParts").first?.all("Part") ?? []).compactMap {
+            UInt64($0["Size"] ?? "")
+        }
+        return fit(listed) ? listed : []
+    }
+
+    /// Sends a HEAD for each part, until the store refuses one.
+    private func requestSizes(ofParts count: Int, at place: Place) async throws(RemoteError)
+        -> [UInt64]
+    {
+        var sizes: [UInt64] = []
+        while sizes.count < count {
+            let numbers = sizes.count + 1...min(count, sizes.count + Self.parallelParts)
+            let responses = await withTaskGroup(of: (Int, RemoteResponse?).self) { group in
+                for number in numbers {
+                    group.addTask {
+                        (
+                            number,
+                            try? await place.send(
+                                .head,
+                                query: [("partNumber", "\(number)")],
+                                headers: []
+                            )
+                        )
+                    }
+                }
+                return await group.reduce(into: [Int: RemoteResponse]()) { $0[$1.0] = $1.1 }
+            }
+            for number in numbers {
+                guard let response = responses[number], !response.isTransientError else {
+                    throw RemoteError(.sourceUnavailable, "it does not answer for part \(number)")
+                }
+                guard response.status < 300,
+                    let size = UInt64(response.headers.first("content-length") ?? "")
+                else { return [] }
+                sizes.append(size)
+            }
+        }
+        return sizes
+    }
+}
+
+extension RemoteObject {
+    /// Reads the headers of a GET or a HEAD, by the rules for those of a PUT.
+    init(_ headers: [HeaderField]) throws(RemoteError) {
+        var budget = TextBudget(of: "the headers", bytesMax: TextBudget.headBytes)
+        for header in headers where !header.value.isASCII {
+            // The replacement character stands for bytes that are no UTF-8, and would be lost.
+            guard (try? budget.charge(header.value, ofField: header.name)) != nil,
+                !header.value.unicodeScalars.contains("\u{FFFD}")
+            else {
+                throw RemoteError(.unsupportedMetadata, "\(header.name) is too long, or no UTF-8")
+            }
+        }
+        guard let size = UInt64(headers.first("content-length") ?? ""),
+            size <= Limit.assembledBytes,
+            let time = CalendarTime(httpDate: headers.first("last-modified") ?? "")
+        else { throw RemoteError(.sourceInvalid, "the object has no valid length or time") }
+        self.init(etag: Self.etag(in: headers), size: size, modified: HybridTime(time))
+        self.versionID = headers.first("x-amz-version-id") ?? RemoteVersion.nullID
+        guard RemoteVersion.isID(self.versionID) else {
+            throw RemoteError(.sourceInvalid, "the version's id is not valid")
+        }
+        self.attributes.storageClass =
+            headers.first("x-amz-storage-class").flatMap(StorageClass.init) ?? .standard
+        // Of several checksums the first one counts.
+        if let found = headers.lazy.filter({ $0.prefix == .amazon }).compactMap({
+            try? ExpectedChecksum([$0])
+        }).first, found.parts ?? 0 <= Limit.parts {
+            self.checksum = Checksum(
+                algorithm: found.checksum.algorithm,
+                value: found.checksum.value,
+                parts: UInt16(found.parts ?? 0)
+            )
+        }
+        if let algorithm = headers.first(EncryptionHeaders.algorithm) {
+            // An algorithm that this store lacks must not leave the object plain.
+            self.encryption =
+                (try? EncryptionHeaders.request(
+                    algorithm: algorithm,
+                    keyID: headers.first(EncryptionHeaders.keyID)
+                )) ?? .named(KeyVersion.defaultName)
+        }
+        guard headers.first("x-amz-missing-meta") ?? "0" == "0" else {
+            throw RemoteError(.unsupportedMetadata, "the source cannot return all its metadata")
+        }
+        do throws(S3Error) {
+            self.attributes.metadata = try MetadataHeaders.read(headers)
+            // A retention that has ended is kept as it is. MinIO shows a removed one as empty.
+            self.attributes.lock = try LockHeaders.read(
+                headers.filter { !$0.value.isEmpty },
+                at: CalendarTime(seconds: 0)
+            )
+        } catch { throw RemoteError(.unsupportedMetadata, error.message) }
+    }
+
+    /// The ETag without its quotes; nil if there is none that headers and conditions can carry.
+    static func etag(in headers: [HeaderField]) -> String? {
+        let bytes = (headers.first("etag") ?? "").utf8.filter { $0 != UInt8(ascii: "\"") }
+        guard (1...Version.etagBytes).contains(bytes.count),
+            bytes.allSatisfy({ (0x2D...0x7A).contains($0) })
+        else { return nil }
+        return String(decoding: bytes, as: UTF8.self)
+    }
+}
+
+extension RemoteVersion {
+    /// Source: S3 User Guide, "How S3 Versioning works".
+    static func isID(_ text: String) -> Bool {
+        (1...1_024).contains(text.utf8.count) && text.isASCII
+    }
+}
+
+extension HybridTime {
+    /// A time before 1970 becomes the beginning of that year.
+    init(_ time: CalendarTime, milliseconds: UInt64 = 0) {
+        self.init(microseconds: (UInt64(clamping: time.seconds) * 1_000 + milliseconds) * 1_000)
+    }
+}

@@ -1,0 +1,213 @@
+import NIOCore
+package import ObjectStore
+import Runtime
+import S3Protocol
+import StoreModel
+
+/// Signs the requests to another store, and reads its answers as hostile input.
+///
+/// It sends only GET and HEAD, with the bucket in the path. What stores really answer:
+/// docs/reference/import.md, "Sources".
+package final class RemoteClient: Sendable {
+    /// Longest document, in bytes: a list of 1,000 keys in which every byte is escaped has half.
+    static let documentBytesMax = 8 << 20
+
+    /// An answer with an error.
+    struct Refusal {
+        let status: Int
+        let isTransient: Bool
+        let fields: XMLNode?
+
+        var code: String { self.fields?["Code"] ?? "" }
+
+        var error: RemoteError {
+            let message = self.fields?["Message"] ?? ""
+            // An error without a code comes from a proxy, whose store may be restarting.
+            let isTransient =
+                self.isTransient
+                || self.status == 404 && self.code.isEmpty || self.code == "RequestTimeout"
+            let problem: JobProblem =
+                if isTransient { .sourceUnavailable } else if self.code == "InvalidObjectState" {
+                    .archived
+                } else if self.status == 400, message.lowercased().contains("encrypt") {
+                    .needsCustomerKey
+                } else { self.status < 400 ? .sourceInvalid : .sourceDenied }
+            return RemoteError(problem, "\(self.status) \(self.code) \(message)")
+        }
+    }
+
+    private let signer: RequestSigner
+    private let host: HeaderField
+    private let transport: any RemoteTransport
+    let time: any TimeSource
+
+    init(
+        _ remote: RemoteRecord,
+        at url: ServerURL,
+        transport: any RemoteTransport,
+        time: any TimeSource
+    ) {
+        self.signer = RequestSigner(
+            accessKey: remote.accessKey,
+            secret: SecretKey(remote.secret.revealed),
+            region: remote.region
+        )
+        self.host = HeaderField("host", url.authority)
+        self.transport = transport
+        self.time = time
+    }
+
+    /// Whether a name can stand for a bucket in a path; other stores have wider rules than S3.
+    package static func isBucketName(_ name: String) -> Bool {
+        name.utf8.count <= Upstream.bucketBytes
+            && name.wholeMatch(of: /[A-Za-z0-9][A-Za-z0-9._-]*/) != nil
+    }
+
+    /// Tries the key.
+    ///
+    /// - Returns: the region that the store demands instead; nil if it accepts the signature.
+    package func check() async throws(RemoteError) -> String? {
+        let response = try await self.send(.get, "/")
+        guard response.status != 200 else {
+            _ = try await self.document(named: "ListAllMyBucketsResult", in: response)
+            return nil
+        }
+        let refusal = await self.refusal(in: response)
+        if refusal.code == "AuthorizationHeaderMalformed", let region = refusal.fields?["Region"] {
+            return region
+        }
+        // A key may be limited to single buckets. Garage has this code for a wrong secret, too.
+        guard refusal.code == "AccessDenied",
+            refusal.fields?["Message"]?.hasPrefix("Forbidden") != true
+        else { throw refusal.error }
+        return nil
+    }
+
+    /// The names of the buckets that the key may list.
+    ///
+    /// - Throws: `RemoteError`.
+    package func buckets() async throws -> [String] {
+        let document = try await self.document(
+            named: "ListAllMyBucketsResult",
+            in: try await self.send(.get, "/")
+        )
+        let names = document.all("Buckets").flatMap(\.children).map { $0["Name"] ?? "" }
+        guard names.allSatisfy(Self.isBucketName), (document["ContinuationToken"] ?? "").isEmpty
+        else {
+            throw RemoteError(.sourceInvalid, "its list of buckets is invalid or incomplete")
+        }
+        return names
+    }
+
+    /// MinIO's ZIP file of users and policies, which has all secrets in clear text.
+    package func identityExport() async throws(RemoteError) -> [UInt8] {
+        try await self.content(of: try await self.send(.get, "/minio/admin/v3/export-iam"))
+    }
+
+    /// Sends a request; parameters without a value are left out.
+    func send(
+        _ method: RemoteRequest.Method,
+        _ path: String,
+        query: [(String, String?)] = [],
+        headers: [HeaderField] = []
+    )
+        async throws(RemoteError) -> RemoteResponse
+    {
+        let target = RequestTarget(
+            path: Array(path.utf8),
+            query: query.compactMap { name, value in value.map { .init(name: name, value: $0) } }
+        )
+        let signed = self.signer.signed(
+            method: method.rawValue,
+            target: target,
+            headers: headers + [self.host],
+            payload: .empty,
+            at: self.time.calendarTime
+        )
+        do {
+            return try await self.transport.send(
+                RemoteRequest(method: method, target: target, headers: signed)
+            )
+        } catch { throw RemoteError(.sourceUnavailable, "\(error)") }
+    }
+
+    func refusal(in response: RemoteResponse) async -> Refusal {
+        let root = try? XMLNode(
+            parsing: await self.body(of: response, bytesMax: 64 << 10),
+            limits: .remote
+        )
+        return Refusal(
+            status: response.status,
+            isTransient: response.isTransientError,
+            fields: root?.name == "Error" ? root : nil
+        )
+    }
+
+    /// The whole body of a successful response.
+    func content(of response: RemoteResponse, bytesMax: Int = documentBytesMax)
+        async throws(RemoteError) -> [UInt8]
+    {
+        guard response.status == 200 else { throw await self.refusal(in: response).error }
+        return try await self.body(of: response, bytesMax: bytesMax)
+    }
+
+    /// Stores ignore parameters that they do not know, so the root element has to be checked.
+    func document(named name: String, in response: RemoteResponse) async throws(RemoteError)
+        -> XMLNode
+    {
+        let bytes = try await self.content(of: response)
+        guard let root = try? XMLNode(parsing: bytes, limits: .remote),
+            root.name.lowercased() == name.lowercased()
+        else {
+            throw RemoteError(.sourceInvalid, "its answer is no \(name)")
+        }
+        return root
+    }
+
+    private func body(of response: RemoteResponse, bytesMax: Int) async throws(RemoteError)
+        -> [UInt8]
+    {
+        var bytes: [UInt8] = []
+        var reader = ResponseReader(response, time: self.time)
+        while let part = try await reader.next() {
+            guard bytes.count + part.readableBytes <= bytesMax else {
+                throw RemoteError(.sourceInvalid, "its answer has more than \(bytesMax) bytes")
+            }
+            bytes += part.readableBytesView
+        }
+        return bytes
+    }
+}
+
+/// Reads a body, and ends one that only trickles: each minute of waiting has to bring 64 KiB.
+struct ResponseReader: Sendable {
+    private static let window = (time: Duration.seconds(60), bytes: 64 << 10)
+
+    private let response: RemoteResponse
+    private let time: any TimeSource
+    private var waited = Duration.zero
+    private var bytes = 0
+
+    init(_ response: RemoteResponse, time: any TimeSource) {
+        self.response = response
+        self.time = time
+    }
+
+    mutating func next() async throws(RemoteError) -> ByteBuffer? {
+        guard self.waited < Self.window.time else {
+            throw RemoteError(.sourceUnavailable, "it sends too slowly")
+        }
+        let start = self.time.now
+        let part: ByteBuffer?
+        do { part = try await self.response.next() } catch {
+            throw RemoteError(.sourceUnavailable, "\(error)")
+        }
+        self.waited += self.time.now.elapsed(since: start)
+        self.bytes += part?.readableBytes ?? 0
+        if self.bytes >= Self.window.bytes {
+            self.bytes = 0
+            self.waited = .zero
+        }
+        return part
+    }
+}

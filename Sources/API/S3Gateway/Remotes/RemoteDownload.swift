@@ -1,0 +1,161 @@
+import Cryptography
+import NIOCore
+import ObjectStore
+import S3Protocol
+import StoreModel
+
+/// The content of an object of another store; a download that breaks continues where it was.
+actor RemoteDownload: RemoteContent {
+    /// A download continues only if its last request has brought this many bytes, or was its first.
+    private static let progressBytesMin: UInt64 = 64 << 10
+
+    let object: RemoteObject
+    let partSizes: [UInt64]
+    private let place: RemoteBucket.Place
+    private var reader: ResponseReader
+    private var digests: ContentDigests
+    private var offset: UInt64 = 0
+    private var continuesFrom: UInt64 = 0
+
+    init(
+        of object: RemoteObject,
+        at place: RemoteBucket.Place,
+        partSizes: [UInt64],
+        from response: RemoteResponse
+    ) {
+        self.object = object
+        self.partSizes = partSizes
+        self.place = place
+        self.reader = ResponseReader(response, time: place.bucket.client.time)
+        self.digests = ContentDigests(by: object.checksum?.algorithm, partSizes: partSizes)
+    }
+
+    func next() async throws -> ByteBuffer? {
+        while true {
+            var reader = self.reader
+            do throws(RemoteError) {
+                guard let buffer = try await reader.next() else { return nil }
+                self.reader = reader
+                self.offset += UInt64(buffer.readableBytes)
+                self.digests.update(buffer)
+                if buffer.readableBytes > 0 { return buffer }
+            } catch { try await self.requestRest(after: error) }
+        }
+    }
+
+    private func requestRest(after error: RemoteError) async throws(RemoteError) {
+        let size = self.object.size
+        guard let etag = self.object.etag, self.offset >= self.continuesFrom, self.offset < size,
+            !Task.isCancelled
+        else { throw error }
+        self.continuesFrom = self.offset + Self.progressBytesMin
+        let response = try await self.place.send(
+            .get,
+            headers: [
+                HeaderField("range", "bytes=\(self.offset)-"),
+                HeaderField("if-match", "\"\(etag)\""),
+            ]
+        )
+        // Some stores ignore the condition or the range.
+        let headers = response.headers
+        guard response.status == 206, RemoteObject.etag(in: headers) == etag,
+            headers.first("last-modified") == self.object.modified.calendarTime.httpDate,
+            headers.first("content-range") == "bytes \(self.offset)-\(size - 1)/\(size)"
+        else { throw error }
+        self.reader = ResponseReader(response, time: self.place.bucket.client.time)
+    }
+
+    func checksumsAtEnd() -> [Checksum] { self.digests.checksums(confirming: self.object.checksum) }
+
+    func partsAtEnd() -> (list: PartList, etag: String)? {
+        let parts = self.digests.parts
+        guard parts.count == self.partSizes.count, let list = PartList(parts) else { return nil }
+        let digest = Digest.md5(of: parts.flatMap { Hexadecimal.bytes($0.etag) ?? [] })
+        return (list, "\(Hexadecimal.text(digest))-\(parts.count)")
+    }
+}
+
+/// The digests that a body would have got as an upload with these parts; pure.
+private struct ContentDigests {
+    /// The algorithm of the source's checksum, if that is another, and then CRC64NVME.
+    private let algorithms: [Checksum.Algorithm]
+    private var sizesLeft: ArraySlice<UInt64>
+    private let hasParts: Bool
+    /// Of the present part, or of the whole content if that has no parts.
+    private var running: [RunningChecksum]
+    private var md5 = RunningChecksum(.md5)
+    private var partBytes: UInt64 = 0
+    /// Of content with parts, by an algorithm whose value does not follow from theirs.
+    private var whole: RunningChecksum?
+    private(set) var parts: [PartList.Part] = []
+
+    init(by algorithm: Checksum.Algorithm?, partSizes: [UInt64]) {
+        self.algorithms = [algorithm == .crc64nvme ? nil : algorithm, .crc64nvme].compactMap(\.self)
+        self.sizesLeft = partSizes[...]
+        self.hasParts = !partSizes.isEmpty
+        self.running = self.algorithms.map(RunningChecksum.init)
+        if let algorithm, self.hasParts, !ComposedChecksum.isLinear(algorithm) {
+            self.whole = RunningChecksum(algorithm)
+        }
+    }
+
+    mutating func update(_ buffer: ByteBuffer) {
+        var rest = buffer
+        while rest.readableBytes > 0 {
+            let room = (self.sizesLeft.first ?? .max) - self.partBytes
+            guard let slice = rest.readSlice(length: min(rest.readableBytes, Int(clamping: room)))
+            else { return }
+            unsafe slice.withUnsafeReadableBytes { bytes in
+                for index in self.running.indices { unsafe self.running[index].update(bytes) }
+                if self.hasParts { unsafe self.md5.update(bytes) }
+                unsafe self.whole?.update(bytes)
+            }
+            self.partBytes += UInt64(slice.readableBytes)
+            while self.partBytes == self.sizesLeft.first { self.endPart() }
+        }
+    }
+
+    private mutating func endPart() {
+        guard let number = PartNumber(self.parts.count + 1) else {
+            preconditionFailure("The parts of an object are bounded.")
+        }
+        self.parts.append(
+            PartList.Part(
+                number: number,
+                size: self.sizesLeft.removeFirst(),
+                etag: Hexadecimal.text(self.md5.value),
+                checksum: self.running[0].checksum,
+                crc64: self.running.last?.checksum
+            )
+        )
+        self.running = self.algorithms.map(RunningChecksum.init)
+        self.md5 = RunningChecksum(.md5)
+        self.partBytes = 0
+    }
+
+    /// The claimed checksum if the content has it, and then the CRC64NVME.
+    func checksums(confirming claimed: Checksum?) -> [Checksum] {
+        func composed(
+            _ field: KeyPath<PartList.Part, Checksum?>,
+            by algorithm: Checksum.Algorithm,
+            isComposite: Bool
+        ) -> Checksum? {
+            ChecksumKind(algorithm, isComposite: isComposite).compose(
+                self.parts.map { ($0[keyPath: field]?.value ?? [], $0.size) }
+            )
+        }
+        var candidates: [Checksum?] = [self.running[0].checksum]
+        var crc64 = self.running.last?.checksum
+        if self.hasParts {
+            // Garage returns a composite checksum as if it were that of the whole content.
+            candidates =
+                [self.whole?.checksum]
+                + [false, true].map {
+                    composed(\.checksum, by: self.algorithms[0], isComposite: $0)
+                }
+            crc64 = composed(\.crc64, by: .crc64nvme, isComposite: false)
+        }
+        let confirmed = candidates.compactMap(\.self).first { $0.value == claimed?.value }
+        return [confirmed == crc64 ? nil : confirmed, crc64].compactMap(\.self)
+    }
+}

@@ -1,0 +1,219 @@
+package import ObjectStore
+import S3Protocol
+package import StoreModel
+
+/// The settings of another store's bucket, as far as a bucket here can have them.
+package struct RemoteSettings: Sendable {
+    /// The documents that no bucket here has.
+    private static let unsupported: [(subresource: String, root: String)] = [
+        ("notification", "NotificationConfiguration"), ("replication", "ReplicationConfiguration"),
+        ("website", "WebsiteConfiguration"), ("logging", "BucketLoggingStatus"),
+    ]
+
+    /// Without an owner; the name of a key for encryption is that of the other store.
+    package private(set) var settings = BucketSettings()
+    /// Each is a sentence about something that is not taken over.
+    package private(set) var losses: [String] = []
+    /// The subresources that the remote's key may not read.
+    package private(set) var unreadable: [String] = []
+    private let source: RemoteBucket
+
+    /// Reads the settings, each by the rules of its PUT to a bucket named `target`.
+    package init(of source: RemoteBucket, for target: BucketName) async throws(RemoteError) {
+        self.source = source
+        try await self.readVersioning()
+        self.settings[.objectLock] = try await self.read("object-lock") { body throws(S3Error) in
+            // Some stores answer with an empty document.
+            try XMLNode(parsing: body)["ObjectLockEnabled"] == "Enabled"
+                ? LockDocument.configuration(in: body).encoded : nil
+        }
+        if self.settings.hasObjectLock { self.settings.versioning = .enabled }
+        self.settings[.encryption] = try await self.read("encryption") { body throws(S3Error) in
+            try XMLNode(parsing: body).isBlank
+                ? nil : ((try? BucketEncryption(document: body)) ?? BucketEncryption()).encoded
+        }
+        let bucket = BucketSummary(
+            name: target,
+            created: HybridTime(microseconds: 0),
+            settings: BucketSettings()
+        )
+        for type in BucketDocumentType.all {
+            var dropped: [String] = []
+            self.settings[type.kind] = try await self.read(type.subresource) {
+                body throws(S3Error) in
+                switch type.kind {
+                case .policy:
+                    try type.parse(Self.policy(body, renaming: source.name, to: target), [], bucket)
+                case .lifecycle: try Self.rules(in: body, dropped: &dropped)
+                default: try XMLNode(parsing: body).isBlank ? nil : type.parse(body, [], bucket)
+                }
+            }
+            for text in dropped { self.note(text) }
+        }
+        for (subresource, root) in Self.unsupported {
+            let response = try await source.client.send(
+                .get,
+                "/\(source.name)",
+                query: [(subresource, "")]
+            )
+            if (try? await source.client.document(named: root, in: response))?.isBlank == false {
+                self.note("The setting \(subresource): buckets here have none.")
+            }
+        }
+    }
+
+    /// Notes what the remote's key may not read of an object: stores omit that without an error.
+    package mutating func checkRights(on key: ObjectKey) async throws(RemoteError) {
+        let place = RemoteBucket.Place(bucket: self.source, key: key, version: nil)
+        for subresource in ["tagging"]
+            + (self.settings.hasObjectLock ? ["retention", "legal-hold"] : [])
+        where try await place.send(.get, query: [(subresource, "")], headers: []).status == 403 {
+            self.note("The \(subresource) of objects: the remote's key may not read it.")
+        }
+    }
+
+    private mutating func note(_ loss: String) {
+        self.losses.append(RemoteError(.sourceInvalid, loss).description)
+    }
+
+    private mutating func readVersioning() async throws(RemoteError) {
+        guard let body = try await self.read("versioning", parse: { $0 }) else { return }
+        guard let root = try? XMLNode(parsing: body) else {
+            throw RemoteError(.sourceInvalid, "its versioning cannot be read")
+        }
+        self.settings.versioning =
+            ["Enabled": .enabled, "Suspended": .suspended][root["Status"]] ?? .never
+        if root["ExcludedPrefixes"] != nil || root["ExcludeFolders"] == "true" {
+            self.note("The exclusions from versioning: here all keys get versions.")
+        }
+    }
+
+    /// The stored form of a document; nil if the bucket has none, or after a loss is noted.
+    private mutating func read(_ subresource: String, parse: ([UInt8]) throws(S3Error) -> [UInt8]?)
+        async throws(RemoteError) -> [UInt8]?
+    {
+        let client = self.source.client
+        let response = try await client.send(
+            .get,
+            "/\(self.source.name)",
+            query: [(subresource, "")]
+        )
+        guard response.status == 200 else {
+            let refusal = await client.refusal(in: response)
+            if response.status == 404, refusal.code.isEmpty {
+                // Garage answers so for absent lifecycle rules, and a proxy if its store is down.
+                _ = try await self.source.list(.probe, from: nil)
+                return nil
+            }
+            guard refusal.error.problem != .sourceUnavailable, refusal.code != "NoSuchBucket" else {
+                throw refusal.error
+            }
+            if ![204, 404, 405, 501].contains(response.status) {
+                self.unreadable.append(subresource)
+                self.note("The setting \(subresource), if there is one: \(refusal.error)")
+            }
+            return nil
+        }
+        let body = try await client.content(of: response)
+        // A store that does not know the parameter lists the bucket.
+        guard !body.isEmpty,
+            (try? XMLNode(parsing: body, limits: .remote))?.name != "ListBucketResult"
+        else { return nil }
+        do throws(S3Error) {
+            let stored = try parse(body)
+            guard stored?.count ?? 0 <= Limit.bucketDocumentBytes else {
+                throw .tooLong(bytesMax: Limit.bucketDocumentBytes)
+            }
+            return stored
+        } catch {
+            self.note("The setting \(subresource): \(error.message)")
+            return nil
+        }
+    }
+
+    /// The policy with the resources of the new bucket.
+    private static func policy(_ body: [UInt8], renaming old: String, to new: BucketName) -> [UInt8]
+    {
+        let arn = Array("arn:aws:s3:::\(old)".utf8)
+        return JSONValue(object: body)?.normalized { text in
+            let rest = text.utf8.dropFirst(arn.count)
+            guard text.utf8.starts(with: arn), rest.first.map("/*".utf8.contains) ?? true else {
+                return text
+            }
+            return new.arn + String(decoding: rest, as: UTF8.self)
+        }.encoded ?? body
+    }
+
+    /// The lifecycle rules that are valid here, each whole or not at all.
+    private static func rules(in body: [UInt8], dropped: inout [String]) throws(S3Error) -> [UInt8]?
+    {
+        let rules = try XMLNode(parsing: body).all("Rule")
+        guard rules.count <= Limit.lifecycleRules else { throw S3Error(.malformedXML) }
+        var valid: [XMLNode] = []
+        for rule in rules {
+            do throws(S3Error) {
+                _ = try LifecycleDocument.read(rules: [rule], headers: [])
+                valid.append(rule)
+            } catch {
+                dropped.append(
+                    "The lifecycle rule \(rule["ID"] ?? "without an id"): \(error.message)"
+                )
+            }
+        }
+        return valid.isEmpty ? nil : try LifecycleDocument.read(rules: valid, headers: []).encoded
+    }
+}
+
+extension RemoteBucket {
+    /// Whether the store is MinIO, whose lists omit keys; a proxy may hide its header `Server`.
+    package func isOfMinIO() async throws(RemoteError) -> Bool {
+        let response = try await self.client.send(.head, "/\(self.name)/.triolet-absent")
+        guard !response.isTransientError else {
+            throw await self.client.refusal(in: response).error
+        }
+        return response.headers.contains {
+            $0.name.hasPrefix("x-minio-") || $0.name == "server" && $0.value.hasPrefix("MinIO")
+        }
+    }
+}
+
+extension JSONValue {
+    /// The value with sorted lists of strings, whose order MinIO changes from answer to answer.
+    package func normalized(replacing replace: (String) -> String = { $0 }) -> JSONValue {
+        switch self {
+        case .text(let text): .text(replace(text))
+        case .object(let members): .object(members.mapValues { $0.normalized(replacing: replace) })
+        case .list(let list):
+            .list(
+                self.texts?.map(replace).sorted { ExactText($0) < ExactText($1) }.map(
+                    JSONValue.text
+                ) ?? list.map { $0.normalized(replacing: replace) }
+            )
+        default: self
+        }
+    }
+}
+
+extension StoredPolicy {
+    /// The buckets among `names` that an Allow may concern, for some user and under some condition.
+    package func reachedBuckets(among names: [BucketName]) -> [BucketName] {
+        let statements = IdentityPolicy(self, origin: "").parsed.statements.filter { statement in
+            statement.isAllowing
+                && (statement.actions.isNegated
+                    || statement.actions.patterns.contains {
+                        !PolicyAction.matching($0.text).isEmpty
+                    })
+        }
+        guard !statements.contains(where: \.resources.isNegated) else { return names }
+        // What stands before the first wildcard or variable.
+        let starts = Set(
+            statements.flatMap(\.resources.patterns).map {
+                Array(($0.text + "/").utf8.prefix { !"*?$".utf8.contains($0) })
+            }
+        )
+        return names.filter { name in
+            let folder = Array("\(name.arn)/".utf8)
+            return starts.contains { $0.starts(with: folder) || folder.starts(with: $0) }
+        }
+    }
+}

@@ -1,0 +1,75 @@
+package import NIOCore
+package import ObjectStore
+package import Runtime
+package import S3Protocol
+package import StoreModel
+
+/// A request to another store; it cannot express a write.
+package struct RemoteRequest: Sendable {
+    package enum Method: String, Sendable {
+        case get = "GET"
+        case head = "HEAD"
+    }
+
+    package let method: Method
+    package let target: RequestTarget
+    package let headers: [HeaderField]
+}
+
+/// The head of a response; dropping it ends the download of its body.
+package struct RemoteResponse: Sendable {
+    package let status: Int
+    package let headers: [HeaderField]
+    /// Returns the next bytes of the body, and nil at its end; one call at a time.
+    package let next: @Sendable () async throws -> ByteBuffer?
+
+    package init(
+        status: Int,
+        headers: [HeaderField],
+        next: @escaping @Sendable () async throws -> ByteBuffer?
+    ) {
+        self.status = status
+        self.headers = headers
+        self.next = next
+    }
+
+    var isTransientError: Bool {
+        self.status >= 500 && self.status != 501 || [408, 429].contains(self.status)
+    }
+}
+
+/// Sends requests to one server, follows no redirect, and bounds the time of each wait.
+package protocol RemoteTransport: Sendable {
+    func send(_ request: RemoteRequest) async throws -> RemoteResponse
+}
+
+/// Reaches other stores over S3.
+package struct S3Connector: RemoteConnector {
+    /// Returns the transport to a URL; see `RemoteRecord.authorities`.
+    package typealias Dial =
+        @Sendable (ServerURL, _ authorities: String) throws -> any RemoteTransport
+
+    private let time: any TimeSource
+    private let dial: Dial
+
+    package init(time: any TimeSource, dial: @escaping Dial) {
+        self.time = time
+        self.dial = dial
+    }
+
+    /// Sends nothing yet.
+    package func client(of remote: RemoteRecord) throws(RemoteError) -> RemoteClient {
+        guard let url = ServerURL(remote.url, allowsPlain: true),
+            let transport = try? self.dial(url, remote.authorities)
+        else {
+            throw RemoteError(.sourceInvalid, "the remote's URL or certificates are not valid")
+        }
+        return RemoteClient(remote, at: url, transport: transport, time: self.time)
+    }
+
+    package func store(_ bucket: String, at remote: RemoteRecord) throws(RemoteError)
+        -> any RemoteStore
+    {
+        RemoteBucket(bucket, client: try self.client(of: remote))
+    }
+}
