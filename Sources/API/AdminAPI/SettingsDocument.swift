@@ -36,6 +36,7 @@ package struct SettingsDocument: Sendable, Codable, AuditedBody, CustomStringCon
     package var format = 1
     package var keys: [Key] = []
     package var identities: IdentityDocument?
+    package var remotes: [RemoteDocument]?
     package var buckets: [Bucket] = []
     /// Users by canonical id.
     package var quotas: [QuotaReport] = []
@@ -46,6 +47,7 @@ package struct SettingsDocument: Sendable, Codable, AuditedBody, CustomStringCon
         var document = self
         for index in self.keys.indices { document.keys[index].secret = "" }
         document.identities = self.identities?.withoutSecrets
+        document.remotes = self.remotes?.map(\.withoutSecrets)
         return document
     }
 
@@ -56,6 +58,7 @@ package struct SettingsDocument: Sendable, Codable, AuditedBody, CustomStringCon
             (self.identities?.groups?.count, "groups"),
             (self.identities?.issuers?.count, "issuers"),
             (self.identities?.roles?.count, "roles"),
+            (self.remotes?.count, "remotes"),
         ]
         return "\(self.keys.count) keys, \(self.buckets.count) buckets, \(self.quotas.count) quotas"
             + counts.map { count, name in count ?? 0 > 0 ? ", \(count ?? 0) \(name)" : "" }.joined()

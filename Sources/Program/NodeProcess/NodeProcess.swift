@@ -73,11 +73,14 @@ package enum NodeProcess {
         let remote = PeerNetwork(peering, group: group, logger: Logger(label: "triolet.peering")) {
             layouts.layout?.address(of: $0)
         }
+        let otherStores = S3Connector(time: environment.time, dial: RemoteConnection.init)
+        var settings = configuration.coordinator
+        settings.jobs.remotes = otherStores
         let clusterNode = ClusterNode(
             storage: node,
             remote: remote,
             environment: environment,
-            settings: configuration.coordinator,
+            settings: settings,
             makeLogger: { Logger(label: $0) }
         )
         let startup = NodeStartup(
@@ -115,7 +118,7 @@ package enum NodeProcess {
             store: coordinator,
             environment: environment
         )
-        let access = NodeAccess(startup, tokens: tokens)
+        let access = NodeAccess(startup, tokens: tokens, connector: otherStores)
         let gateway = configuration.gateway(
             store: coordinator,
             jobs: coordinator.jobs,

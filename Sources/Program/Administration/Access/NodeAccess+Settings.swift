@@ -25,14 +25,16 @@ extension NodeAccess {
             )
         }
         let keys = try document.keys.map(AccessKey.init)
+        let remotes = try (document.remotes ?? []).map { ($0.name, try RemoteRecord(checking: $0)) }
         let buckets = try document.buckets.map { bucket throws(AdminError) in
             guard let bytes = Data(base64Encoded: bucket.settings),
-                let settings = try? BucketSettings(decoding: Array(bytes)),
+                var settings = try? BucketSettings(decoding: Array(bytes)),
                 (try? settings.checkDocuments(changedFrom: nil)) != nil,
                 settings.keepsObjectLock(of: BucketSettings())
             else {
                 throw AdminError(.invalid, "invalid settings of the bucket \(bucket.name)")
             }
+            settings[.upstream] = nil
             return (try Self.bucketName(bucket.name, kind: .invalid), settings)
         }
         if !keys.isEmpty || document.identities != nil {
@@ -44,6 +46,7 @@ extension NodeAccess {
         for (name, settings) in buckets {
             try await self.restore(name, settings: settings)
         }
+        for (name, remote) in remotes { try await self.set(remote, named: name) }
         for quota in document.quotas { try await self.set(quota, isUserKnown: true) }
     }
 
@@ -85,7 +88,7 @@ extension NodeAccess {
         if settings.versioning != present.versioning, settings.versioning != .never {
             changes.append(.versioning(settings.versioning))
         }
-        for kind in BucketDocument.Kind.allCases where settings[kind] != present[kind] {
+        for kind in BucketDocument.Kind.restored where settings[kind] != present[kind] {
             changes.append(.document(kind, settings[kind]))
         }
         for change in changes { try await self.store.set(change, of: name) }
@@ -113,6 +116,11 @@ extension SettingsDocument {
         if record.format > .first {
             self.format = 2
             self.identities = IdentityDocument(record.identities)
+        }
+        if !record.remotes.isEmpty {
+            self.remotes = record.remotes.sortedByName.map {
+                RemoteDocument(name: $0.key, $0.value)
+            }
         }
         self.buckets = buckets.map {
             Bucket(name: $0.text, settings: Data($1.encoded).base64EncodedString())

@@ -13,14 +13,16 @@ package struct NodeAccess: Sendable {
     let store: Coordinator
     let settings: KeyRoster.Settings
     let tokens: SecurityTokenService
+    let connector: S3Connector
 
-    package init(_ startup: NodeStartup, tokens: SecurityTokenService) {
+    package init(_ startup: NodeStartup, tokens: SecurityTokenService, connector: S3Connector) {
         self.store = startup.node.coordinator
         self.settings = KeyRoster.Settings(
             rootKey: tokens.keys.root.id,
             users: startup.configuration.users.users
         )
         self.tokens = tokens
+        self.connector = connector
     }
 
     func keys() async throws -> KeyList {

@@ -36,7 +36,7 @@ package struct Endpoint<Body: Codable & Sendable, Response: Codable & Sendable>:
     /// The first status of `description` is that of a success, unless the handler sets another;
     /// a response without a body has 204.
     ///
-    /// The handler throws ``AdminError`` or `ClusterError`; any other error gives 500.
+    /// The handler throws ``AdminError``, `ClusterError` or `RemoteError`; any other gives 500.
     init(
         _ method: HTTPMethod,
         _ path: String,
@@ -84,7 +84,7 @@ package struct Endpoint<Body: Codable & Sendable, Response: Codable & Sendable>:
             let response: Response
             do { response = try await self.handler(administrator, &call) } catch let error
                 as ClusterError
-            { throw AdminError(error) }
+            { throw AdminError(error) } catch let error as RemoteError { throw AdminError(error) }
             guard !(response is EmptyBody) else { return HTTPResponse(.noContent) }
             // Responses that need the token may contain secrets.
             return try .json(
@@ -124,7 +124,7 @@ package enum Endpoints {
 
     package static let all: [any AnyEndpoint] =
         Self.ofCluster + Self.ofNodes + Self.ofAccess + Self.ofIdentities + Self.ofSnapshots
-        + Self.ofStorage
+        + Self.ofStorage + Self.ofImports
         + Self.reports.map { $0.anyEndpoint }
 }
 

@@ -83,7 +83,7 @@ extension IssuerRecord {
         self.tokenFile = issuer.tokenFile ?? ""
         self.scopes = issuer.scopes ?? []
         self.secret = SecretText(issuer.clientSecret ?? "")
-        guard IssuerURL(issuer.url)?.target.contains("?") == false else {
+        guard ServerURL(issuer.url)?.target.contains("?") == false else {
             throw AdminError(
                 .invalid,
                 "invalid URL of an issuer (valid: https://HOST/PATH; http only on loopback)"

@@ -8,6 +8,7 @@ import StoreModel
 struct IdentityEditor {
     var keys: [AccessKey]
     var identities: Identities
+    var remotes: [String: RemoteRecord]
     private let settings: KeyRoster.Settings
     /// The keys and users before the edit.
     let roster: KeyRoster
@@ -15,6 +16,7 @@ struct IdentityEditor {
     init(_ record: AccessKeysRecord, settings: KeyRoster.Settings) {
         self.keys = record.keys
         self.identities = record.identities
+        self.remotes = record.remotes
         self.settings = settings
         self.roster = KeyRoster(settings, record)
     }

@@ -26,6 +26,7 @@ extension NodeAccess {
                 try edit(&editor)
                 record.keys = editor.keys
                 record.identities = editor.identities
+                record.remotes = editor.remotes
             }
         } catch let refusal as AccessKeysChange.Refusal { throw AdminError(refusal) }
         self.tokens.keys.invalidate()

@@ -268,7 +268,7 @@ struct MinIOCall {
     }
 
     /// Seconds since 1970; MinIO's clients send that instant, or an earlier one, for no expiry.
-    private static func expiry(_ value: JSONValue) throws(AdminError) -> UInt64? {
+    static func expiry(_ value: JSONValue) throws(AdminError) -> UInt64? {
         guard value != .null else { return nil }
         guard let text = value.text,
             let date = try? Date(text.replacing(/\.\d+/, with: ""), strategy: .iso8601)

@@ -1,0 +1,366 @@
+import AdminAPI
+import Coordinator
+import Encryption
+import MetadataClient
+import ObjectStore
+import Placement
+import Runtime
+import S3Gateway
+import StoreModel
+import Synchronization
+
+/// Finds out what a move would do, and begins it.
+struct ImportPlanner: Sendable {
+    private static let omissionWarning =
+        "MinIO's lists omit a/b while an object a exists or has versions. To finish, name the"
+        + " keys of its drives with --keys FILE, or pass --trust-lists (docs/reference/import.md)."
+    /// Objects that are inspected at a time.
+    private static let parallelRequests = 16
+
+    private let request: ImportRequest
+    private let name: BucketName
+    private let access: NodeAccess
+    private let source: RemoteBucket
+    /// The settings of the bucket here; nil if it does not exist.
+    private let present: BucketSettings?
+
+    init(_ request: ImportRequest, into bucket: String, access: NodeAccess) async throws {
+        guard let name = BucketName(bucket), RemoteClient.isBucketName(request.source) else {
+            throw AdminError(
+                .invalid,
+                "invalid bucket name: \(bucket) (an import can give it another)"
+            )
+        }
+        self.request = request
+        self.name = name
+        self.access = access
+        self.source = RemoteBucket(
+            request.source,
+            client: try await access.client(of: request.remote)
+        )
+        do throws(ClusterError) {
+            self.present = try await access.store.metadata.bucketRecord(name).settings
+        } catch {
+            guard error.code == .bucketNotFound else { throw error }
+            self.present = nil
+        }
+    }
+
+    private var store: Coordinator { self.access.store }
+    private var emptyPlan: ImportPlan {
+        ImportPlan(bucket: self.name.text, source: "\(self.request.remote)/\(self.request.source)")
+    }
+
+    /// Begins the move, unless it has begun.
+    func begin() async throws {
+        var plan = self.emptyPlan
+        let settings = try await self.settings(
+            from: RemoteSettings(of: self.source, for: self.name),
+            notingIn: &plan
+        )
+        guard plan.obstacles.isEmpty else {
+            throw AdminError(.conflict, plan.obstacles.joined(separator: " "))
+        }
+        try await self.store.imports.begin(self.name, settings: settings)
+    }
+
+    /// One page of the plan; a position is whether versions are listed, and the list's cursor.
+    func plan(status: () async -> StatusReport) async throws -> ImportPlan {
+        var plan = self.emptyPlan
+        if let after = self.request.after {
+            guard let position = Hexadecimal.bytes(after), let flag = position.first else {
+                throw AdminError(.invalid, "invalid position")
+            }
+            _ = try await self.count(
+                from: Array(position.dropFirst()),
+                includesVersions: flag == 1,
+                into: &plan
+            )
+            return plan
+        }
+        var found = try await RemoteSettings(of: self.source, for: self.name)
+        let settings = try await self.settings(from: found, notingIn: &plan)
+        guard plan.obstacles.isEmpty else { return plan }
+        let includesVersions = settings.upstream?.includesVersions == true
+        if let key = try await self.count(
+            from: nil,
+            includesVersions: includesVersions,
+            into: &plan
+        ) {
+            try await found.checkRights(on: key)
+        }
+        plan.losses += found.losses
+        if found.settings.versioning != .never {
+            plan.losses.append("Version ids: each version gets a new one.")
+            if includesVersions {
+                plan.warnings.append(
+                    "Until all versions of a key are here, readers get an old one, also if deleted."
+                )
+            } else {
+                plan.losses.append(
+                    "Old versions, also locked ones: they need --versions in the first run."
+                )
+            }
+        }
+        plan.losses.append(
+            "Owners, access lists, quotas, open uploads, and storage classes that are not here."
+        )
+        plan.warnings += try await self.warnings(about: settings)
+        plan.roomBytes = try await self.room(under: settings, status: await status())
+        return plan
+    }
+
+    /// Returns a sentence for each setting that differs from the source's.
+    ///
+    /// - Throws: ``AdminError`` if the move must not end yet.
+    func compareSettings(before run: RunRequest) async throws -> [String] {
+        var plan = self.emptyPlan
+        let found = try await RemoteSettings(of: self.source, for: self.name)
+        let own = try await self.settings(from: found, notingIn: &plan)
+        if self.isPublic(own), !self.isPublic(found.settings) {
+            plan.losses.append("PUBLIC: the bucket needs no key, unlike its source.")
+        }
+        guard run.mode == .finish else { return plan.losses }
+        if run.keysComplete != true, try await self.source.isOfMinIO() {
+            throw AdminError(.conflict, Self.omissionWarning)
+        }
+        if own[.lifecycle] != nil, own.lifecycleHash == own.upstream?.lifecycleHash,
+            own[.lifecycle] != found.settings[.lifecycle], run.acceptLoss != true
+        {
+            throw AdminError(
+                .conflict,
+                "the source's lifecycle rules have changed, and the old ones would now act:"
+                    + " replace them here, or pass --accept-loss"
+            )
+        }
+        return plan.losses
+    }
+
+    // MARK: Settings
+
+    /// The settings of the bucket once the move has begun; those that it has here stay.
+    private func settings(from found: RemoteSettings, notingIn plan: inout ImportPlan) async throws
+        -> BucketSettings
+    {
+        let roster = try await self.access.roster()
+        let owner = try self.request.owner.map(roster.recordID)
+        var theirs = found.settings
+        try await self.chooseKey(in: &theirs, notingIn: &plan)
+        var upstream = Upstream(
+            remote: self.request.remote,
+            bucket: self.request.source,
+            includesVersions: self.request.versions == true && theirs.versioning != .never
+        )
+        upstream.lifecycleHash = theirs.lifecycleHash
+        if self.request.versions == true, found.unreadable.contains("versioning") {
+            plan.obstacles.append("The remote's key may not read whether the bucket has versions.")
+        }
+        var settings = self.present ?? BucketSettings(access: AccessList(owner: owner ?? ""))
+        let hasBegun = settings.upstream != nil
+        if let obstacle = try await self.obstacle(to: upstream) { plan.obstacles.append(obstacle) }
+        // Any user may create a bucket with the name, and wait for the data.
+        if settings.access.owner != owner ?? (hasBegun ? settings.access.owner : "") {
+            let user = roster.user(settings.access.owner)
+            plan.obstacles.append(
+                "The bucket belongs to \(user.name.unlessEmpty ?? user.id), who could read all:"
+                    + " name that user with --owner, or choose another bucket."
+            )
+        }
+        if !hasBegun, theirs.versioning != .never, !settings.hasObjectLock {
+            settings.versioning = theirs.versioning
+        }
+        if theirs.versioning != settings.versioning {
+            plan.losses.append("The versioning \"\(theirs.versioning)\": the bucket keeps its own.")
+            if settings.versioning == .never {
+                plan.losses.append("Old versions: a move into a new bucket would have them.")
+            }
+        } else if settings.versioning != .never {
+            plan.settings.append("versioning (\(settings.versioning))")
+        }
+        for kind in BucketDocument.Kind.restored
+        where theirs[kind] ?? settings[kind] != nil && kind != .code && kind != .snapshotSchedule {
+            if !hasBegun, settings[kind] == nil { settings[kind] = theirs[kind] }
+            if settings[kind] == theirs[kind] {
+                plan.settings.append("\(kind)")
+            } else {
+                plan.losses.append("The setting \(kind) differs there: the bucket keeps its own.")
+            }
+        }
+        if !hasBegun { settings[.upstream] = upstream.encoded }
+        return settings
+    }
+
+    private func obstacle(to wanted: Upstream) async throws -> String? {
+        guard let present = self.present else { return nil }
+        guard let upstream = present.upstream else {
+            let page = try await self.store.listVersions(
+                ListVersionsRequest(bucket: self.name, prefix: [], after: nil, limit: 1)
+            )
+            return page.entries.isEmpty && page.next == nil
+                ? nil : "The bucket is not empty: choose a new one."
+        }
+        if upstream.state != .open {
+            return "Its move has ended, and no run follows that: choose a new bucket."
+        }
+        if "\(upstream)" != "\(wanted)" { return "The bucket moves in from \(upstream)." }
+        return wanted.includesVersions && !upstream.includesVersions
+            ? "The move has begun without old versions: those need a new bucket." : nil
+    }
+
+    /// Replaces the key of a default encryption by the default key, if this cluster lacks it.
+    private func chooseKey(in settings: inout BucketSettings, notingIn plan: inout ImportPlan)
+        async throws
+    {
+        guard var encryption = settings.encryption, let request = EncryptionRequest(encryption)
+        else { return }
+        do throws(ClusterError) { try await self.store.checkEncryption(request) } catch {
+            guard error.code != .noClusterKeys else {
+                return plan.obstacles.append(JobProblem.needsClusterKeys.text.message)
+            }
+            guard error.code == .unknownKey else { throw error }
+            plan.losses.append(
+                "The key \(encryption.keyName ?? ""): the default key encrypts instead."
+            )
+            encryption.keyName = KeyVersion.defaultName
+            encryption.label = KeyLabel()
+            settings[.encryption] = encryption.encoded
+        }
+    }
+
+    private func isPublic(_ settings: BucketSettings) -> Bool {
+        BucketSummary(name: self.name, created: HybridTime(microseconds: 0), settings: settings)
+            .isPublic
+    }
+
+    private func warnings(about settings: BucketSettings) async throws -> [String] {
+        var warnings: [String] = []
+        if self.isPublic(settings) {
+            warnings.append("PUBLIC: the bucket allows requests without a key.")
+        } else if settings[.policy] != nil || !settings.access.grants.isEmpty {
+            warnings.append("The bucket's policy or grants apply to the users of this cluster.")
+        }
+        if let lock = settings.objectLock {
+            warnings.append(
+                "LOCKED: object lock cannot be turned off, and no one can delete a version in"
+                    + " COMPLIANCE mode before its date."
+                    + (lock.defaultRetention.map { " New objects get \($0); imported ones do not." }
+                        ?? "")
+            )
+        }
+        if settings[.lifecycle] != nil {
+            warnings.append("Lifecycle rules act after the finish, and count days from the import.")
+        }
+        if try await self.source.isOfMinIO() {
+            warnings.append(Self.omissionWarning)
+            if settings[.cors] == nil {
+                warnings.append(
+                    "MinIO allows all web origins: browsers need a CORS rule or s3.cors_origins."
+                )
+            }
+        }
+        return warnings
+    }
+
+    /// See ``ImportPlan/roomBytes``; compression can only add to it.
+    private func room(under settings: BucketSettings, status: StatusReport) async throws -> UInt64 {
+        let free = status.nodes.filter { $0.layout.capacityBytes > 0 }.compactMap(
+            \.status?.freeBytes
+        )
+        let code = self.store.layout?.code(of: settings)
+        let (data, stored) =
+            code.map { ($0.data, $0.width) } ?? (1, max(1, min(Limit.replicas, free.count)))
+        let used =
+            (try? await self.store.usage(of: self.name)).map {
+                UInt64(clamping: $0.bytes &+ $0.oldBytes)
+            } ?? 0
+        // In a small cluster each node has a part of every object, so the fullest one decides.
+        let sum = free.count <= stored ? (free.min() ?? 0) * UInt64(free.count) : free.reduce(0, +)
+        let quotas = try await self.store.metadata.quotas().filter {
+            [.bucket(self.name), .user(settings.access.owner)].contains($0.subject)
+        }
+        return quotas.compactMap(\.bytes).reduce(sum / UInt64(stored) * UInt64(data) + used, min)
+    }
+
+    // MARK: Keys
+
+    /// Counts and inspects a page of the source.
+    ///
+    /// - Returns: one of its keys.
+    private func count(from cursor: [UInt8]?, includesVersions: Bool, into plan: inout ImportPlan)
+        async throws -> ObjectKey?
+    {
+        let page = try await self.source.list(
+            RemoteQuery(includesVersions: includesVersions),
+            from: cursor
+        )
+        plan.keys = page.count.keys
+        plan.bytes = page.count.bytes
+        plan.versions = UInt64(page.keys.reduce(0) { $0 + $1.versions.count })
+        plan.next = page.next.map { Hexadecimal.text([includesVersions ? 1 : 0] + $0) }
+        if self.name.text != self.request.source,
+            page.keys.contains(where: { PathBoundFormat(of: $0.key) != nil })
+        {
+            plan.warnings.append(
+                "Some keys look like a table that names its bucket: see docs/reference/tables.md."
+            )
+        }
+        let inspected = page.keys.filter {
+            cursor == nil || self.request.inspect == true || $0.problem != nil
+        }
+        let hasFailed = Atomic(false)
+        let results = await self.store.metadata.environment.background.map(
+            inspected,
+            width: Self.parallelRequests
+        ) { entry in
+            await self.inspect(entry, hasFailed: hasFailed)
+        }
+        for case (let entry, let result??) in zip(inspected, results) {
+            self.add(result, of: entry.key, to: &plan)
+        }
+        return page.keys.first?.key
+    }
+
+    /// Describes the newest object of a key; nil once the source has failed, which may take long.
+    private func inspect(_ entry: RemoteKey, hasFailed: borrowing Atomic<Bool>) async -> Result<
+        RemoteObject?, JobProblem
+    >? {
+        if let problem = entry.problem { return .failure(problem) }
+        guard let newest = entry.versions.last(where: { !$0.isMarker }) else {
+            return .success(nil)
+        }
+        guard !hasFailed.load(ordering: .relaxed) else { return nil }
+        do throws(RemoteError) {
+            return .success(
+                try await self.source.describe(entry.key, version: newest.id, copy: nil)
+            )
+        } catch {
+            if error.problem == .sourceUnavailable { hasFailed.store(true, ordering: .relaxed) }
+            return .failure(error.problem)
+        }
+    }
+
+    private func add(
+        _ result: Result<RemoteObject?, JobProblem>,
+        of key: ObjectKey,
+        to plan: inout ImportPlan
+    ) {
+        plan.inspected += 1
+        do throws(JobProblem) {
+            guard let object = try result.get() else { return }
+            if object.encryption != nil {
+                plan.encrypted += 1
+                if self.store.metadata.keyring.keys.isEmpty { throw .needsClusterKeys }
+            }
+            guard let retention = object.attributes.lock.retention, retention.mode == .compliance,
+                retention.until > self.store.metadata.ballots.now().seconds
+            else { return }
+            plan.lockedForGood += 1
+            plan.lockedUntil = max(plan.lockedUntil ?? 0, retention.until)
+        } catch {
+            plan.refused += 1
+            if plan.problems.count < ImportPlan.problemsMax {
+                plan.problems.append(KeyProblem(error, of: key))
+            }
+        }
+    }
+}

@@ -1,0 +1,340 @@
+import AdminAPI
+import ObjectStore
+import Platform
+import S3Gateway
+import StoreModel
+
+/// The files of `mc admin cluster iam export`; each is an object of JSON, by names.
+struct MinIOExport {
+    /// Entries of one file: twice the keys that a cluster can have.
+    private static let entriesMax = 2 * Limit.accessKeys
+
+    let policies: [String: JSONValue]
+    let users: [String: JSONValue]
+    let groups: [String: JSONValue]
+    let serviceAccounts: [String: JSONValue]
+    let userPolicies: [String: JSONValue]
+    let groupPolicies: [String: JSONValue]
+
+    /// A missing file is an error, since it may have had a restriction.
+    init(_ archive: [UInt8]) throws(RemoteError) {
+        func entries(_ name: String) throws(RemoteError) -> [String: JSONValue] {
+            guard let bytes = try? ZipArchive(archive).file(named: "iam-assets/\(name).json"),
+                case .object(let entries)? = JSONValue(object: bytes),
+                entries.count <= Self.entriesMax, JSONValue.object(entries).encoded != nil
+            else {
+                throw RemoteError(
+                    .sourceInvalid,
+                    "\(name).json of its export is invalid or too long"
+                )
+            }
+            return entries
+        }
+        self.policies = try entries("policies")
+        self.users = try entries("users")
+        self.groups = try entries("groups")
+        self.serviceAccounts = try entries("svcaccts")
+        self.userPolicies = try entries("user_mappings")
+        self.groupPolicies = try entries("group_mappings")
+    }
+}
+
+/// Translates the users of a MinIO into keys and identities of this cluster; pure.
+///
+/// Invariant: nothing that exists here changes, and no key works without all its restrictions.
+/// Source: docs/reference/import.md, "Users".
+struct UserImport {
+    /// The expiry that disables a key, in seconds since 1970.
+    private static let longAgo: UInt64 = 1
+
+    /// The new keys, with plain secrets.
+    private(set) var keys: [AccessKey] = []
+    /// The identities afterwards.
+    private(set) var identities: Identities
+    private(set) var report = UserImportReport()
+
+    private let export: MinIOExport
+    private let remote: (name: String, record: RemoteRecord)
+    private let roster: KeyRoster
+    private let presentKeys: [AccessKey]
+    /// The name here of each policy that could be taken over.
+    private var policyNames: [String: String] = [:]
+    /// The users here that stand for users of MinIO, including those of an earlier import.
+    private var parents: [String: KeyUser] = [:]
+
+    init(
+        _ export: MinIOExport,
+        from remote: (name: String, record: RemoteRecord),
+        into record: AccessKeysRecord,
+        settings: KeyRoster.Settings,
+        buckets: [BucketSummary]
+    ) {
+        self.export = export
+        self.remote = remote
+        self.roster = KeyRoster(settings, record)
+        self.presentKeys = record.keys
+        self.identities = record.identities
+        for (name, document) in export.policies.sortedByName {
+            self.addPolicy(name, document: document)
+        }
+        var groups: [String: [String]] = [:]
+        for (name, group) in export.groups.sortedByName {
+            guard group["status"]?.text != "disabled" else {
+                self.lose("The group \(name): it is disabled, so its policies do not count.")
+                continue
+            }
+            self.addGroup(name)
+            for member in Set(group["members"]?.texts ?? []) {
+                groups[member, default: []].append(name)
+            }
+        }
+        // The id of a user follows from its name, so a new one would inherit from a deleted one.
+        var named = Set(buckets.map(\.settings.access.owner))
+        for bucket in buckets {
+            named.formUnion(NodeAccess.grants(of: bucket, self.roster).map(\.user.id))
+            for case .user(let id) in bucket.settings.access.grants.map(\.grantee) {
+                named.insert(id)
+            }
+        }
+        for (name, user) in export.users.sortedByName {
+            do throws(AdminError) {
+                try self.addUser(name, fields: user, groups: groups[name] ?? [], takenIDs: named)
+            } catch {
+                self.lose("The user \(name): \(error.message).")
+            }
+        }
+        for (id, account) in export.serviceAccounts.sortedByName {
+            do throws(AdminError) { try self.addServiceAccount(id, fields: account) } catch {
+                self.lose("The key \(id): \(error.message).")
+            }
+        }
+        self.report.keys = self.keys.map(\.id)
+        self.warn(about: buckets.filter { $0.settings.upstream?.remote != remote.name }.map(\.name))
+        self.warnAboutRevokedKeys()
+    }
+
+    /// Names the keys of earlier imports that still work here, but no longer in MinIO.
+    private mutating func warnAboutRevokedKeys() {
+        let imported = Set(self.remote.record.importedNames)
+        for key in self.presentKeys
+        where imported.contains(key.id) && key.expiry != Self.longAgo
+            && self.identities.users[key.user.name]?.isDisabled != true
+        {
+            let fields = self.export.users[key.id] ?? self.export.serviceAccounts[key.id]
+            if fields?["secretKey"]?.text != key.secret.revealed
+                || !["enabled", "on"].contains(fields?["status"]?.text)
+            {
+                self.report.warnings.append(
+                    "The key \(key.id) works here, but is deleted, disabled or changed in MinIO."
+                )
+            }
+        }
+    }
+
+    private mutating func lose(_ sentence: String) {
+        self.report.losses.append(RemoteError(.sourceInvalid, sentence).description)
+    }
+
+    private static func policy(_ document: JSONValue) throws(AdminError) -> StoredPolicy {
+        try StoredPolicy(
+            checking: String(decoding: document.normalized().encoded ?? [], as: UTF8.self),
+            isWidened: true
+        )
+    }
+
+    /// A policy whose name is taken by another document gets the remote's name as a suffix.
+    private mutating func addPolicy(_ name: String, document: JSONValue) {
+        let policy: StoredPolicy
+        do throws(AdminError) { policy = try Self.policy(document) } catch {
+            return self.lose("The policy \(name): \(error.message)")
+        }
+        for candidate in [name, "\(name)@\(self.remote.name)"] where Self.isName(candidate) {
+            let stored = self.identities.policies[candidate]
+            if let present = stored ?? StoredPolicy.builtIn[candidate] {
+                guard stored?.isWidened != false,
+                    JSONValue(object: Array(present.text.utf8))?.normalized()
+                        == document.normalized()
+                else { continue }
+            } else {
+                self.identities.policies[candidate] = policy
+                self.report.policies.append(candidate)
+            }
+            self.policyNames[name] = candidate
+            return
+        }
+        self.lose("The policy \(name): its name is taken, or not valid here.")
+    }
+
+    private static func isName(_ name: String) -> Bool {
+        KeyRoster.isNewName(name) && !name.contains(",")
+    }
+
+    /// The names here of the policies in a mapping, with nil for each that was not taken over.
+    private func policies(in mapping: JSONValue?) -> [String?] {
+        guard let mapping else { return [] }
+        guard let text = mapping["policy"]?.text else { return [nil] }
+        // MinIO ignores the name of a policy that is deleted.
+        let names = Set(
+            text.split(separator: ",").map { $0.trimmed() }.filter {
+                self.export.policies[$0] != nil
+            }
+        )
+        return names.count <= Limit.attachedPolicies
+            ? names.sorted().map { self.policyNames[$0] } : [nil]
+    }
+
+    private mutating func addGroup(_ name: String) {
+        guard Self.isName(name), self.identities.groups[name] == nil else { return }
+        self.identities.groups[name] = GroupRecord()
+        let policies = self.policies(in: self.export.groupPolicies[name]).compactMap(\.self)
+        self.identities.groups[name]?.policies = policies
+        self.report.groups.append(name)
+    }
+
+    private mutating func addUser(
+        _ name: String,
+        fields: JSONValue,
+        groups: [String],
+        takenIDs: Set<String>
+    ) throws(AdminError) {
+        let secret = fields["secretKey"]?.text ?? ""
+        if let key = self.presentKey(name, secret: secret), key.user.name == name {
+            self.parents[name] = key.user
+            return
+        }
+        try self.checkIsNew(name)
+        let user = try self.roster.user(named: name)
+        guard !self.roster.hasUser(named: name), !takenIDs.contains(user.id),
+            !self.roster.keys.contains(where: { $0.id == name })
+        else {
+            throw AdminError(.conflict, "a user, a key or a bucket here has that name")
+        }
+        var own = self.policies(in: self.export.userPolicies[name])
+        for group in groups {
+            let policies = self.policies(in: self.export.groupPolicies[group])
+            if self.report.groups.contains(group) {
+                self.identities.groups[group]?.members.append(name)
+                own += policies.filter { $0 == nil }
+            } else {
+                self.lose(
+                    "The place of \(name) in the group \(group): it gets the policies instead."
+                )
+                own += policies
+            }
+        }
+        let attached = Set(own.compactMap(\.self)).sorted()
+        let isComplete = !own.contains(nil) && attached.count <= Limit.attachedPolicies
+        if !isComplete {
+            self.lose("The user \(name) is disabled: it would lack one of its policies.")
+        }
+        var record = UserRecord(user)
+        record.policies = Array(attached.prefix(Limit.attachedPolicies))
+        record.createsBuckets = false
+        record.isDisabled = !isComplete || fields["status"]?.text != "enabled"
+        self.identities.users[name] = record
+        self.parents[name] = user
+        self.report.users.append(name)
+        do throws(AdminError) {
+            self.keys.append(try self.newKey(name, secret: secret, of: user))
+        } catch {
+            self.lose("The key \(name): \(error.message).")
+        }
+    }
+
+    private mutating func addServiceAccount(_ id: String, fields: JSONValue) throws(AdminError) {
+        let secret = fields["secretKey"]?.text ?? ""
+        guard self.presentKey(id, secret: secret) == nil else { return }
+        try self.checkIsNew(id)
+        let parent = fields["parent"]?.text ?? ""
+        let isOfRoot = parent == self.remote.record.accessKey && self.export.users[parent] == nil
+        guard let user = isOfRoot ? .root : self.parents[parent] else {
+            throw AdminError(.conflict, "its user \(parent) is not taken over")
+        }
+        var key = try self.newKey(id, secret: secret, of: user, label: fields["name"]?.text ?? "")
+        do throws(AdminError) {
+            key.expiry = try MinIOCall.expiry(fields["expiration"] ?? .null).map {
+                min($0, UInt64(UInt32.max))
+            }
+            let policy = fields["sessionPolicy"] ?? .null
+            if policy != .null || fields["claims"]?["sa-policy"]?.text != "inherited-policy" {
+                key.policy = try Self.policy(policy)
+            }
+            if fields["status"]?.text != "on" { throw AdminError(.invalid, "it is off in MinIO.") }
+        } catch {
+            key.expiry = Self.longAgo
+            self.lose("The key \(id) is disabled, as an expired one: \(error.message)")
+        }
+        self.keys.append(key)
+    }
+
+    private func checkIsNew(_ name: String) throws(AdminError) {
+        if self.remote.record.importedNames.contains(name) {
+            throw AdminError(.conflict, "it was imported before, and stays as it is here")
+        }
+    }
+
+    /// The key that an earlier import has created; only that one has the same secret.
+    private func presentKey(_ id: String, secret: String) -> AccessKey? {
+        self.presentKeys.first { $0.id == id && $0.secret.revealed == secret }
+    }
+
+    private func newKey(_ id: String, secret: String, of user: KeyUser, label: String = "")
+        throws(AdminError) -> AccessKey
+    {
+        guard AccessKey.isID(id), AccessKey.isSecret(secret) else {
+            throw AdminError(.invalid, "its id or secret has characters that are not valid here")
+        }
+        guard !self.roster.keys.contains(where: { $0.id == id }),
+            !self.keys.contains(where: { $0.id == id })
+        else {
+            throw AdminError(.conflict, "a key here has that id")
+        }
+        return AccessKey(
+            id: id,
+            secret: SecretText(secret),
+            user: user,
+            label: AccessKey.isLabel(label) ? label : ""
+        )
+    }
+
+    /// Names the policies by which the new users and keys reach buckets that are not MinIO's.
+    private mutating func warn(about buckets: [BucketName]) {
+        func some(_ names: [String]) -> String {
+            names.prefix(10).joined(separator: ", ")
+                + (names.count > 10 ? " and \(names.count - 10) more" : "")
+        }
+        var holders: [String: [String]] = [:]
+        for user in Set(self.report.users + self.keys.map(\.user.name)).sorted() {
+            let inherited = self.identities.groups.values.filter { $0.members.contains(user) }
+                .flatMap(\.policies)
+            for name in Set((self.identities.users[user]?.policies ?? []) + inherited) {
+                holders[name, default: []].append(user)
+            }
+        }
+        let all = self.identities.allPolicies
+        let subjects =
+            holders.sortedByName.map { ("The policy \($0.key) of \(some($0.value))", all[$0.key]) }
+            + self.keys.filter { $0.user == .root && $0.expiry != Self.longAgo }.map {
+                ("The key \($0.id) of root", $0.policy ?? .readWrite)
+            }
+        for (subject, policy) in subjects {
+            let reached = policy?.reachedBuckets(among: buckets).map(\.text) ?? []
+            if !reached.isEmpty {
+                self.report.warnings.append(
+                    "\(subject) reaches existing buckets: \(some(reached))."
+                )
+            }
+        }
+        let ofRoot = self.keys.filter { $0.user == .root }.map(\.id)
+        if !ofRoot.isEmpty {
+            self.report.warnings.append("These become keys of root here: \(some(ofRoot)).")
+        }
+        if let url = ServerURL(self.remote.record.url, allowsPlain: true), !url.isSecure,
+            !url.isLoopback
+        {
+            self.report.warnings.append(
+                "The remote has no TLS: all its secrets travel in clear text."
+            )
+        }
+    }
+}
