@@ -2,6 +2,7 @@ import AdminAPI
 import Administration
 import ArgumentParser
 import FoundationEssentials
+import NIOCore
 import NIOHTTP1
 import NodeSettings
 import S3Protocol
@@ -95,7 +96,9 @@ extension AdminOptions {
         to endpoint: Endpoint<Body, Response>,
         at target: String
     ) async throws -> (response: Response, isComplete: Bool) {
-        let (status, text) = try await AdminClient(self.admin, tokenFile: self.tokenFile).send(
+        var client = try AdminClient(self.admin, tokenFile: self.tokenFile)
+        if endpoint.asksOtherStore { client.idleTimeout = .minutes(5) }
+        let (status, text) = try await client.send(
             endpoint.method,
             target,
             body: body is EmptyBody ? "" : try Self.encode(body),
@@ -106,6 +109,21 @@ extension AdminOptions {
             throw Failure("unexpected response from \(self.admin): is it an admin port?")
         }
         return (response, status != 202)
+    }
+
+    /// Repeats a request for a minute while the node is out of reach; `hint` then ends the error.
+    func outlasting<Value>(hint: String = "repeat the command", _ request: () async throws -> Value)
+        async throws -> Value
+    {
+        let end = ContinuousClock.now + .seconds(60)
+        while true {
+            do { return try await request() } catch let failure as Failure
+                where failure.kind == .degraded
+            {
+                guard .now < end else { throw Failure("\(failure); \(hint)", .degraded) }
+                try await Task.sleep(for: .milliseconds(250))
+            }
+        }
     }
 
     /// Prints a report as JSON or as these lines.

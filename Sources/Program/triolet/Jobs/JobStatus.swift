@@ -25,7 +25,7 @@ struct JobStatus: Encodable {
     let id: String
     /// counting, running, cancelling, done, cancelled or failed.
     let state: String
-    /// copy, move, delete, rollback or fork.
+    /// copy, move, delete, rollback, fork or import.
     let operation: String
     let user: String
     let source: String
@@ -100,7 +100,9 @@ struct JobStatus: Encodable {
     /// "copied 1000 keys (4 MiB) in 1.2 s, 3 skipped".
     var result: String {
         guard !self.isDryRun else { return "would \(self.operation) \(Self.text(self.total))" }
-        let verbs = ["copy": "copied", "fork": "copied", "rollback": "restored"]
+        let verbs = [
+            "copy": "copied", "fork": "copied", "rollback": "restored", "import": "imported",
+        ]
         let verb = verbs[self.operation] ?? self.operation + "d"
         let hundredths = Int((self.elapsedSeconds * 100).rounded())
         var text = "\(verb) \(Self.text(self.done)) in \(Double(hundredths) / 100) s"

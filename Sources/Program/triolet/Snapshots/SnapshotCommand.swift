@@ -201,9 +201,6 @@ extension ScheduleReport {
 }
 
 extension AdminOption {
-    /// How long a watched job may be out of reach.
-    private static let outageMax = Duration.seconds(60)
-
     /// Shows the progress of a job until it ends, and then its result.
     ///
     /// - Throws: ``Failure`` unless it has done all its keys.
@@ -212,7 +209,6 @@ extension AdminOption {
         defer { line.clear() }
         var job = started
         var pause = Duration.milliseconds(10)
-        var answered = ContinuousClock.now
         while job.isActive {
             let processed = job.doneKeys + job.skippedKeys + job.failedKeys
             line.show(
@@ -221,16 +217,8 @@ extension AdminOption {
             )
             try await Task.sleep(for: pause)
             pause = min(pause * 1.5, .milliseconds(250))
-            do {
-                job = try await self.call(Endpoints.restoreJob, of: bucket)
-                answered = .now
-            } catch let failure as Failure where failure.kind == .degraded {
-                guard .now - answered < Self.outageMax else {
-                    throw Failure(
-                        "\(failure); the job goes on: triolet job watch \(job.id)",
-                        .degraded
-                    )
-                }
+            job = try await self.outlasting(hint: "the job goes on: triolet job watch \(job.id)") {
+                try await self.call(Endpoints.restoreJob, of: bucket)
             }
             guard job.id == started.id else {
                 throw Failure("the job has ended, and another one has begun: triolet job list")

@@ -1,0 +1,146 @@
+import Administration
+import ArgumentParser
+import NodeSettings
+
+struct ImportCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "import",
+        abstract: "Move buckets in from another S3 store, with their times, ETags and locks.",
+        discussion: """
+            `triolet import old/photos` shows a plan, and copies with --yes; its options are in \
+            `triolet import run --help`. Nothing is ever written to the other store.
+            """,
+        subcommands: [RunImport.self, Finish.self, Status.self, Cancel.self, Abandon.self],
+        defaultSubcommand: RunImport.self
+    )
+
+    struct Finish: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Copy the last changes, and end a move; no run follows.",
+            discussion: "Stop the writers of the other store first. It refuses while keys fail."
+        )
+
+        @Argument(help: "The bucket here, or REMOTE/BUCKET; with --all the remote.")
+        var bucket: String
+
+        @Flag(help: "All open moves from the remote, one after the other.")
+        var all = false
+
+        @Flag(help: "Finish a move from MinIO without --keys: no key is also a folder's name.")
+        var trustLists = false
+
+        @Flag(help: "Finish although keys fail; they stay missing or old.")
+        var acceptLoss = false
+
+        @Flag(help: "Delete the keys that have vanished from the source; needs --yes.")
+        var delete = false
+
+        @Flag(help: "Confirm the deletions.")
+        var yes = false
+
+        @OptionGroup var runner: ImportRunner
+
+        func run() async throws {
+            guard self.yes || !self.delete else {
+                throw Failure(
+                    "this deletes the keys that --check calls vanished (add --yes to confirm)",
+                    .usage
+                )
+            }
+            var request = try self.runner.request(.finish, isForAll: self.all)
+            request.delete = self.delete
+            request.acceptLoss = self.acceptLoss
+            request.keysComplete = self.trustLists || self.runner.keys != nil
+            let buckets = try await self.runner.port.buckets(
+                movingAs: self.bucket,
+                isRemote: self.all
+            )
+            try await self.runner.run(buckets.map { ($0, request) })
+        }
+    }
+
+    struct Status: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "List all moves, or show the progress or the report of one."
+        )
+
+        @Argument(help: "The bucket here, or REMOTE/BUCKET.")
+        var bucket: String?
+
+        @Flag(help: "Wait for the end of its run, and fail if that does.")
+        var watch = false
+
+        @OptionGroup var port: AdminOption
+
+        func run() async throws {
+            guard let name = self.bucket else {
+                guard !self.watch else { throw Failure("--watch needs a bucket", .usage) }
+                let moves = try await self.port.call(Endpoints.imports).imports
+                let rows = moves.map { [$0.bucket, $0.source, $0.state, $0.run?.summary ?? "-"] }
+                return try self.port.print(
+                    moves,
+                    [["bucket", "source", "move", "last run"]] + rows,
+                    empty: "no moves"
+                )
+            }
+            let move = try await self.port.call(
+                Endpoints.importStatus,
+                of: self.port.bucket(movingAs: name)
+            )
+            if self.watch {
+                try await self.port.watch(move)
+            } else {
+                try self.port.print(move, move.lines)
+            }
+        }
+    }
+
+    struct Cancel: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Stop the run of a move; what has arrived stays, and another run goes on."
+        )
+
+        @Argument(help: "The bucket here, or REMOTE/BUCKET.")
+        var bucket: String
+
+        @OptionGroup var port: AdminOption
+
+        func run() async throws {
+            let asked = try await self.port.call(
+                Endpoints.cancelImport,
+                of: self.port.bucket(movingAs: self.bucket)
+            )
+            let move = try await self.port.awaitEnd(of: asked)
+            try self.port.print(move, move.lines)
+        }
+    }
+
+    struct Abandon: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "End a move without asking its source; the bucket keeps what has arrived."
+        )
+
+        @Argument(help: "The bucket here, or REMOTE/BUCKET.")
+        var bucket: String
+
+        @Flag(help: "Confirm that the rest is never imported.")
+        var yes = false
+
+        @OptionGroup var port: AdminOption
+
+        func run() async throws {
+            guard self.yes else {
+                throw Failure(
+                    "what is missing can then never be imported (add --yes to confirm)",
+                    .usage
+                )
+            }
+            let bucket = try await self.port.bucket(movingAs: self.bucket)
+            _ = try await self.port.awaitEnd(of: self.port.call(Endpoints.cancelImport, of: bucket))
+            try await self.port.watch(
+                self.port.send(RunRequest(mode: .abandon), to: Endpoints.runImport, of: bucket)
+                    .response
+            )
+        }
+    }
+}

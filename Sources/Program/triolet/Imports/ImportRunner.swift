@@ -1,0 +1,197 @@
+import Administration
+import ArgumentParser
+import Glibc
+import NodeSettings
+import Platform
+import S3Protocol
+import StoreModel
+
+/// The options of all runs of a move; it starts the runs, and watches them.
+struct ImportRunner: ParsableArguments {
+    @Option(help: "File with keys that the source's lists may omit: one a line, or ended by NUL.")
+    var keys: String?
+
+    @Option(help: "Read at most this much a second, for example 50MB.")
+    var bandwidth: String?
+
+    @Flag(help: "Return once the job has started.")
+    var noWait = false
+
+    @OptionGroup var port: AdminOption
+
+    /// Checks the options, before anything is changed.
+    func request(_ mode: RunRequest.Mode, isForAll: Bool) throws(Failure) -> RunRequest {
+        guard !isForAll || self.keys == nil && !self.noWait else {
+            throw Failure("--keys and --no-wait need a single bucket", .usage)
+        }
+        if let path = self.keys, (try? PlainFile.status(of: path)) == nil {
+            throw Failure("cannot read \(path)", .usage)
+        }
+        var request = RunRequest(mode: mode)
+        request.bytesPerSecond = try self.bandwidth.map(ByteSize.argument)
+        guard request.bytesPerSecond ?? .max >= RunRequest.rateMin else {
+            throw Failure("--bandwidth is at least 64KiB", .usage)
+        }
+        return request
+    }
+
+    /// Runs one bucket after the other; one that fails does not hold up the others.
+    func run(_ runs: [(bucket: String, request: RunRequest)]) async throws {
+        var failed: [String] = []
+        for (bucket, request) in runs {
+            do {
+                if let path = self.keys { try await self.sendKeys(in: path, of: bucket) }
+                let move = try await self.port.send(request, to: Endpoints.runImport, of: bucket)
+                    .response
+                for text in move.warnings ?? [] { Terminal.warn("\(bucket): \(text)") }
+                if self.noWait {
+                    try self.port.print(move, move.lines)
+                } else {
+                    try await self.port.watch(move)
+                }
+            } catch let failure as Failure where runs.count > 1 && failure.kind != .degraded {
+                Terminal.printError("triolet: \(failure)")
+                failed.append(bucket)
+            }
+        }
+        guard failed.isEmpty else {
+            throw Failure("not complete: \(failed.joined(separator: ", "))")
+        }
+    }
+
+    /// Sends the keys of a file of any length, in batches.
+    private func sendKeys(in path: String, of bucket: String) async throws {
+        let line = ProgressLine()
+        defer { line.clear() }
+        var file = try KeyListFile(path)
+        while case let keys = try file.next(upTo: NamedKeys.countMax), !keys.isEmpty {
+            let body = NamedKeys(keys: keys.map { PercentEncoding.encode($0.bytes) })
+            _ = try await self.port.outlasting {
+                try await self.port.send(body, to: Endpoints.nameKeys, of: bucket)
+            }
+            line.show("naming keys: \(file.count)")
+        }
+        // A walk of the wrong folder finds nothing, and must not count as a complete list.
+        guard file.count > 0 else { throw Failure("\(path) has no keys", .usage) }
+    }
+}
+
+/// Reads keys that end with a line feed, or with NUL if the beginning of the file has one.
+private struct KeyListFile {
+    private let path: String
+    private let file: PlainFile
+    private var unread: ArraySlice<UInt8> = []
+    private var separator: UInt8?
+    private(set) var count = 0
+
+    init(_ path: String) throws(Failure) {
+        self.path = path
+        do { self.file = try PlainFile(path, O_RDONLY) } catch {
+            throw Failure("cannot read \(path): \(error)", .usage)
+        }
+    }
+
+    /// No keys stand for the end of the file.
+    mutating func next(upTo limit: Int) throws -> [ObjectKey] {
+        var keys: [ObjectKey] = []
+        while keys.count < limit {
+            while self.unread.count <= Limit.keyBytes,
+                case let more = try self.file.read(upTo: 64 << 10), !more.isEmpty
+            {
+                self.unread = (Array(self.unread) + more)[...]
+            }
+            guard !self.unread.isEmpty else { break }
+            let separator = self.separator ?? (self.unread.contains(0) ? 0 : UInt8(ascii: "\n"))
+            self.separator = separator
+            let name = self.unread.prefix { $0 != separator }
+            self.unread = self.unread.dropFirst(name.count + 1)
+            if name.isEmpty { continue }
+            self.count += 1
+            guard let key = ObjectKey(Array(name)),
+                separator == 0 || name.last != UInt8(ascii: "\r")
+            else {
+                throw Failure(
+                    "key \(self.count) of \(self.path) is too long, no UTF-8, or ends with CR",
+                    .usage
+                )
+            }
+            keys.append(key)
+        }
+        return keys
+    }
+}
+
+extension AdminOption {
+    func moves(from remote: String) async throws -> [ImportReport] {
+        try await self.call(Endpoints.imports).imports.filter { $0.source.hasPrefix(remote + "/") }
+    }
+
+    /// The bucket here that `BUCKET` or `REMOTE/BUCKET` stands for.
+    func bucket(movingAs name: String) async throws -> String {
+        guard name.contains("/") else { return name }
+        let moves = try await self.call(Endpoints.imports).imports.filter { $0.source == name }
+        guard moves.count == 1 else {
+            throw Failure(
+                "\(name) has \(moves.count) moves (see: triolet import status)",
+                .notFound
+            )
+        }
+        return moves[0].bucket
+    }
+
+    /// The same, or the buckets of all moves from a remote that are not finished.
+    func buckets(movingAs name: String, isRemote: Bool) async throws -> [String] {
+        guard isRemote else { return [try await self.bucket(movingAs: name)] }
+        let moves = try await self.moves(from: name)
+        for source in try await self.call(Endpoints.remoteBuckets, of: name).buckets
+        where !moves.contains(where: { $0.source == "\(name)/\(source)" }) {
+            Terminal.warn("\(name)/\(source) has never been imported")
+        }
+        return moves.filter { $0.state != "finished" }.map(\.bucket)
+    }
+
+    /// Shows the progress of the move's run until that ends.
+    func awaitEnd(of started: ImportReport) async throws -> ImportReport {
+        let line = ProgressLine()
+        defer { line.clear() }
+        var move = started
+        var pause = Duration.milliseconds(10)
+        while let run = move.run, run.isActive {
+            line.show("\(move.bucket): \(run.summary)")
+            try await Task.sleep(for: pause)
+            pause = min(pause * 1.1, .milliseconds(250))
+            move = try await self.outlasting(
+                hint: "the job goes on: triolet import status \(move.bucket) --watch"
+            ) {
+                try await self.call(Endpoints.importStatus, of: started.bucket)
+            }
+            guard move.run?.id == run.id else {
+                throw Failure("the run has ended, and another one has begun: triolet import status")
+            }
+            if let state = move.run?.state, state != run.state,
+                ["waiting", "stalled"].contains(state)
+            {
+                line.clear()
+                Terminal.warn("\(move.bucket): \(move.run?.summary ?? "")")
+            }
+        }
+        return move
+    }
+
+    /// Shows the progress of a run, and then its report.
+    ///
+    /// - Throws: ``Failure`` unless the run has done all that it was asked for.
+    func watch(_ started: ImportReport) async throws {
+        let move = try await self.awaitEnd(of: started)
+        try self.print(move, move.lines)
+        guard let run = move.run, move.state != "finished" else { return }
+        let differing = run.failedKeys + (run.mode == "check" ? run.vanishedKeys : 0)
+        guard run.state != "done" || differing > 0 else { return }
+        let cause =
+            run.failure
+            ?? (run.state == "cancelled"
+                ? "The run was cancelled." : "\(differing) keys are not as at the source.")
+        let cure = run.mode == "finish" && differing > 0 ? " Mend them, or pass --accept-loss." : ""
+        throw Failure("\(move.bucket): \(cause)\(cure)")
+    }
+}

@@ -1,0 +1,120 @@
+import Administration
+import NodeProcess
+import NodeSettings
+
+// The text of plans and reports.
+
+extension ImportPlan {
+    var lines: [String] {
+        guard self.obstacles.isEmpty else { return [] }
+        let room = self.roomBytes ?? 0
+        var found =
+            "\(self.inspected) keys: \(self.encrypted) encrypted,"
+            + " \(self.lockedForGood) locked for good"
+        if let end = self.lockedUntil { found += " (the last until \(KeyText.time(Double(end))))" }
+        found +=
+            ", \(self.refused) refused"
+            + (self.inspected < self.keys ? " (all keys: --inspect)" : "")
+        let versions =
+            self.versions > self.keys ? " with \(self.versions) versions and delete markers" : ""
+        return ["Plan for \(self.source), into the bucket \(self.bucket)"]
+            + labelled([
+                "objects": ["\(self.keys) keys\(versions), \(ByteSize.text(bytes: self.bytes))"],
+                "room here": [
+                    ByteSize.text(bytes: room) + (room < self.bytes ? ": TOO LITTLE" : "")
+                ],
+                "settings": [
+                    self.settings.isEmpty ? "none" : self.settings.joined(separator: ", ")
+                ],
+                "inspected": [found],
+                "refused": self.problems.map(\.line),
+                "not taken": self.losses,
+                "warning": self.warnings,
+            ])
+    }
+}
+
+extension UserImportReport {
+    var lines: [String] {
+        labelled([
+            "users": [self.users.cell], "keys": [self.keys.cell], "groups": [self.groups.cell],
+            "policies": [self.policies.cell],
+            "not taken": self.losses, "warning": self.warnings,
+        ])
+    }
+}
+
+extension ImportReport {
+    var lines: [String] {
+        let state =
+            self.state == "open" ? "open, until: triolet import finish \(self.bucket)" : self.state
+        guard let run = self.run else {
+            return ["\(self.bucket): no run"] + labelled(["move": [state]])
+        }
+        let proofs = counted([
+            "by MD5": run.verifiedByMd5, "by checksum": run.verifiedByChecksum,
+            "by length": run.verifiedByLength,
+        ])
+        let named = run.failedKeys + run.vanishedKeys + run.localKeys + run.absentKeys
+        let more = named > run.problems.count ? ["(the logs of the nodes name further keys)"] : []
+        return ["\(self.bucket): \(run.summary)"]
+            + labelled([
+                "verified": proofs.isEmpty ? [] : [proofs.joined(separator: ", ")],
+                "key": run.problems.map(\.line) + more,
+                "error": run.isActive ? [] : [run.failure].compactMap(\.self),
+                "move": [state],
+            ])
+    }
+}
+
+extension RunReport {
+    /// The progress or the result, in one line.
+    var summary: String {
+        switch self.state {
+        case "counting": return "counting: \(self.totalKeys) keys"
+        case "waiting": return "waiting for the source: \(self.failure ?? "")"
+        case "stalled": return "stalled: the cluster cannot store its progress (triolet status)"
+        case "running":
+            return ProgressLine.bar(self.fraction)
+                + ", \(self.processedKeys) of \(self.totalKeys) keys,"
+                + " \(ByteSize.text(bytes: self.processedBytes))"
+                + " of \(ByteSize.text(bytes: self.totalBytes))"
+                + (self.secondsLeft.map { ", \(Self.text(seconds: Int($0))) left" } ?? "")
+        default:
+            let counts = counted([
+                "copied (\(ByteSize.text(bytes: self.copiedBytes)))": self.copiedKeys,
+                "unchanged": self.unchangedKeys,
+                "changed here": self.localKeys, "vanished": self.vanishedKeys,
+                "deleted": self.deletedKeys,
+                "not at the source": self.absentKeys,
+                self.mode == "check" ? "differing" : "failed": self.failedKeys,
+            ])
+            return
+                (["\(self.mode) \(self.state) after \(DurationText.text(.seconds(self.seconds)))"]
+                + counts).joined(separator: ", ")
+        }
+    }
+
+    private static func text(seconds: Int) -> String {
+        seconds < 120
+            ? "\(seconds) s" : seconds < 7_200 ? "\(seconds / 60) min" : "\(seconds / 3_600) h"
+    }
+}
+
+extension KeyProblem {
+    fileprivate var line: String { "\(self.key): \(self.code): \(self.message)" }
+}
+
+/// `3 unchanged` for each count that is not 0.
+private func counted(_ counts: KeyValuePairs<String, UInt64>) -> [String] {
+    counts.filter { $0.value > 0 }.map { "\($0.value) \($0.key)" }
+}
+
+/// An indented line for each text, behind its label.
+private func labelled(_ texts: KeyValuePairs<String, [String]>) -> [String] {
+    texts.flatMap { label, lines in
+        lines.map {
+            "  " + label + String(repeating: " ", count: 11 - label.count) + LogRecord.printable($0)
+        }
+    }
+}
