@@ -26,6 +26,7 @@ PAGES = {
     "overview": ({}, "nodes up"),
     "buckets": ({}, "rclone|Created"),
     "keys": ({}, "all rights"),
+    "imports": ({}, "Remotes"),
     "access": ({}, "built in"),
     "nodes": ({}, "Members"),
     "jobs": ({}, "Repair and scrub"),

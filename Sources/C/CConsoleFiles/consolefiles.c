@@ -61,6 +61,9 @@ static const struct {
     {"access.js", (const unsigned char[]){
 #embed "../../API/Console/Web/access.js"
     , 0}},
+    {"imports.js", (const unsigned char[]){
+#embed "../../API/Console/Web/imports.js"
+    , 0}},
     {"keys.js", (const unsigned char[]){
 #embed "../../API/Console/Web/keys.js"
     , 0}},

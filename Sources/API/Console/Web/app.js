@@ -5,6 +5,7 @@ import { call, session, TOKEN } from "./api.js";
 import { browse } from "./browse.js";
 import { buckets } from "./buckets.js";
 import { button, failure, h, heading, href, name, notice, show, stack } from "./dom.js";
+import { imports } from "./imports.js";
 import { jobs } from "./jobs.js";
 import { keys } from "./keys.js";
 import { nodes } from "./nodes.js";
@@ -26,6 +27,7 @@ const PAGES = {
     keys: { title: "Keys", render: keys, needsAdmin: true },
     access: { title: "Access", render: access, needsAdmin: true },
     nodes: { title: "Nodes", render: nodes, needsAdmin: true },
+    imports: { title: "Import", render: imports, needsAdmin: true },
     jobs: { title: "Jobs", render: jobs },
 };
 

@@ -185,7 +185,7 @@ export async function jobs(page) {
     if (session.admin) page.poll(3000, async () => update(nodes, await maintenance()));
     await page.poll(2000, async () => {
         const all = children(await s3Document("GET", "", "", { "triolet-job": "" }), "Job").map(parse).filter((job) =>
-            !job.isDryRun
+            !job.isDryRun && job.operation !== "Import"
         )
             .sort((a, b) => b.isActive - a.isActive || b.started.localeCompare(a.started));
         update(

@@ -1,0 +1,308 @@
+// The page Import: other stores, and the buckets that move in from them.
+
+import { call } from "./api.js";
+import {
+    badge,
+    button,
+    card,
+    checkbox,
+    dialog,
+    facts,
+    failure,
+    field,
+    h,
+    heading,
+    muted,
+    name,
+    notice,
+    progress,
+    row,
+    show,
+    stack,
+    table,
+    update,
+} from "./dom.js";
+import { bytes, count, duration, number, parseBytes, time } from "./format.js";
+
+const KEYS_PER_REQUEST = 500;
+const ACTIVE = ["counting", "running", "waiting", "stalled"];
+
+const ofRemote = (remote, rest = "") => `/v1/remotes/${encodeURIComponent(remote)}${rest}`;
+const ofMove = (bucket, rest = "") => `/v1/imports/${encodeURIComponent(bucket)}${rest}`;
+const bandwidth = () =>
+    field("Bandwidth", { name: "rate", hint: "Optional: at most this much a second, such as 50 MB." });
+const problems = (list) =>
+    list.length > 0 && table(["Key|name", "Problem"], list.map((found) => [name(found.key), found.message]));
+
+/** The warnings of a plan, and what it does not take over. */
+const remarks = (plan) => [
+    plan.warnings.map((text) => notice("warn", name(text))),
+    plan.losses.length > 0 &&
+    [h("strong", null, "Not taken over"), h("ul", null, plan.losses.map((text) => h("li", null, name(text))))],
+];
+
+/** Starts a run, and shows the settings that differ from those of the source. */
+async function start(bucket, run) {
+    const { warnings } = await call("POST", ofMove(bucket, "/run"), run);
+    if (warnings.length) dialog(`Settings of ${bucket}`, warnings.map((text) => notice("warn", name(text))));
+}
+
+function addRemote() {
+    return dialog("Add a remote", [
+        field("Name", { name: "name", required: true }),
+        field("URL", { name: "url", required: true, hint: "As the nodes reach it: https://minio.example:9000" }),
+        field("Access key", { name: "access_key", required: true }),
+        field("Secret key", { name: "secret_key", type: "password", required: true }),
+        field("Region", { name: "region", hint: "Optional." }),
+        field("Certificates", { name: "authorities", rows: 3, hint: "Optional: a private authority, as PEM." }),
+    ], {
+        action: "Save",
+        submit: (values) => call("POST", "/v1/remotes", { ...values, region: values.region || null }),
+    });
+}
+
+async function importUsers(remote) {
+    const plan = await call("POST", ofRemote(remote, "/users"), { dry_run: true });
+    const created = ["Users", "Keys", "Groups", "Policies"].map((
+        kind,
+    ) => [kind, name(plan[kind.toLowerCase()].join(", ") || "none")]);
+    await dialog(`Plan for the users of ${remote}`, [facts(created), remarks(plan)], {
+        action: "Import",
+        submit: () => call("POST", ofRemote(remote, "/users"), { dry_run: false }),
+    });
+}
+
+async function importBucket(remote) {
+    // A key that is limited to single buckets cannot list them.
+    const listed = await call("GET", ofRemote(remote, "/buckets")).catch(() => null);
+    let chosen;
+    const isChosen = await dialog(`Import from ${remote}`, [
+        field("Bucket there", {
+            name: "source",
+            required: true,
+            options: listed?.buckets.map((bucket) => [bucket, bucket]),
+        }),
+        field("Bucket here", { name: "target", hint: "New or empty. By default it has the same name." }),
+        field("Owner", { name: "owner", hint: "A user. By default root owns the bucket." }),
+        checkbox("Old versions, too", { name: "versions" }),
+    ], { action: "Show the plan", submit: (values) => chosen = values });
+    if (isChosen) {
+        await confirmPlan(chosen.target || chosen.source, {
+            remote,
+            source: chosen.source,
+            owner: chosen.owner || null,
+            versions: "versions" in chosen,
+        });
+    }
+}
+
+const planFacts = (plan) =>
+    facts([
+        ["Objects", `${count(plan.keys, "key")}, ${bytes(plan.bytes)}${plan.next ? " so far…" : ""}`],
+        ["Room here", [bytes(plan.room_bytes), " ", plan.room_bytes < plan.bytes && badge("too little", "bad")]],
+        ["Settings", plan.settings.join(", ") || "none"],
+        ["Inspected", `${count(plan.inspected, "key")}: ${plan.encrypted} encrypted, ${plan.refused} refused`],
+        [
+            "Locked for good",
+            plan.locked_until && `${plan.locked_for_good} of those, the last until ${time(plan.locked_until)}`,
+        ],
+    ]);
+
+/** Shows the plan while its pages arrive, and starts the move once the user confirms the whole of it. */
+async function confirmPlan(bucket, request) {
+    const shown = stack(muted("Asking the other store…"));
+    const reading = new AbortController();
+    async function read() {
+        const plan = await call("POST", ofMove(bucket, "/plan"), request, reading.signal);
+        if (plan.obstacles.length) throw new Error(plan.obstacles.join(" "));
+        while (true) {
+            show(shown, planFacts(plan), problems(plan.problems), remarks(plan));
+            if (!plan.next) return plan;
+            const page = await call("POST", ofMove(bucket, "/plan"), { ...request, after: plan.next }, reading.signal);
+            for (const sum of ["keys", "bytes", "inspected", "refused"]) plan[sum] += page[sum];
+            plan.problems = [...plan.problems, ...page.problems].slice(0, 20);
+            plan.warnings = [...new Set([...plan.warnings, ...page.warnings])];
+            plan.next = page.next;
+        }
+    }
+    const ready = read();
+    ready.catch((error) => show(shown, failure(error)));
+    await dialog(`Plan for ${bucket}`, [shown, bandwidth()], {
+        action: "Start",
+        ready,
+        async submit({ rate }) {
+            const plan = await ready;
+            const run = {
+                mode: "copy",
+                bytes_per_second: parseBytes(rate),
+                total_keys: plan.keys,
+                total_bytes: plan.bytes,
+            };
+            await call("PUT", ofMove(bucket), request);
+            await start(bucket, run);
+        },
+    });
+    reading.abort();
+}
+
+function runAgain(bucket) {
+    const options = [["copy", "Copy what differs"], ["check", "Only compare"]];
+    return dialog(`Another run for ${bucket}`, [field("Work", { name: "mode", options }), bandwidth()], {
+        action: "Start",
+        submit: ({ mode, rate }) => start(bucket, { mode, bytes_per_second: parseBytes(rate) }),
+    });
+}
+
+function finish(bucket) {
+    return dialog(`Finish the move of ${bucket}`, [
+        notice(
+            "warn",
+            "Stop the writers of the other store first. This copies the last changes, and no run follows it.",
+        ),
+        field("File of keys", {
+            name: "keys",
+            type: "file",
+            hint: "For MinIO, whose lists omit a/b beside a: the keys of its drives, one a line.",
+        }),
+        checkbox("Trust the lists of MinIO without that file", { name: "trusts" }),
+        checkbox("Delete the keys that have vanished there", { name: "deletes" }),
+        checkbox("Finish although keys fail", { name: "accepts" }),
+    ], {
+        action: "Finish",
+        isDangerous: true,
+        async submit(values) {
+            const text = await values.keys.text();
+            const keys = text.split(text.includes("\0") ? "\0" : /\r?\n/).filter(Boolean).map(encodeURIComponent);
+            for (let first = 0; first < keys.length; first += KEYS_PER_REQUEST) {
+                await call("POST", ofMove(bucket, "/keys"), { keys: keys.slice(first, first + KEYS_PER_REQUEST) });
+            }
+            await start(bucket, {
+                mode: "finish",
+                keys_complete: keys.length > 0 || "trusts" in values,
+                delete: "deletes" in values,
+                accept_loss: "accepts" in values,
+            });
+        },
+    });
+}
+
+function abandon(bucket) {
+    return dialog(
+        `Abandon the move of ${bucket}`,
+        muted("What has arrived stays. The rest can then never be imported."),
+        {
+            action: "Abandon",
+            isDangerous: true,
+            submit: () => start(bucket, { mode: "abandon" }),
+        },
+    );
+}
+
+/** The counts that are not zero, as a text. */
+const counted = (counts) =>
+    Object.entries(counts).filter(([, value]) => value).map(([what, value]) => `${number(value)} ${what}`).join(", ");
+
+const result = (run) =>
+    counted({
+        "copied": run.copied_keys,
+        "unchanged": run.unchanged_keys,
+        "changed here": run.local_keys,
+        "vanished": run.vanished_keys,
+        "deleted": run.deleted_keys,
+        "not at the source": run.absent_keys,
+        [run.mode === "check" ? "differing" : "failed"]: run.failed_keys,
+    });
+
+async function report(bucket) {
+    const { run } = await call("GET", ofMove(bucket));
+    await dialog(`Report of ${bucket}`, [
+        run.failure && notice("bad", name(run.failure)),
+        facts([
+            ["Keys", result(run)],
+            ["Copied", `${bytes(run.copied_bytes)} in ${duration(run.seconds)}`],
+            [
+                "Verified",
+                counted({
+                    "by MD5": run.verified_by_md5,
+                    "by checksum": run.verified_by_checksum,
+                    "by length": run.verified_by_length,
+                }),
+            ],
+        ]),
+        problems(run.problems),
+    ]);
+}
+
+function runState(run) {
+    if (run.state === "stalled") return badge("stalled: the cluster cannot store its progress", "warn");
+    if (run.state === "waiting") return [badge("waiting for the source", "warn"), " ", name(run.failure)];
+    if (!ACTIVE.includes(run.state)) {
+        return [
+            badge(`${run.mode} ${run.state}`, run.state === "failed" || run.failed_keys ? "bad" : "plain"),
+            " ",
+            result(run),
+        ];
+    }
+    return [
+        progress("Progress", run.fraction, 1),
+        muted(
+            `${number(run.processed_keys)} of ${count(run.total_keys, "key")}`,
+            run.seconds_left > 0 && `, ${duration(run.seconds_left)} left`,
+        ),
+    ];
+}
+
+function moveLine({ bucket, source, state, run }) {
+    const action = (text, work) => button(text, () => work(bucket), { label: `${text} ${bucket}` });
+    const actions = ACTIVE.includes(run?.state)
+        ? action("Cancel", () => call("DELETE", ofMove(bucket, "/run")))
+        : state !== "finished" && [action("Run", runAgain), action("Finish", finish), action("Abandon", abandon)];
+    return [
+        name(bucket),
+        name(source),
+        badge(state),
+        run ? runState(run) : "",
+        row(actions, run && action("Report", report)),
+    ];
+}
+
+function remoteLine(remote) {
+    const action = (text, work) => button(text, () => work(remote.name), { label: `${text}: ${remote.name}` });
+    const forget = () =>
+        dialog(`Delete ${remote.name}`, muted("Open moves fail, and go on with any store that gets this name."), {
+            action: "Delete",
+            isDangerous: true,
+            submit: () => call("DELETE", ofRemote(remote.name)),
+        });
+    return [
+        name(remote.name),
+        name(remote.url),
+        row(action("Import a bucket", importBucket), action("Import users", importUsers), action("Delete", forget)),
+    ];
+}
+
+export async function imports(page) {
+    const stores = stack();
+    const moves = stack();
+    page.show(heading("Import", button("Add remote", addRemote, { style: "primary" })), stores, moves);
+    await page.poll(1000, async () => {
+        const [{ remotes }, { imports }] = await Promise.all([call("GET", "/v1/remotes"), call("GET", "/v1/imports")]);
+        update(
+            stores,
+            card(
+                "Remotes",
+                remotes.length
+                    ? table(["Remote|name", "URL|name wide", ""], remotes.map(remoteLine))
+                    : muted("Add another S3 store to move its buckets here. Nothing is ever written to it."),
+            ),
+        );
+        update(
+            moves,
+            imports.length > 0 &&
+                card(
+                    "Moves",
+                    table(["Bucket|name", "Source|name wide", "Move|fit", "Last run", ""], imports.map(moveLine)),
+                ),
+        );
+    });
+}

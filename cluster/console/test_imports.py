@@ -1,0 +1,28 @@
+"""The page Import; the cluster is its own source."""
+
+from lib.browser import root_key
+
+
+def test_a_bucket_moves_in_after_its_plan(admin, cluster):
+    s3, (access_key, secret_key) = cluster.s3(1), root_key(cluster)
+    s3.create_bucket(Bucket="leaving")
+    for key in "stays", "<b>vanishes":
+        s3.put_object(Bucket="leaving", Key=key, Body="text")
+    admin.open("imports")
+    admin.click("Add remote")
+    admin.fill(Name="old", URL=cluster.endpoint(2), **{"Access key": access_key, "Secret key": secret_key})
+    admin.click("Save")
+    admin.click("Import a bucket: old")
+    admin.top.get_by_label("Bucket there").select_option("leaving")
+    admin.fill(**{"Bucket here": "arriving"})
+    admin.click("Show the plan")
+    admin.sees("2 keys")
+    admin.click("Start")
+    admin.sees("copy done 2 copied")
+    s3.delete_object(Bucket="leaving", Key="<b>vanishes")
+    admin.click("Finish arriving")
+    admin.top.get_by_label("File of keys").set_input_files({"name": "k", "mimeType": "", "buffer": b"stays\nno such\n"})
+    admin.click("Finish")
+    admin.sees("finish done 1 unchanged, 1 vanished, 1 not at the source")
+    admin.click("Report arriving")
+    admin.sees("<b>vanishes")
