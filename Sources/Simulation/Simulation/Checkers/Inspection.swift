@@ -27,9 +27,14 @@ struct Inspection: Sendable {
 
     func request(_ member: Member, _ request: PeerRequest) async -> PeerReply? {
         guard let node = member.node else { return nil }
-        let message = request.message(epoch: node.layouts.epoch)
-        let reply = await member.machine.perform { await node.handle(message, from: node.id) }
-        return reply.flatMap { try? PeerReply($0) }
+        // A node refuses a slow read during which the layout has changed, although it has the data.
+        for _ in 0..<4 {
+            let message = request.message(epoch: node.layouts.epoch)
+            let answer = await member.machine.perform { await node.handle(message, from: node.id) }
+            let reply = answer.flatMap { try? PeerReply($0) }
+            guard case .staleLayout? = reply else { return reply }
+        }
+        return nil
     }
 
     /// The value of a register with the highest ballot on any node.
