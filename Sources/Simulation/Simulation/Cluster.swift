@@ -57,7 +57,8 @@ final class Cluster: Sendable {
             return key
         }
         self.settings = settings
-        self.runsJobs = scenario.hasJobs || scenario.hasLocks || scenario.hasSnapshots
+        self.runsJobs =
+            scenario.hasJobs || scenario.hasLocks || scenario.hasSnapshots || scenario.hasImports
         self.mixesEncryption = !scenario.seed.isMultiple(of: 3)
         self.log = log
         for member in self.all {

@@ -30,15 +30,19 @@ package struct World: Sendable {
     private let versions = VersionModel()
     private let expiry: ExpiryClient?
     private let jobs: JobClient?
+    private let imports: ImportClient?
     private let locks: LockClient?
     private let snapshots: SnapshotClient?
     private let drill: Drill
 
     private init(_ scenario: Scenario, _ simulator: Simulator, _ log: EventLog) {
+        let remote = SimulatedRemote(simulator)
+        var settings = Self.settings(scenario)
+        settings.jobs.remotes = remote
         let cluster = Cluster(
             simulator,
             scenario,
-            settings: Self.settings(scenario),
+            settings: settings,
             log: log
         )
         let history = History(keys: scenario.workload.allKeys)
@@ -60,6 +64,9 @@ package struct World: Sendable {
         if scenario.faults.has(.resettingClocks) { simulator.clockTick = 100_000 }
         self.jobs =
             scenario.hasJobs ? JobClient(cluster, history: history, scenario: scenario) : nil
+        self.imports =
+            scenario.hasImports
+            ? ImportClient(cluster, history: history, scenario: scenario, remote: remote) : nil
         self.locks =
             scenario.hasLocks ? LockClient(cluster, history: history, scenario: scenario) : nil
         self.snapshots =
@@ -266,6 +273,7 @@ package struct World: Sendable {
         await self.readEverything()
         await self.writeEverywhere()
         await self.jobs?.check()
+        await self.imports?.check()
         await self.locks?.check()
         await self.snapshots?.check()
         guard self.scenario.checksCleanup else { return await self.finishLayoutChanges() }
@@ -350,6 +358,7 @@ package struct World: Sendable {
                 }
                 if await self.expiry?.createBucket() == false { continue }
                 if await self.jobs?.createBuckets() == false { continue }
+                if await self.imports?.begin() == false { continue }
                 if await self.locks?.createBucket() == false { continue }
                 if await self.snapshots?.createBucket() == false { continue }
                 if await self.finalClient.createBucket(at: member) { return true }
@@ -367,8 +376,14 @@ package struct World: Sendable {
         let environment = self.simulator.environment()
         let finished = CompletionCount(
             self.workload.clients + self.workload.versions.clients
-                + [self.jobs != nil, self.snapshots != nil].count { $0 }
+                + [self.jobs != nil, self.imports != nil, self.snapshots != nil].count { $0 }
         )
+        if let imports = self.imports {
+            environment.background.run {
+                await imports.run(until: start + 3 * phase)
+                finished.add()
+            }
+        }
         if let jobs = self.jobs {
             environment.background.run {
                 await jobs.run(until: start + 3 * phase)

@@ -57,6 +57,9 @@ struct TrioletSim: AsyncParsableCommand {
     @Flag(help: "Jobs on folders in every run.")
     var folderJobs = false
 
+    @Flag(help: "A move from another store in every run.")
+    var imports = false
+
     @Flag(help: "Attacks on object lock in every run.")
     var locks = false
 
@@ -161,6 +164,7 @@ struct TrioletSim: AsyncParsableCommand {
         if self.renames { scenario.rename() }
         if self.retries { scenario.retryWrites() }
         if self.folderJobs { scenario.hasJobs = true }
+        if self.imports { scenario.hasImports = true }
         if self.locks { scenario.lockVersions() }
         if self.encryption { scenario.encrypts = true }
         if self.snapshots { scenario.takeSnapshots() }

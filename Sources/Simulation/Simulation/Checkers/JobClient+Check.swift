@@ -31,7 +31,7 @@ extension JobClient {
                 )
             }
         }
-        await self.emptyBuckets()
+        await self.empty(Self.buckets)
     }
 
     /// What is wrong with a key; its versions are oldest first, with nil for a delete marker.
@@ -111,7 +111,7 @@ extension JobClient {
     }
 
     /// Reads all versions of a key; the ETag of each is computed from its bytes.
-    private func versions(of name: ObjectName) async -> [Content?]? {
+    func versions(of name: ObjectName) async -> [Content?]? {
         for _ in 0..<10 {
             let result = await self.cluster.execute("read the versions of \(name)") {
                 coordinator throws(ClusterError) in
@@ -143,9 +143,9 @@ extension JobClient {
     }
 
     /// Deletes all versions, so that all content of the jobs must be freed.
-    private func emptyBuckets() async {
+    func empty(_ buckets: [BucketName]) async {
         for name in self.unsettled.withLock({ $0 }) { _ = await self.put(name) }
-        for bucket in Self.buckets {
+        for bucket in buckets {
             for _ in 0..<5 {
                 let result = await self.cluster.execute("empty \(bucket)") {
                     coordinator throws(ClusterError) in

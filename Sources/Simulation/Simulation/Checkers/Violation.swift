@@ -29,6 +29,8 @@ package struct Violation: Hashable, Sendable, CustomStringConvertible {
         case wronglyExpired
         /// A job has lost or replaced a write, or has left a key undone without a reason.
         case wrongJob
+        /// An import has undone the change of a client, or differs from its source.
+        case wrongImport
         /// A version was destroyed, or its retention shortened, while its lock was in force.
         case lockBroken
         /// A cluster key was retired although something needs it.
@@ -82,6 +84,7 @@ extension Violation.Kind {
         case .reserveUsed: "a disk fills up, and its node can neither delete nor start"
         case .forgottenAccept: "an object loses its content if another node misses it, too"
         case .wronglyExpired: "an object that no lifecycle rule expires is deleted"
+        case .wrongImport: "an import undoes a write of a client, or differs from its source"
         case .wrongJob: "a job loses or replaces a write of a client"
         case .wrongSnapshot: "a snapshot, a rollback or a fork has the wrong objects"
         case .keyRetiredEarly: "a retired key is still needed"

@@ -37,6 +37,7 @@ extension InjectedBug {
             .idempotencyKeyPerNode, .refusalIgnoresFirstTry, .firstTryCountsAsRetry,
             .progressNotCompared, .rowsIgnoreReserve, .creationNotRepeated, .sealIgnoresFreedParts,
             .expiryTrustsScan, .moveIgnoresSourceChange, .jobReplacesLaterWrite,
+            .deletionNotRemembered, .importIgnoresOrigin, .importTrustsLength, .importTrustsList,
             .deletionIgnoresRetention, .batchIgnoresRetention, .expiryIgnoresRetention,
             .jobBypassesGovernance, .editIgnoresRetention, .lockTrustsOwnClock,
             .barrierByMajority, .snapshotNotSealed, .sealTrustsLowerBallot, .dropIgnoresRevisions,

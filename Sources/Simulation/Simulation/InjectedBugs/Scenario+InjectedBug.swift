@@ -17,6 +17,7 @@ extension Scenario {
         self.workload.versions.clients = 0
         self.expiresObjects = false
         self.hasJobs = false
+        self.hasImports = false
         self.hasSnapshots = false
         self.codesContent = false
         self.workload.hasStripes = false
@@ -36,7 +37,8 @@ extension Scenario {
             || self.exposeLayoutBug(bug) || self.exposeForwardingBug(bug)
             || self.exposeRetryBug(bug) || self.exposeArchiveBug(bug)
             || self.exposeRegisterRangeBug(bug) || self.exposeExpiryBug(bug)
-            || self.exposeJobBug(bug) || self.exposeLockBug(bug) || self.exposeEncryptionBug(bug)
+            || self.exposeImportBug(bug) || self.exposeJobBug(bug) || self.exposeLockBug(bug)
+            || self.exposeEncryptionBug(bug)
             || self.exposeSnapshotBug(bug) || self.exposeStripeBug(bug) || self.exposeDrillBug(bug)
         precondition(isExposed, "\(bug) has no scenario.")
     }

@@ -4,6 +4,7 @@ import SimulatedRuntime
 package enum Feature: String, Hashable, Sendable, CaseIterable {
     case codes, disks, zones, encryption, snapshots, locks, jobs, lifecycle
     case longTransfers = "long"
+    case imports
 }
 
 extension Scenario {
@@ -21,6 +22,7 @@ extension Scenario {
             case .snapshots: self.hasSnapshots
             case .locks: self.hasLocks
             case .jobs: self.hasJobs
+            case .imports: self.hasImports
             case .lifecycle: self.expiresObjects
             case .longTransfers: self.hasLongTransfers
             }
@@ -30,12 +32,16 @@ extension Scenario {
     /// Draws any subset of the features; those that need three nodes are left out of smaller runs.
     mutating func drawFeatures() {
         var random = SplitMix64(seed: self.seed ^ 0x6665_6174_7572_6573)
-        let drawn = Feature.allCases.filter { _ in random.chance(permille: Self.featurePermille) }
+        let drawn = Feature.allCases.filter {
+            $0 != .imports && random.chance(permille: Self.featurePermille)
+        }
         for feature in drawn
         where self.nodes >= 3 || ![.codes, .zones, .longTransfers].contains(feature) {
             self.add(feature)
         }
         if random.chance(permille: 500) || self.hasLongTransfers { self.drawDrills() }
+        // This comes last, so that the seeds of earlier findings keep their other draws.
+        if random.chance(permille: Self.featurePermille) { self.add(.imports) }
     }
 
     /// Adds a feature to any seed.
@@ -50,6 +56,7 @@ extension Scenario {
         case .snapshots: self.takeSnapshots()
         case .locks: self.lockVersions()
         case .jobs: self.hasJobs = true
+        case .imports: self.hasImports = true
         case .lifecycle: self.expiresObjects = true
         case .longTransfers: self.hasLongTransfers = true
         }

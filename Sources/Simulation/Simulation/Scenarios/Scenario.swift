@@ -54,6 +54,8 @@ package struct Scenario: Sendable {
     package var expiresObjects = false
     /// Whether jobs run on further buckets: see ``JobClient``.
     package var hasJobs = false
+    /// Whether a further bucket moves in from another store: see ``ImportClient``.
+    package var hasImports = false
     /// Whether a further bucket has object lock: see ``LockClient``.
     package var hasLocks = false
     /// Whether nodes encrypt objects, and their key is rotated: see ``KeyOperator``.

@@ -202,6 +202,7 @@ extension Scenario {
             "scenario.workload.versions.clients = \(workload.versions.clients)",
             "scenario.expiresObjects = \(self.expiresObjects)",
             "scenario.hasJobs = \(self.hasJobs)",
+            "scenario.hasImports = \(self.hasImports)",
             "scenario.hasLocks = \(self.hasLocks)",
             "scenario.encrypts = \(self.encrypts)",
             "scenario.hasSnapshots = \(self.hasSnapshots)",
