@@ -73,7 +73,7 @@ def minio(tmp_path):
     """The endpoint of a MinIO with the key admin:password. It comes from conda-forge."""
     if not shutil.which("micromamba"):
         pytest.skip("micromamba is not installed")
-    variables = minio_variables("admin", "password") | {"HOME": tmp_path}
+    variables = minio_variables("admin", "password") | {"HOME": tmp_path, "MINIO_KMS_SECRET_KEY": f"key:{'A' * 43}="}
     command = ["env", *(f"{name}={value}" for name, value in variables.items())]
     command += [from_conda(f"minio-server={MINIO_VERSION}", "minio"), "server", tmp_path / "drive", "--address"]
     with server(lambda port: [*command, f"127.0.0.1:{port}"], "/minio/health/cluster", tmp_path) as origin:

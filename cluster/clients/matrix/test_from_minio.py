@@ -6,11 +6,13 @@ import subprocess
 
 import pytest
 from lib.cluster import BINARY, code
+from lib.moves import client, history
 from lib.pages import REPOSITORY
 from store import make_tree
 
 
 @pytest.mark.on_request
+@pytest.mark.parametrize("store", ["https"], indirect=True)
 def test_move_from_minio(store, program, minio, tmp_path):
     """The tutorial [From MinIO](../tutorials/from-minio.md): objects and users of MinIO 2025-01-20 are taken over"""
     store.note("mc (Debian 13)", "2025-04-03")
@@ -26,16 +28,35 @@ def test_move_from_minio(store, program, minio, tmp_path):
         ).stdout
 
     tree = make_tree(tmp_path / "tree")
-    run(f"""mc alias set old {minio} admin password; mc mb old/photos; mc mirror tree old/photos
-        for key in a/b a; do echo text | mc pipe old/photos/$key; done
-        for user in ann eve; do mc admin user add old $user secret-of-$user; done; mc admin user disable old eve""")
+    run(f"""mc alias set old {minio} admin password; mc mb --with-lock old/photos; mc mirror tree old/photos
+        for key in a/b a a gone; do echo text | mc pipe old/photos/$key; done; mc mb old/photos/marker/
+        mc cp --enc-s3 old/photos tree/large.bin old/photos/s3; mc cp --enc-kms old/photos=key tree/plain.txt old/photos/kms
+        mc retention set compliance 1d old/photos/a; mc legalhold set old/photos/kms; mc tag set old/photos/a k=v
+        mc anonymous set download old/photos/plain; mc ilm rule add --expire-days 9 old/photos
+        for user in ann eve; do mc admin user add old $user secret-of-$user; done; mc admin user disable old eve
+        mc admin group add old readers ann eve; mc admin policy attach old readonly --group readers
+        mc admin user svcacct add old ann --access-key app --secret-key secret-of-app
+        (umask 077; echo password >minio.secret)""")
     page = (REPOSITORY / "docs/tutorials/from-minio.md").read_text()
-    script = "\n".join(re.findall(r"```sh\n(.*?)```", page, re.DOTALL)).replace("http://old:9000", minio)
-    run(script.replace("http://new:9000 admin password", f"{store.endpoint()} {store.access_key} {store.secret_key}"))
+    page = page.replace("http://old:9000", minio).replace("/data/photos", "drive/photos")
+    plan, copy, *finish = re.findall(r"```sh\n(.*?)```", page, re.DOTALL)
+    shown = run(plan)
+    for text in "PUBLIC", "2 encrypted, 1 locked for good", "lists omit", "policy, lifecycle, objectLock":
+        assert text in shown
+    run(copy)
+    assert "a/b" not in store.contents("photos")
+    assert "--trust-lists" in run("! triolet import finish photos 2>&1")
+    run(
+        "mc rm --versions --force old/photos/gone; mc tag set old/photos/a k=w; mc retention set compliance 2d old/photos/a"
+    )
+    assert "gone: Vanished" in run("".join(finish))
 
-    # As the page warns, MinIO has a key that its lists omit.
-    assert run("mc cat old/photos/a/b") == "text\n"
-    assert store.contents("photos") == tree | {"a": b"text\n"}
-    for user, refusal in (("ann", None), ("eve", "InvalidAccessKeyId")):
-        s3 = store.cluster.s3(1, access_key=user, secret_key=f"secret-of-{user}")
+    texts = {"a": b"text\n", "a/b": b"text\n", "marker/": b""}
+    assert store.contents("photos") == tree | texts | {"s3": tree["large.bin"], "kms": tree["plain.txt"]}
+    arrived = history(store.s3(), "photos")
+    assert {name: found for name, found in arrived.items() if name[0] not in ("a/b", "gone")} == history(
+        client(minio, ("admin", "password")), "photos"
+    )
+    for user, refusal in ("ann", None), ("app", None), ("eve", "InvalidAccessKeyId"):
+        s3 = store.s3(access_key=user, secret_key=f"secret-of-{user}")
         assert code(s3.get_object, Bucket="photos", Key="a") == refusal

@@ -1,0 +1,90 @@
+"""`triolet import --users`, with exports in MinIO's form; matrix/test_from_minio.py has a real one."""
+
+import io
+import json
+import re
+import zipfile
+
+from lib.cluster import code
+from lib.identities import Key, allow, deny, policy, policy_file
+
+FILES = "policies", "users", "groups", "svcaccts", "user_mappings", "group_mappings"
+UNKNOWN = json.loads(policy(allow("s3:*"), deny("s3:*", Condition={"StringEquals": {"ldap:user": "x"}})))
+
+
+def export(**files):
+    with zipfile.ZipFile(buffer := io.BytesIO(), "w", zipfile.ZIP_DEFLATED) as archive:
+        for name, entries in (dict.fromkeys(FILES, {}) | files).items():
+            if entries is not None:
+                archive.writestr(f"iam-assets/{name}.json", json.dumps(entries))
+    return buffer.getvalue()
+
+
+def serve(move, archive):
+    move.tap.tamper = lambda answer: vars(answer).update(status=200, body=archive)
+
+
+def account(parent, **more):
+    return {
+        "parent": parent,
+        "secretKey": "password",
+        "status": "on",
+        "claims": {"sa-policy": "inherited-policy"},
+    } | more
+
+
+def test_no_name_is_merged_and_no_key_loses_a_restriction(move, new):
+    move.new.create_bucket(Bucket="existing")
+    Key.create(new, "taken")
+    new.command("policy", "set", "shared", policy_file(new, allow("s3:*")))
+    new.command("group", "add", "admins", "taken")
+    new.command("policy", "attach", "shared", "--group", "admins")
+    user = {"secretKey": "password", "status": "enabled"}
+    narrow = json.loads(policy(allow("s3:GetObject", "other/*")))
+    archive = export(
+        policies={"lists": json.loads(policy(allow("s3:ListBucket", "exist*"))), "shared": narrow, "unknown": UNKNOWN},
+        users=dict.fromkeys(["ann", "bob", "cat", "dan", "taken", "root", "e@x.org"], user)
+        | {"off": user | {"status": "disabled"}},
+        groups={
+            "admins": {"members": ["bob"]},
+            "odd": {"members": ["cat"]},
+            "paused": {"members": ["dan"], "status": "disabled"},
+        },
+        user_mappings=dict.fromkeys(["ann", "cat", "taken", "off", "e@x.org"], {"policy": "lists,deleted"}),
+        group_mappings={"admins": {"policy": "shared"}, "odd": {"policy": "unknown"}, "paused": {"policy": "lists"}},
+        svcaccts={
+            "inherits": account("e@x.org"),
+            "narrow": account("ann", sessionPolicy=narrow),
+            "unknown": account("ann", sessionPolicy=UNKNOWN),
+            "stopped": account("ann", status="off"),
+            "expired": account("ann", expiration="2020-01-01T00:00:00Z"),
+            "of-taken": account("taken"),
+            "of-ldap": account("uid=x"),
+        },
+    )
+
+    def outcomes(*keys):
+        return {code(Key(new, key, "password").s3.list_objects_v2, Bucket="existing") for key in keys}
+
+    serve(move, archive)
+    plan = move.command(move.remote, "--users", status=2)
+    assert "The policy lists of ann, cat, e@x.org, off reaches existing buckets: existing." in plan
+    assert plan.count("reaches") == 1 and "password" not in plan
+    assert outcomes("ann") == {"InvalidAccessKeyId"}
+    move.command(move.remote, "--users", "--yes")
+    assert outcomes("ann", "inherits") == {None}
+    new.command("key", "delete", "inherits", "--yes")
+    assert json.loads(move.command(move.remote, "--users", "--yes", "--json"))["keys"] == []
+    assert outcomes("bob", "dan", "narrow") == {"AccessDenied"}
+    assert outcomes(
+        "cat", "off", "taken", "root", "unknown", "stopped", "expired", "of-taken", "of-ldap", "inherits"
+    ) == {"InvalidAccessKeyId"}
+    serve(move, export(users={"ann": user, "bob": user | {"status": "disabled"}}, svcaccts={"expired": account("ann")}))
+    plan = move.command(move.remote, "--users", "--dry-run")
+    assert sorted(re.findall(r"(\S+) works here, but", plan)) == ["bob", "dan", "narrow"]
+
+
+def test_an_export_that_is_incomplete_or_too_long_is_refused(move):
+    for archive in b"", export()[:-1], export()[40:], export(group_mappings=None), export(users={"a": " " * (5 << 20)}):
+        serve(move, archive)
+        assert "invalid or too long" in move.command(move.remote, "--users", "--yes", status=1)

@@ -1,0 +1,139 @@
+"""Moves from real stores, judged by real clients. MinIO and Garage come from conda-forge, which needs `micromamba`."""
+
+import contextlib
+import datetime
+import shutil
+from concurrent.futures import ThreadPoolExecutor
+
+import pyarrow
+import pytest
+from bench import systems
+from lib.cluster import content, started
+from lib.identities import Key
+from lib.moves import MIB, Move, Tap
+from store import Program, Store
+
+deltalake = pytest.importorskip("deltalake")
+PEERS = {"Garage": systems.Garage, "SeaweedFS": systems.SeaweedFS}
+VERSIONS = {
+    "Triolet": "0.3.0",
+    "MinIO": "2025-01-20",
+    "Garage": systems.GARAGE_VERSION,
+    "SeaweedFS": systems.SEAWEEDFS_VERSION,
+}
+
+
+@pytest.fixture(params=["Triolet", *(pytest.param(name, marks=pytest.mark.on_request) for name in ("MinIO", *PEERS))])
+def source(request, tmp_path):
+    """The name, the origin and the key of a store."""
+    name = request.param
+    if name == "MinIO":
+        yield name, request.getfixturevalue("minio"), ("admin", "password")
+    elif name == "Triolet":
+        for cluster in started(tmp_path / "old", nodes=1):
+            root = Key.root(cluster)
+            yield name, cluster.endpoint(1), (root.access_key, root.secret_key)
+    else:
+        if name == "Garage" and not shutil.which("micromamba"):
+            pytest.skip("micromamba is not installed")
+        peer = PEERS[name](tmp_path)
+        with contextlib.ExitStack() as stack:
+            stack.callback(peer.stop)
+            peer.start()
+            yield name, peer.endpoints()[0], peer.keys()
+
+
+class Side:
+    """The variables of clients for one of the two stores."""
+
+    def __init__(self, origin, key):
+        self.origin = origin
+        self.options = {
+            "AWS_ENDPOINT_URL": origin,
+            "AWS_ACCESS_KEY_ID": key[0],
+            "AWS_SECRET_ACCESS_KEY": key[1],
+            "AWS_REGION": "us-east-1",
+            "AWS_ALLOW_HTTP": "true",
+        }
+        self.remote = f":s3,provider=Other,region=us-east-1,endpoint='{origin}',access_key_id={key[0]},secret_access_key='{key[1]}':"
+
+    def variables(self):
+        return self.options | {"AWS_DEFAULT_REGION": "us-east-1", "RESTIC_PASSWORD": "password"}
+
+    def rows(self, table, time):
+        found = deltalake.DeltaTable(table, storage_options=self.options)
+        found.load_as_version(time)
+        return sorted(found.to_pyarrow_table()["n"].to_pylist())
+
+
+def test_move(source, fresh_cluster, program, tmp_path, record_property):
+    """[Import](../reference/import.md) with a killed node and an outage: `rclone check`, `aws s3 sync`, `restic check`, time travel"""
+    name, origin, key = source
+    store = Store(fresh_cluster, "moves", record_property)
+    store.note(f"{name} as a source", VERSIONS[name])
+    old, new = Side(origin, key), Side(store.endpoint(), (store.access_key, store.secret_key))
+    (tmp_path / "files").mkdir()
+    with Tap(origin) as tap:
+        move = Move(fresh_cluster, tap, key)
+        bucket, table = move.bucket, f"s3://{move.bucket}/table"
+
+        def restic(side, *arguments):
+            return Program(side, tmp_path, program("restic"))(
+                "--no-cache", "-r", f"s3:{side.origin}/{bucket}/backup", *arguments
+            )
+
+        def sync(side, *places):
+            return Program(side, tmp_path, program("aws"))("s3", "sync", *places)
+
+        for file, size in {"a b+c%20": 10, "caf\u00e9": 20_000, "empty": 0, "parts": 9 * MIB}.items():
+            (tmp_path / "files" / file).write_bytes(content(size, size))
+        sync(old, "files", f"s3://{bucket}/files")
+        restic(old, "init")
+        restic(old, "backup", "files")
+        for number in range(4):
+            deltalake.write_deltalake(table, pyarrow.table({"n": [number]}), mode="append", storage_options=old.options)
+        move.put("described", Metadata={"a": "b"}, Tagging="k=v", ContentType="text/x", ChecksumAlgorithm="SHA256")
+        move.upload("gaps", {1: 5 * MIB, 3: 5 * MIB + 1, 7: 9})
+        sync(old, f"s3://{bucket}/table", "download")
+
+        report = move.run_with_faults()
+        assert (report.problems, report.copied_keys) == ({}, len(move.listed(move.old)))
+        assert report.verified_by_md5 == report.copied_keys
+        assert move.finish("--trust-lists").unchanged_keys == report.copied_keys
+
+    move.assert_equal()
+    Program(new, tmp_path, program("rclone"))("check", "--download", old.remote + bucket, new.remote + bucket)
+    assert sync(new, "files", f"s3://{bucket}/files") == sync(new, f"s3://{bucket}/table", "download") == ""
+    assert "no errors" in restic(new, "check", "--read-data")
+    commits = [time for key, (*_, time) in move.listed(move.old).items() if key.endswith(".json")]
+    for time in commits + [time - datetime.timedelta(milliseconds=1) for time in commits]:
+        assert new.rows(table, time) == old.rows(table, time)
+
+
+@pytest.mark.on_request
+def test_pages(source, fresh_cluster, record_property):
+    """Import of several pages of keys, and of a key whose versions fill more than one"""
+    name, origin, key = source
+    Store(fresh_cluster, "moves", record_property).note(f"{name} as a source", VERSIONS[name])
+    with Tap(origin) as tap, ThreadPoolExecutor(8) as pool:
+        move = Move(fresh_cluster, tap, key)
+        # Stores that list folders first have these in another order than S3.
+        keys = [f"{number}{end}" for number in range(350) for end in ("/x", "-x", "!/y z")]
+        if name != "Garage":
+            move.keep_versions()
+            for number in range(1020):
+                move.put("200-x", body=str(number))
+        list(pool.map(move.put, keys))
+        for deleted in keys[::100]:
+            move.old.delete_object(**move.at(deleted))
+        move.put(keys[0])
+        move.run("--versions")
+        report = move.finish("--trust-lists")
+        assert (report.copied_keys, report.problems, report.unchanged_keys) == (
+            0,
+            {},
+            1040 if name == "Garage" else 1050,
+        )
+        assert move.listed(move.new) == move.listed(move.old)
+        if name != "Garage":
+            move.assert_equal_history()
