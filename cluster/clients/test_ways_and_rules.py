@@ -14,7 +14,8 @@ import pytest
 import urllib3
 from lib.cluster import REPOSITORY, code, new_key, started, wait_until
 from lib.identities import Key
-from ways import CUSTOMER, READS, WRITES, Scene, begin_upload, refusal
+from lib.moves import add_remote
+from ways import BODY, CUSTOMER, READS, WRITES, Scene, begin_upload, refusal
 
 SSE = "s3:x-amz-server-side-encryption"
 ARN = "arn:aws:kms:us-east-1:111122223333:key/billing"
@@ -36,6 +37,8 @@ class Rule:
     properties: dict = field(default_factory=dict)
     # This function returns the outcome of a write that has succeeded.
     observe: Callable = lambda scene: OK
+    # This function of a scene runs while its bucket is still empty.
+    begin: Callable = lambda scene: None
     # This function of the node returns once the rule is in force.
     settle: Callable = lambda node: None
     # The rule covers these kinds of bucket documents.
@@ -145,15 +148,23 @@ def snapshot_state(scene):
     return "unchanged" if listing(scene, f"{scene.bucket}--before") == scene.before else "changed"
 
 
+def state_after_a_run(scene):
+    """Whether the object survives a run of the import which finds newer content for its key."""
+    scene.root.put_object(Bucket=scene.upstream, Key="object", Body=b"newer")
+    scene.run_import()
+    return {BODY: "kept", b"newer": "replaced"}[scene.root.get_object(**scene.result)["Body"].read()]
+
+
 # The table of writes
 
 REQUESTS = "put form copy upload part-copy"
 ABOVE_POLICIES = [
-    ("rollback", OK, "only the admin API starts it, and no policy binds that"),
+    ("rollback import", OK, "only the admin API starts it, and no policy binds that"),
     ("fork", OK, "the owner writes a new bucket, which has no policy"),
 ]
 ROLLBACK_ABOVE_QUOTA = ("rollback", OK, "an administrator must be able to undo what has filled the quota")
-NO_GRANTS = ("job fork", "private", "it copies no grants")
+NO_CUSTOMER_KEY = ("import", "NeedsCustomerKey", "it cannot read the source")
+NO_GRANTS = ("job fork import", "private", "it copies no grants")
 
 WRITE_RULES = [
     Rule(
@@ -175,7 +186,7 @@ WRITE_RULES = [
         "policy: denies SSE-C",
         [deny("s3:PutObject", {"Null": {f"{SSE}-customer-algorithm": "false"}})],
         {DENIED: f"{REQUESTS} completion rename job"},
-        ABOVE_POLICIES,
+        [("rollback fork", OK, "no policy binds it"), NO_CUSTOMER_KEY],
         properties=CUSTOMER,
     ),
     Rule(
@@ -229,21 +240,21 @@ WRITE_RULES = [
     Rule(
         "quota",
         [],
-        {"QuotaExceeded": f"{REQUESTS} completion job fork"},
+        {"QuotaExceeded": f"{REQUESTS} completion job fork import"},
         [ROLLBACK_ABOVE_QUOTA, ("rename", OK, "it frees as much as it takes")],
         settle=use_up_quota,
     ),
     Rule(
         "quota: a snapshot keeps the source",
         [take_snapshot],
-        {"QuotaExceeded": f"{REQUESTS} completion rename job fork"},
+        {"QuotaExceeded": f"{REQUESTS} completion rename job fork import"},
         [ROLLBACK_ABOVE_QUOTA],
         settle=use_up_quota,
     ),
     Rule(
         "default encryption",
         [encrypt_by_default],
-        {"aws:kms": f"{REQUESTS} job"},
+        {"aws:kms": f"{REQUESTS} job import"},
         [
             ("completion", "plain", "the creation of an upload decides its encryption, as in S3"),
             ("rename rollback fork", "plain", "it stores no content, but names bytes that are older than the default"),
@@ -255,7 +266,7 @@ WRITE_RULES = [
         "blocked SSE-C",
         [block_customer_keys],
         {DENIED: f"{REQUESTS} completion job"},
-        [("rename rollback fork", OK, "the object is older than the rule, and stays as it was")],
+        [("rename rollback fork", OK, "the object is older than the rule, and stays as it was"), NO_CUSTOMER_KEY],
         properties=CUSTOMER,
     ),
     Rule(
@@ -265,6 +276,7 @@ WRITE_RULES = [
         [
             ("rename", "NotImplemented", "a bucket with versions has no renames"),
             ("fork", "unlocked", "a new bucket has no lock, and the source keeps its versions"),
+            ("import", "unlocked", "a version arrives with the retention that it had"),
         ],
         observe=header("ObjectLockMode", "unlocked"),
         documents=("objectLock",),
@@ -281,22 +293,31 @@ WRITE_RULES = [
     Rule(
         "ownership: the writer",
         [],
-        {"bob": f"{REQUESTS} completion rename job rollback", "alice": "fork"},
+        {"bob": f"{REQUESTS} completion rename job rollback", "alice": "fork import"},
         observe=owner,
     ),
     Rule(
         "ownership: enforced",
         [enforce_ownership],
-        {"alice": f"{REQUESTS} completion rename job rollback fork"},
+        {"alice": f"{REQUESTS} completion rename job rollback fork import"},
         observe=owner,
         documents=("ownershipControls",),
     ),
-    Rule("full disk", [], {"StorageFull": f"{REQUESTS} completion rename job rollback fork"}, settle=fill_disk),
+    Rule("full disk", [], {"StorageFull": f"{REQUESTS} completion rename job rollback fork import"}, settle=fill_disk),
     Rule(
         "snapshots",
         [take_snapshot],
-        {"unchanged": f"{REQUESTS} completion rename job rollback fork"},
+        {"unchanged": f"{REQUESTS} completion rename job rollback fork import"},
         observe=snapshot_state,
+    ),
+    Rule(
+        "open move: a run keeps what was written here",
+        [],
+        {"kept": f"{REQUESTS} completion rename job fork", "MoveIsOpen": "rollback"},
+        [("import", "replaced", "a run follows the source for what an earlier run has brought")],
+        begin=Scene.run_import,
+        observe=state_after_a_run,
+        documents=("upstream",),
     ),
 ]
 
@@ -411,6 +432,14 @@ READ_RULES = [
         [NO_FORK, (f"{LIVE} tags {OLD} snapshot-tags", OK, "it writes nothing")],
         settle=fill_disk,
     ),
+    Rule(
+        "open move",
+        [],
+        {},
+        [NO_FORK, (f"{BUCKET} {SNAPSHOT}", OK, "what is here can be read at once")],
+        begin=Scene.run_import,
+        documents=("upstream",),
+    ),
 ]
 
 # Each rule of a bucket's policy, but one, has the same cells in the policy of a user and in that of a session.
@@ -450,7 +479,7 @@ WRITE_RULES += [
     Rule(
         "user's policy: quota",
         [],
-        {"QuotaExceeded": f"{REQUESTS} completion job fork"},
+        {"QuotaExceeded": f"{REQUESTS} completion job fork import"},
         [ROLLBACK_ABOVE_QUOTA, ("rename", OK, "it frees as much as it takes")],
         settle=use_up_quota,
         holder="user",
@@ -498,6 +527,8 @@ def shared_node(tmp_path_factory):
     for node in started(directory / "cluster", nodes=1, environment=settings):
         node.root, node.alice, node.bob = node.s3(1, attempts=1), Key.create(node, "alice"), Key.create(node, "bob")
         node.bob.s3.create_bucket(Bucket="bobs")
+        root = Key.root(node)
+        node.remote = add_remote(node, node.endpoint(1), (root.access_key, root.secret_key))
         wait_until(lambda: not code(node.root.put_object, Bucket="bobs", Key="probe", **BILLING), "no key is current")
         yield node
 
@@ -509,20 +540,22 @@ def node(shared_node):
     shared_node.undo()
 
 
-def impose(rule, scenes):
-    def apply(scene):
-        for step in rule.steps:
-            step(scene)
-
+def in_each(step, scenes):
     # A setting that binds writes takes a second, which the buckets spend together.
     with ThreadPoolExecutor(len(scenes)) as pool:
-        list(pool.map(apply, scenes))
+        list(pool.map(step, scenes))
+
+
+def impose(rule, scenes):
+    for step in rule.steps:
+        in_each(step, scenes)
     rule.settle(scenes[0].node)
 
 
 @pytest.mark.parametrize("rule", WRITE_RULES, ids=lambda rule: rule.name)
 def test_every_way_to_write_obeys(node, rule):
     scenes = {way: Scene(node, rule.holder) for way in WRITES}
+    in_each(rule.begin, scenes.values())
     writes = {way: prepare(scenes[way], rule.properties) for way, prepare in WRITES.items()}
     impose(rule, list(scenes.values()))
     outcomes = {}
@@ -537,6 +570,7 @@ def test_every_way_to_write_obeys(node, rule):
 @pytest.mark.parametrize("rule", READ_RULES, ids=lambda rule: rule.name)
 def test_every_way_to_read_obeys(node, rule):
     scene = Scene(node, rule.holder)
+    rule.begin(scene)
     scene.upload = begin_upload(getattr(node, rule.writer).s3, scene.name, rule.properties)()
     scene.snapshot("old")
     impose(rule, [scene])

@@ -5,6 +5,7 @@ import hashlib
 import json
 import re
 import uuid
+from functools import cached_property
 
 import urllib3
 from botocore.exceptions import ClientError
@@ -15,6 +16,13 @@ from lib.identities import Key, allow, new_policy, policy_file
 # The content is too long to be inline.
 BODY = b"content " * 4_000
 CUSTOMER = {"SSECustomerAlgorithm": "AES256", "SSECustomerKey": "c" * 32}
+# A command refuses in words, for which the table has these names.
+COMMAND_REFUSALS = {
+    "free disk space": "StorageFull",
+    "quota of the target is used up": "QuotaExceeded",
+    "finish that import": "MoveIsOpen",
+    "NeedsCustomerKey": "NeedsCustomerKey",
+}
 
 
 class Scene:
@@ -60,6 +68,24 @@ class Scene:
     def source(self, **properties):
         self.bob.s3.put_object(Bucket=self.bucket, Key="source", Body=BODY, **properties)
         return f"{self.bucket}/source"
+
+    @cached_property
+    def upstream(self):
+        """The bucket from which a move comes; the node is its own remote."""
+        name = f"{self.bucket}-upstream"
+        self.root.create_bucket(Bucket=name)
+        return name
+
+    def run_import(self):
+        self.run_command("import", f"{self.node.remote}/{self.upstream}", self.bucket, "--owner", "alice", "--yes")
+
+    def run_command(self, *arguments):
+        result = self.node.command(*arguments, check=False)
+        if result.returncode != 0:
+            output = result.stdout + result.stderr
+            codes = [code for words, code in COMMAND_REFUSALS.items() if words in output]
+            assert len(codes) == 1, output
+            raise Refused(503, f"<Code>{codes[0]}</Code>".encode())
 
     def run_job(self, **elements):
         document = "".join(f"<{name}>{value}</{name}>" for name, value in elements.items())
@@ -186,14 +212,13 @@ def rollback(scene, properties):
     put(scene, properties)()
     scene.snapshot("good")
     scene.root.delete_object(**scene.name)
+    return lambda: scene.run_command("snapshot", "rollback", scene.bucket, "good", "--yes")
 
-    def write():
-        result = scene.node.command("snapshot", "rollback", scene.bucket, "good", "--yes", check=False)
-        if result.returncode != 0:
-            assert "free disk space" in result.stderr
-            raise Refused(503, b"<Code>StorageFull</Code>")
 
-    return write
+@way(WRITES, "import")
+def import_(scene, properties):
+    scene.root.put_object(Bucket=scene.upstream, Key="object", Body=BODY, **properties)
+    return scene.run_import
 
 
 @way(WRITES, "fork", "fork")
