@@ -12,13 +12,30 @@ NAMESPACE = "{http://s3.amazonaws.com/doc/2006-03-01/}"
 SAFE = "-._~/"
 
 
+class LateError(Exception):
+    """The node has sent an error after its 200, and has then reset the connection, as it should."""
+
+    def __init__(self, answer):
+        super().__init__(answer)
+        self.answer = answer
+
+
 class Answer:
     """`headers` have lower-case names; `body` is decoded from chunks."""
 
     def __init__(self, response):
         self.status = response.status
         self.headers = {name.lower(): value for name, value in response.getheaders()}
-        self.body = response.read()
+        self.body = b""
+        # `read` would drop the chunks that have arrived before a reset.
+        read = response.read1 if response.chunked else response.read
+        try:
+            while data := read():
+                self.body += data
+        except ConnectionResetError as reset:
+            if self.body.endswith(b"</Error>"):
+                raise LateError(self) from reset
+            raise
 
     def __repr__(self):
         return f"{self.status} {self.headers} {self.body[:600]!r}"

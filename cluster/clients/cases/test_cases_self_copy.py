@@ -4,6 +4,7 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 
 from lib.cluster import content, wait_until
+from raw import LateError
 from world import CONTENT, MD5
 
 ILLEGAL = (
@@ -92,7 +93,10 @@ def test_057_readers_during_copies_onto_itself(world):
     def retried(send):
         """Retries after a 500, also after a late one, as all S3 clients do."""
         for _ in range(5):
-            answer = send()
+            try:
+                answer = send()
+            except LateError as late:
+                answer = late.answer
             if answer.root.tag != "Error":
                 break
             assert answer.text("Code") in ("InternalError", "SlowDown", "ServiceUnavailable")
