@@ -9,7 +9,7 @@ import subprocess
 
 import pytest
 from lib.cluster import QUICK, REPOSITORY, Cluster, code, content, new_key, small_disks, started, wait_until
-from lib.disks import start_again, with_disks
+from lib.disks import start_again, wait_for_repair, with_disks
 
 MIB = 1 << 20
 POLICY = {
@@ -398,6 +398,8 @@ def test_the_commands_of_the_page_restore_coded_encrypted_objects_that_changed_m
         succeed("before", old, 1, backup)
         for node in (1, 2, 3):
             write(node)
+            # A write that a node answers late leaves a handoff copy, which only a repair round removes.
+            wait_for_repair(old)
             # Only the snapshot keeps replaced content, so each later generation is in one copy. An object has 6 chunks.
             chunks = 6 * (2 * len(keys) + 1)
             wait_until(lambda: old.total("triolet_chunks_stored") == chunks, "replaced content is deleted")
