@@ -27,8 +27,6 @@ import { bytes, count, duration, number, parseBytes, time } from "./format.js";
 const KEYS_PER_REQUEST = 500;
 const ACTIVE = ["counting", "running", "waiting", "stalled"];
 
-const ofRemote = (remote, rest = "") => `/v1/remotes/${encodeURIComponent(remote)}${rest}`;
-const ofMove = (bucket, rest = "") => `/v1/imports/${encodeURIComponent(bucket)}${rest}`;
 const bandwidth = () =>
     field("Bandwidth", { name: "rate", hint: "Optional: at most this much a second, such as 50 MB." });
 const problems = (list) =>
@@ -43,7 +41,7 @@ const remarks = (plan) => [
 
 /** Starts a run, and shows the settings that differ from those of the source. */
 async function start(bucket, run) {
-    const { warnings } = await call("POST", ofMove(bucket, "/run"), run);
+    const { warnings } = await call("POST", `/v1/imports/${encodeURIComponent(bucket)}/run`, run);
     if (warnings.length) dialog(`Settings of ${bucket}`, warnings.map((text) => notice("warn", name(text))));
 }
 
@@ -62,19 +60,19 @@ function addRemote() {
 }
 
 async function importUsers(remote) {
-    const plan = await call("POST", ofRemote(remote, "/users"), { dry_run: true });
+    const plan = await call("POST", `/v1/remotes/${encodeURIComponent(remote)}/users`, { dry_run: true });
     const created = ["Users", "Keys", "Groups", "Policies"].map((
         kind,
     ) => [kind, name(plan[kind.toLowerCase()].join(", ") || "none")]);
     await dialog(`Plan for the users of ${remote}`, [facts(created), remarks(plan)], {
         action: "Import",
-        submit: () => call("POST", ofRemote(remote, "/users"), { dry_run: false }),
+        submit: () => call("POST", `/v1/remotes/${encodeURIComponent(remote)}/users`, { dry_run: false }),
     });
 }
 
 async function importBucket(remote) {
     // A key that is limited to single buckets cannot list them.
-    const listed = await call("GET", ofRemote(remote, "/buckets")).catch(() => null);
+    const listed = await call("GET", `/v1/remotes/${encodeURIComponent(remote)}/buckets`).catch(() => null);
     let chosen;
     const isChosen = await dialog(`Import from ${remote}`, [
         field("Bucket there", {
@@ -112,13 +110,15 @@ const planFacts = (plan) =>
 async function confirmPlan(bucket, request) {
     const shown = stack(muted("Asking the other store…"));
     const reading = new AbortController();
+    const readPage = (after) =>
+        call("POST", `/v1/imports/${encodeURIComponent(bucket)}/plan`, { ...request, after }, reading.signal);
     async function read() {
-        const plan = await call("POST", ofMove(bucket, "/plan"), request, reading.signal);
+        const plan = await readPage();
         if (plan.obstacles.length) throw new Error(plan.obstacles.join(" "));
         while (true) {
             show(shown, planFacts(plan), problems(plan.problems), remarks(plan));
             if (!plan.next) return plan;
-            const page = await call("POST", ofMove(bucket, "/plan"), { ...request, after: plan.next }, reading.signal);
+            const page = await readPage(plan.next);
             for (const sum of ["keys", "bytes", "inspected", "refused"]) plan[sum] += page[sum];
             plan.problems = [...plan.problems, ...page.problems].slice(0, 20);
             plan.warnings = [...new Set([...plan.warnings, ...page.warnings])];
@@ -138,7 +138,7 @@ async function confirmPlan(bucket, request) {
                 total_keys: plan.keys,
                 total_bytes: plan.bytes,
             };
-            await call("PUT", ofMove(bucket), request);
+            await call("PUT", `/v1/imports/${encodeURIComponent(bucket)}`, request);
             await start(bucket, run);
         },
     });
@@ -174,7 +174,9 @@ function finish(bucket) {
             const text = await values.keys.text();
             const keys = text.split(text.includes("\0") ? "\0" : /\r?\n/).filter(Boolean).map(encodeURIComponent);
             for (let first = 0; first < keys.length; first += KEYS_PER_REQUEST) {
-                await call("POST", ofMove(bucket, "/keys"), { keys: keys.slice(first, first + KEYS_PER_REQUEST) });
+                await call("POST", `/v1/imports/${encodeURIComponent(bucket)}/keys`, {
+                    keys: keys.slice(first, first + KEYS_PER_REQUEST),
+                });
             }
             await start(bucket, {
                 mode: "finish",
@@ -214,7 +216,7 @@ const result = (run) =>
     });
 
 async function report(bucket) {
-    const { run } = await call("GET", ofMove(bucket));
+    const { run } = await call("GET", `/v1/imports/${encodeURIComponent(bucket)}`);
     await dialog(`Report of ${bucket}`, [
         run.failure && notice("bad", name(run.failure)),
         facts([
@@ -255,7 +257,7 @@ function runState(run) {
 function moveLine({ bucket, source, state, run }) {
     const action = (text, work) => button(text, () => work(bucket), { label: `${text} ${bucket}` });
     const actions = ACTIVE.includes(run?.state)
-        ? action("Cancel", () => call("DELETE", ofMove(bucket, "/run")))
+        ? action("Cancel", () => call("DELETE", `/v1/imports/${encodeURIComponent(bucket)}/run`))
         : state !== "finished" && [action("Run", runAgain), action("Finish", finish), action("Abandon", abandon)];
     return [
         name(bucket),
@@ -272,7 +274,7 @@ function remoteLine(remote) {
         dialog(`Delete ${remote.name}`, muted("Open moves fail, and go on with any store that gets this name."), {
             action: "Delete",
             isDangerous: true,
-            submit: () => call("DELETE", ofRemote(remote.name)),
+            submit: () => call("DELETE", `/v1/remotes/${encodeURIComponent(remote.name)}`),
         });
     return [
         name(remote.name),
