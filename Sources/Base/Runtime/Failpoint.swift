@@ -47,4 +47,6 @@ package enum Failpoint: String, Hashable, Sendable, CaseIterable {
     /// Before and after a relay stores a chunk, before the coordinator asks for a pull from it, and
     /// before it serves that pull.
     case relay
+    /// Before a request reads the rows of a bucket that it has found in a live move.
+    case readThrough
 }

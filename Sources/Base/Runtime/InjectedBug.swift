@@ -87,6 +87,13 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
     case deletionNotRemembered = "a deletion during a move leaves a tombstone (UP-1)"
     case importIgnoresOrigin = "an import commits whatever has happened during its download (UP-2)"
     case importTrustsLength = "an import commits a body that has ended early (UP-5)"
+    case conditionIgnoresSource = "a condition in a live move sees only what has arrived (UP-3)"
+    case outageCountsAsAbsence = "a key is absent while the source does not answer (UP-4)"
+    case missTrustsOldBucket = "a miss asks the source without reading the bucket again (UP-4)"
+    case listSurvivesOutage = "a list has only our keys while the source does not answer (UP-6)"
+    case listPassesSourcePage = "a merged page goes beyond the end of the source's page (UP-6)"
+    case deletionsForgottenEarly = "a finish forgets deletions before it cuts the link (UP-7)"
+    case renameDuringLiveMove = "a rename is allowed, and sees only what has arrived (UP-8)"
     case importTrustsList = "a finish deletes the keys that the source's list lacks (UP-9)"
 
     // Object lock.

@@ -1,3 +1,4 @@
+import Logging
 import Maintenance
 import Manifests
 import Membership
@@ -29,22 +30,45 @@ struct ClientOperations: Sendable {
         maintenance: Maintenance,
         membership: Membership,
         local: any LocalStorage,
-        settings: CoordinatorSettings
+        settings: CoordinatorSettings,
+        logger: Logger
     ) {
         let metadata = manifests.metadata
         let idempotency = Idempotency(metadata: metadata, local: local)
         let lifecycleDay = maintenance.lifecycle.lifecycleDay
+        self.versions = VersionWriter(manifests: manifests, idempotency: idempotency)
+        let readThrough = ReadThrough(
+            versions: self.versions,
+            connector: settings.jobs.remotes,
+            logger: logger
+        )
         self.copies = CopyTable(metadata.environment)
         self.buckets = BucketRegistry(metadata: metadata, membership: membership)
-        self.lister = ObjectLister(archive: manifests.archive, lifecycleDay: lifecycleDay)
-        self.opener = ObjectOpener(manifests: manifests, lifecycleDay: lifecycleDay)
-        self.versions = VersionWriter(manifests: manifests, idempotency: idempotency)
-        self.writer = ObjectWriter(versions: self.versions, lifecycleDay: lifecycleDay)
-        self.deleter = ObjectDeleter(archive: manifests.archive, idempotency: idempotency)
+        self.lister = ObjectLister(
+            archive: manifests.archive,
+            lifecycleDay: lifecycleDay,
+            readThrough: readThrough
+        )
+        self.opener = ObjectOpener(
+            manifests: manifests,
+            lifecycleDay: lifecycleDay,
+            readThrough: readThrough
+        )
+        self.writer = ObjectWriter(
+            versions: self.versions,
+            lifecycleDay: lifecycleDay,
+            readThrough: readThrough
+        )
+        self.deleter = ObjectDeleter(
+            archive: manifests.archive,
+            idempotency: idempotency,
+            readThrough: readThrough
+        )
         self.copier = ObjectCopier(
             versions: self.versions,
             table: self.copies,
-            lifecycleDay: lifecycleDay
+            lifecycleDay: lifecycleDay,
+            readThrough: readThrough
         )
         self.renamer = ObjectRenamer(versions: self.versions, lifecycleDay: lifecycleDay)
         self.uploads = MultipartUploads(
@@ -61,7 +85,8 @@ struct ClientOperations: Sendable {
         self.partCopier = PartCopier(
             writer: self.partWriter,
             table: self.copies,
-            shortPartBytes: settings.shortPartBytes
+            shortPartBytes: settings.shortPartBytes,
+            readThrough: readThrough
         )
         self.completer = UploadCompleter(
             materializer: PartMaterializer(
@@ -74,7 +99,8 @@ struct ClientOperations: Sendable {
             hints: hints,
             redundancy: maintenance.redundancy,
             partBytesMin: settings.partBytesMin,
-            lifecycleDay: lifecycleDay
+            lifecycleDay: lifecycleDay,
+            readThrough: readThrough
         )
     }
 }

@@ -103,7 +103,8 @@ package final class Coordinator: Sendable {
             maintenance: self.maintenance,
             membership: self.membership,
             local: local,
-            settings: settings
+            settings: settings,
+            logger: makeLogger("triolet.jobs")
         )
         self.jobs = JobRegistry(
             operations: self.operations,

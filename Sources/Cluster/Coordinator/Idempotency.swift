@@ -171,9 +171,10 @@ extension ClusterError.Code {
             .sourceNotFound, .sourceIsMarker, .preconditionFailed, .sourcePreconditionFailed,
             .entityTooLarge, .tooManyVersions, .bucketKeepsVersions, .uploadNotFound,
             .uploadConflict, .keyChanged, .quotaExceeded, .wrongCustomerKey, .snapshotNotFound,
-            .rollbackInProgress, .customerKeyBlocked:
+            .bucketMovesLive, .rollbackInProgress, .customerKeyBlocked:
             true
-        case .bucketNotFound, .bucketAlreadyOwned, .bucketNotEmpty, .tooManyBuckets, .versionGone,
+        case .needsUpstream, .bucketNotFound, .bucketAlreadyOwned, .bucketNotEmpty, .tooManyBuckets,
+            .versionGone,
             .tokenReused,
             .tooFragmented, .bodyInvalid, .busy, .quorumUnavailable, .cancelled,
             .outcomeUnknown, .dataUnavailable, .storageFull, .notReady, .internalError,

@@ -81,6 +81,10 @@ package struct ClusterError: Error, Sendable, CustomStringConvertible {
         case forkInProgress
         /// A rollback has frozen the key: see ``ClusterError/detail``.
         case rollbackInProgress
+        /// The request would see only those keys of a live move that have arrived.
+        case bucketMovesLive
+        /// The answer needs the source of a live move, and that has given none. Retry.
+        case needsUpstream
         /// The request needs a format that a member does not read yet.
         case olderRelease
         /// The client token was used for a rename with another target or other conditions.
@@ -227,6 +231,8 @@ extension ClusterError.Code {
         case .snapshotUnavailable: "a snapshot needs all nodes"
         case .forkInProgress: "the fork is still being filled"
         case .rollbackInProgress: "a rollback restores the key"
+        case .bucketMovesLive: "this has to wait for the finish of the bucket's live move"
+        case .needsUpstream: "the bucket still moves in from another store"
         case .olderRelease: "a node has not run release 0.3.0 or later yet"
         case .tokenReused: "the client token was used with other parameters"
         case .uploadNotFound: "the upload is not open"

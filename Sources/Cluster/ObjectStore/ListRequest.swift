@@ -25,6 +25,11 @@ package struct ListRequest: Hashable, Sendable {
         self.after = after
         self.limit = limit
     }
+
+    /// The common prefix that stands for a key in this list; nil if it has an entry of its own.
+    package func group(of name: [UInt8]) -> [UInt8]? {
+        self.delimiter.flatMap { CommonPrefix.of(name, prefix: self.prefix, delimiter: $0) }
+    }
 }
 
 /// One page of a listing, in byte order.

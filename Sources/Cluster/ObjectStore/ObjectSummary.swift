@@ -6,6 +6,8 @@ package struct ObjectName: Hashable, Sendable, CustomStringConvertible {
     package let key: ObjectKey
     /// For reads and sources of copies: the ``Snapshot/generation`` of the snapshot that is read.
     package let snapshot: UInt64?
+    /// For the same: whether an object that only the source of a live move has counts as absent.
+    package var skipsUpstream = false
 
     package init(_ bucket: BucketName, _ key: ObjectKey, snapshot: UInt64? = nil) {
         self.bucket = bucket

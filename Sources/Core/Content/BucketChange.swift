@@ -32,6 +32,8 @@ package enum BucketChange: RegisterChange {
         case set(BucketRecord)
         /// The setting would end object lock, or leave it without versioning.
         case refused
+        /// The bucket would have both versions and a live move.
+        case refusedForMove
         /// The bucket is in another state than the change expects: its record.
         case unchanged(BucketRecord?)
     }
@@ -71,6 +73,9 @@ package enum BucketChange: RegisterChange {
             record.settings.set(setting)
             guard record.settings != before else { return .keep(.set(record)) }
             guard record.settings.keepsObjectLock(of: before) else { return .keep(.refused) }
+            guard record.settings.versioning == .never || !record.settings.readsThrough else {
+                return .keep(.refusedForMove)
+            }
             if setting.bindsWrites { record.generation += 1 }
             return try Self.write(record, after: current, outcome: .set(record))
         default:

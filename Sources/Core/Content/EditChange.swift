@@ -23,7 +23,7 @@ package struct EditChange: PagedChange {
     /// Nil selects the newest version.
     package let name: VersionName?
     package let edit: VersionEdit
-    /// The expected version; nil accepts any.
+    /// The expected version; nil accepts any, and `unstored` one that is as it was imported.
     package let expected: VersionID?
     package var authority = LockAuthority.none
 
@@ -45,7 +45,8 @@ package struct EditChange: PagedChange {
         var record = try ObjectRecord(value)
         let found = self.name.map { pages.version($0, of: record) } ?? record.newest
         guard let before = found else { return .keep(.absent) }
-        if let expected = self.expected, before.id != expected { return .keep(.replaced) }
+        let hasArrived = self.expected == .unstored && record.isAsImported
+        guard hasArrived || self.expected ?? before.id == before.id else { return .keep(.replaced) }
         guard !before.isMarker else { return .keep(.marker(before)) }
         var after = before
         switch self.edit {

@@ -4,7 +4,7 @@ package import StoreModel
 ///
 ///     what u8 (1 objects, 2 buckets, 3 garbage, 4 tombstones, 5 damaged, 6 unconfirmed,
 ///     7 contents, 8 chunk manifests, 10 parts, 11 part rows, 12 manifests, 13 versions, 14 judged,
-///     15 snapshot, 16 changed, 17 revised, 19 uploads, 20 origins)
+///     15 snapshot, 16 changed, 17 revised, 19 uploads, 20 origins, 21 touched)
 ///     | parameters of the subject | after? | limit u32
 ///
 /// Byte strings have a u32 length; optional ones a u8 for presence first.
@@ -34,6 +34,10 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
         case revised(BucketID?)
         /// Keys of a bucket that have an origin, also those without versions: ``ListedOrigin``.
         case origins(BucketID)
+        /// Keys for which the source of a live move does not answer, selected as objects are.
+        ///
+        /// Deleted ones count as live: see `ObjectRecord.listedDuringMove`.
+        case touched(BucketID, prefix: [UInt8], delimiter: [UInt8]?)
         /// Parts of an upload, by number.
         case parts(BucketID, UploadID)
         /// Parts of any upload of any bucket, by upload and number; their records are reported.
@@ -63,6 +67,7 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
             case .uploads(let bucket, _, _):
                 .uploads(bucket, prefix: prefix, delimiter: nil)
             case .versions(let bucket, _, _): .versions(bucket, prefix: prefix, delimiter: nil)
+            case .touched(let bucket, _, _): .touched(bucket, prefix: prefix, delimiter: nil)
             case .snapshot(let bucket, let generation, _, _):
                 .snapshot(bucket, generation, prefix: prefix, delimiter: nil)
             default: self
@@ -72,7 +77,7 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
         /// Whether clients list these rows.
         package var isListing: Bool {
             switch self {
-            case .objects, .versions, .uploads, .snapshot, .changed, .origins: true
+            case .objects, .versions, .uploads, .snapshot, .changed, .origins, .touched: true
             default: false
             }
         }
@@ -86,6 +91,8 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
                 .uploads(bucket, prefix: prefix.bounded, delimiter: delimiter?.bounded)
             case .versions(let bucket, let prefix, let delimiter):
                 .versions(bucket, prefix: prefix.bounded, delimiter: delimiter?.bounded)
+            case .touched(let bucket, let prefix, let delimiter):
+                .touched(bucket, prefix: prefix.bounded, delimiter: delimiter?.bounded)
             case .snapshot(let bucket, let generation, let prefix, let delimiter):
                 .snapshot(bucket, generation, prefix: prefix.bounded, delimiter: delimiter?.bounded)
             default: self
@@ -107,7 +114,7 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
     /// The common prefix of a row's name; nil if the row is an entry of its own.
     package func group(of name: [UInt8]) -> [UInt8]? {
         switch self.subject {
-        case .objects(_, let prefix, let delimiter?),
+        case .objects(_, let prefix, let delimiter?), .touched(_, let prefix, let delimiter?),
             .versions(_, let prefix, let delimiter?), .snapshot(_, _, let prefix, let delimiter?):
             CommonPrefix.of(name, prefix: prefix, delimiter: delimiter)
         case .uploads(_, let prefix, let delimiter?):
@@ -129,26 +136,17 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
         func text(_ reader: inout ByteReader) throws(RecordError) -> [UInt8] {
             try reader.readBytes(limit: Self.longestMarker)
         }
+        func selection(_ subject: (BucketID, [UInt8], [UInt8]?) -> Subject) throws(RecordError)
+            -> Subject
+        {
+            try subject(BucketID(from: &reader), text(&reader), reader.readOptional(text))
+        }
         let what: UInt8 = try reader.read()
         switch what {
-        case 1:
-            self.subject = .objects(
-                try BucketID(from: &reader),
-                prefix: try text(&reader),
-                delimiter: try reader.readOptional(text)
-            )
-        case 13:
-            self.subject = .versions(
-                try BucketID(from: &reader),
-                prefix: try text(&reader),
-                delimiter: try reader.readOptional(text)
-            )
-        case 19:
-            self.subject = .uploads(
-                try BucketID(from: &reader),
-                prefix: try text(&reader),
-                delimiter: try reader.readOptional(text)
-            )
+        case 1: self.subject = try selection(Subject.objects)
+        case 13: self.subject = try selection(Subject.versions)
+        case 19: self.subject = try selection(Subject.uploads)
+        case 21: self.subject = try selection(Subject.touched)
         case 14:
             self.subject = .judged(try BucketID(from: &reader), prefix: try text(&reader))
         case 15:
@@ -196,6 +194,7 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
         switch self.subject {
         case .objects(let bucket, let prefix, let delimiter): write(1, bucket, prefix, delimiter)
         case .versions(let bucket, let prefix, let delimiter): write(13, bucket, prefix, delimiter)
+        case .touched(let bucket, let prefix, let delimiter): write(21, bucket, prefix, delimiter)
         case .uploads(let bucket, let prefix, let delimiter):
             write(19, bucket, prefix, delimiter)
         case .judged(let bucket, let prefix):

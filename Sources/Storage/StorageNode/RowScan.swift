@@ -46,7 +46,7 @@ struct RowScan: Sendable {
 
     mutating func run() async throws(MetadataError) -> ScanPage {
         switch self.request.subject {
-        case .objects(let bucket, let prefix, _),
+        case .objects(let bucket, let prefix, _), .touched(let bucket, let prefix, _),
             .versions(let bucket, let prefix, _), .judged(let bucket, let prefix),
             .snapshot(let bucket, _, let prefix, _), .changed(let bucket, _, let prefix):
             return try await self.names(in: RowRange.objects(of: bucket), prefix)
@@ -223,6 +223,7 @@ struct RowScan: Sendable {
                 )
             case .versions: return VersionList(record).map { .live($0.encoded) } ?? .deleted
             case .origins: return ListedOrigin(of: record).map { .live($0.encoded) } ?? .deleted
+            case .touched: return record.listedDuringMove.map { .live($0) } ?? .deleted
             case .judged:
                 return record.versions.isEmpty ? .deleted : .live(record.lifecycleFields.encoded)
             default: return record.current.map { .live($0.withoutContent.encoded) } ?? .deleted

@@ -31,7 +31,7 @@ struct OnePathTests {
             try self.files(with: ".withDraft(") == [
                 "ObjectWriter.swift", "ObjectCopier.swift", "ObjectCopier+Jobs.swift",
                 "ObjectRenamer.swift", "UploadCompleter.swift", "Coordinator+Restore.swift",
-                "KeyImporter+Transfer.swift",
+                "VersionTransfer.swift",
             ]
         )
     }

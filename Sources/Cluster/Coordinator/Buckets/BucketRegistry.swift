@@ -130,6 +130,7 @@ final class BucketRegistry: Sendable {
         let began = self.metadata.environment.time.now
         let outcome = try await self.changeActive(name) { .set($0.id, setting) }
         guard outcome != .refused else { throw ClusterError(.lockNeedsVersioning) }
+        guard outcome != .refusedForMove else { throw ClusterError(.bucketMovesLive) }
         guard case .set(let record) = outcome else { throw ClusterError(.bucketNotFound) }
         self.metadata.buckets.remember(name, record: record, since: began)
         // Also if the setting had this value: the request that set it may have failed to fence.

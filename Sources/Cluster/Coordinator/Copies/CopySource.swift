@@ -7,15 +7,6 @@ import StoreModel
 
 /// Looks up the source of a copy, and maps "not found" errors to their source variants.
 extension VersionArchive {
-    func findSource(
-        _ name: ObjectName,
-        _ version: VersionName?
-    ) async throws(ClusterError) -> (ObjectLocation, Version) {
-        do throws(ClusterError) {
-            return try await self.findVersion(name, version: version)
-        } catch { throw error.ofSource }
-    }
-
     func sourceVersion(
         _ name: VersionName?,
         of source: ObjectLocation

@@ -78,10 +78,16 @@ extension ObjectCopier {
     /// A copy that its source refuses has prepared in vain, which writes nothing.
     func findBucketAndSource(
         of request: CopyRequest,
-        cached: BucketRecord?
+        cached: BucketRecord?,
+        progress: CopyProgress
     ) async throws(ClusterError) -> (BucketRecord, (ObjectLocation, Version)) {
         async let found = outcome { () throws(ClusterError) in
-            try await self.manifests.archive.findSource(request.source, request.sourceVersion)
+            try await self.readThrough.findSource(
+                request.source,
+                version: request.sourceVersion,
+                for: progress,
+                check: request.sourceCheck
+            )
         }
         let bucket: BucketRecord
         if let cached {
@@ -94,7 +100,16 @@ extension ObjectCopier {
         } else {
             bucket = try await self.metadata.writableBucket(request.target.bucket)
         }
-        return (bucket, try await found.get())
+        let (source, version) = try await found.get()
+        if request.condition != .none, bucket.settings.readsThrough {
+            try request.check(version, at: source)
+            try await self.readThrough.prepare(
+                for: request.condition,
+                at: ObjectLocation(name: request.target, bucket: bucket)
+            )
+            try progress.check()
+        }
+        return (bucket, (source, version))
     }
 
     /// The id for the next attempt; the last one may still get a late reference (rule R10).

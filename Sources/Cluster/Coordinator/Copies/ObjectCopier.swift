@@ -63,13 +63,20 @@ final class ObjectCopier: Sendable {
     let versions: VersionWriter
     let table: CopyTable
     let lifecycleDay: LifecycleDay
+    let readThrough: ReadThrough
 
-    init(versions: VersionWriter, table: CopyTable, lifecycleDay: LifecycleDay) {
+    init(
+        versions: VersionWriter,
+        table: CopyTable,
+        lifecycleDay: LifecycleDay,
+        readThrough: ReadThrough
+    ) {
         self.metadata = versions.metadata
         self.manifests = versions.manifests
         self.versions = versions
         self.table = table
         self.lifecycleDay = lifecycleDay
+        self.readThrough = readThrough
     }
 
     // MARK: - One copy, from top to bottom
@@ -80,7 +87,11 @@ final class ObjectCopier: Sendable {
     func copyLatestSource(of request: CopyRequest, to cached: BucketRecord?, progress: CopyProgress)
         async throws(ClusterError) -> CopyResult
     {
-        let (bucket, found) = try await self.findBucketAndSource(of: request, cached: cached)
+        let (bucket, found) = try await self.findBucketAndSource(
+            of: request,
+            cached: cached,
+            progress: progress
+        )
         try bucket.checkAccepts(request.lock)
         var (source, version) = found
         var id = self.metadata.newVersion()

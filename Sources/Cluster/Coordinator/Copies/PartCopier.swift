@@ -63,14 +63,16 @@ final class PartCopier: Sendable {
     let writer: PartWriter
     private let references: UploadReferences
     private let table: CopyTable
+    private let readThrough: ReadThrough
 
-    init(writer: PartWriter, table: CopyTable, shortPartBytes: UInt64) {
+    init(writer: PartWriter, table: CopyTable, shortPartBytes: UInt64, readThrough: ReadThrough) {
         self.metadata = writer.metadata
         self.manifests = writer.manifests
         self.shortPartBytes = shortPartBytes
         self.writer = writer
         self.references = UploadReferences(manifests: writer.manifests)
         self.table = table
+        self.readThrough = readThrough
     }
 
     func copyPart(_ request: CopyPartRequest) async throws(ClusterError) -> CopyPartResult {
@@ -88,7 +90,12 @@ final class PartCopier: Sendable {
         progress: CopyProgress
     ) async throws(ClusterError) -> CopyPartResult {
         async let found = outcome { () throws(ClusterError) in
-            try await self.manifests.archive.findSource(request.source, request.sourceVersion)
+            try await self.readThrough.findSource(
+                request.source,
+                version: request.sourceVersion,
+                for: progress,
+                check: request.sourceCheck
+            )
         }
         let (target, upload) = try await self.metadata.openUpload(
             request.upload,

@@ -111,25 +111,6 @@ package struct ImportRegistry: Sendable {
         }.get()
     }
 
-    /// The source of a move, with the key that its remote has now.
-    ///
-    /// - Throws: `RemoteError`, or a `ClusterError`.
-    func source(of upstream: Upstream) async throws -> any RemoteStore {
-        let body = try await self.metadata.read(.accessKeys).body
-        let record = try self.metadata.records.decoding(.accessKeys) {
-            try AccessKeysRecord(body: body)
-        }
-        guard let stored = record.remotes[upstream.remote],
-            let connector = self.jobs.settings.remotes
-        else {
-            throw RemoteError(.sourceDenied, "the remote \(upstream.remote) is deleted")
-        }
-        guard let remote = stored.decrypted(with: self.metadata.keyring.keys) else {
-            throw ClusterError(.keyUnavailable)
-        }
-        return try connector.store(upstream.bucket, at: remote)
-    }
-
     /// A page of the keys that have an origin, in order.
     func origins(in name: BucketName, bucket: BucketRecord, after position: [UInt8]?, limit: Int)
         async throws(ClusterError)
@@ -157,6 +138,7 @@ package struct ImportRegistry: Sendable {
     /// Does one step of the end of a move; all steps may be repeated (rule UP-7).
     ///
     /// - Returns: the position of the next step; nil once the move is finished.
+    /// - Throws: `snapshotUnavailable` while a live move waits for all nodes.
     func close(_ upstream: Upstream, of name: BucketName, after position: [UInt8]?)
         async throws(ClusterError) -> [UInt8]?
     {
@@ -172,17 +154,41 @@ package struct ImportRegistry: Sendable {
             )
         }
         if position == nil {
+            #if INJECTED_BUGS
+            if self.metadata.settings.injects(.deletionsForgottenEarly) {
+                _ = try await self.forgetDeletions(
+                    in: name,
+                    bucket: self.metadata.writableBucket(name),
+                    after: nil
+                )
+                await self.metadata.environment.failpoint(.job)
+            }
+            #endif
             try await advance(from: .open, to: .closed)
             let closed = try await self.metadata.writableBucket(name)
-            // An import that only one replica has could surface later. Deciding it needs all nodes,
-            // and a move must be able to end without them.
-            try? await SnapshotBarrier(of: closed, name: name, registry: self.buckets).decideRows(
-                generation: closed.generation
-            )
+            do throws(ClusterError) {
+                try await SnapshotBarrier(of: closed, name: name, registry: self.buckets)
+                    .sealEarlierGenerations()
+            } catch {
+                // In a live move any node may still be downloading a key that has been deleted.
+                // Other moves have only this job's writes, and may end while a node is down.
+                if upstream.isLive { throw error }
+            }
             try await advance(from: .closed, to: .clearing)
         }
         let bucket = try await self.metadata.writableBucket(name)
         guard !bucket.settings.isMovingIn else { throw ClusterError(.bucketNotFound) }
+        let next = try await self.forgetDeletions(in: name, bucket: bucket, after: position)
+        if next == nil { try await advance(from: .clearing, to: .finished) }
+        return next
+    }
+
+    /// Turns the empty records of one page into tombstones, and returns the position behind it.
+    private func forgetDeletions(
+        in name: BucketName,
+        bucket: BucketRecord,
+        after position: [UInt8]?
+    ) async throws(ClusterError) -> [UInt8]? {
         let page = try await self.origins(
             in: name,
             bucket: bucket,
@@ -195,7 +201,6 @@ package struct ImportRegistry: Sendable {
             in: name,
             bucket: bucket
         )
-        if page.next == nil { try await advance(from: .clearing, to: .finished) }
         return page.next
     }
 
@@ -208,15 +213,7 @@ package struct ImportRegistry: Sendable {
         let outcomes = await self.metadata.inBatches(keys) { key in
             await outcome { () throws(ClusterError) in
                 let target = ObjectLocation(name: ObjectName(name, key), bucket: bucket)
-                if change == .name {
-                    guard try await self.metadata.record(target).origin == nil else { return }
-                    try self.metadata.checkRoom(in: target.key.partition)
-                }
-                let terms = WriteTerms(ignoresFreeze: true, keepsOrigin: true)
-                try await self.metadata.change(target, terms) { bucket in
-                    if change == .name { try bucket.checkAcceptsImports() }
-                    return change
-                }
+                try await self.metadata.changeOrigin(of: target, by: change)
             }
         }
         guard outcomes.count == keys.count else { throw ClusterError(.cancelled) }
@@ -224,7 +221,46 @@ package struct ImportRegistry: Sendable {
     }
 }
 
+extension MetadataClient {
+    /// The source of a move, with the key that its remote has now.
+    ///
+    /// - Throws: `RemoteError`, or a `ClusterError`.
+    func source(of upstream: Upstream, through connector: (any RemoteConnector)?) async throws
+        -> any RemoteStore
+    {
+        let body = try await self.read(.accessKeys).body
+        let record = try self.records.decoding(.accessKeys) {
+            try AccessKeysRecord(body: body)
+        }
+        guard let stored = record.remotes[upstream.remote], let connector else {
+            throw RemoteError(.sourceDenied, "the remote \(upstream.remote) is deleted")
+        }
+        guard let remote = stored.decrypted(with: self.keyring.keys) else {
+            throw ClusterError(.keyUnavailable)
+        }
+        return try connector.store(upstream.bucket, at: remote)
+    }
+
+    func changeOrigin(of target: ObjectLocation, by change: OriginChange) async throws(ClusterError)
+    {
+        if change == .name {
+            guard try await self.record(target).origin == nil else { return }
+            try self.checkRoom(in: target.key.partition)
+        }
+        try await self.change(target, WriteTerms(ignoresFreeze: true, keepsOrigin: true)) {
+            bucket in
+            if change == .name { try bucket.checkAcceptsImports() }
+            return change
+        }
+    }
+}
+
 extension BucketRecord {
+    /// Refuses what would see only those keys of a live move that have arrived (rule UP-8).
+    func checkHasAllKeys() throws(ClusterError) {
+        if self.settings.readsThrough { throw ClusterError(.bucketMovesLive) }
+    }
+
     /// Each write of an import calls this with the generation that its accept carries (rule UP-7).
     func checkAcceptsImports() throws(ClusterError) {
         guard self.settings.moveState == .open else {

@@ -119,24 +119,34 @@ struct ImportStep: Sendable {
         guard bucket.id == self.job.targetBucket, let upstream = bucket.settings.upstream else {
             throw JobProblem.noSuchBucket
         }
-        guard self.run.phase != .closing else {
-            var job = self.job
+        guard self.run.phase != .closing else { return try await self.close(upstream) }
+        guard upstream.state == .open else { throw JobProblem.noSuchBucket }
+        let page = ImportPage(
+            of: self,
+            into: bucket,
+            from: try await self.metadata.source(
+                of: upstream,
+                through: self.registry.settings.remotes
+            )
+        )
+        return self.run.phase == .listedKeys
+            ? try await self.visitListedKeys(page) : try await self.visitUnlistedKeys(page)
+    }
+
+    private func close(_ upstream: Upstream) async throws(ClusterError) -> JobRecord {
+        var job = self.tally.job
+        do throws(ClusterError) {
             job.position = try await self.imports.close(
                 upstream,
                 of: self.name,
                 after: job.position
             )
             if job.position == nil { job.end(as: .done) }
-            return job
+        } catch {
+            guard error.code == .snapshotUnavailable else { throw error }
+            job.run?.waitingSince = self.run.waitingSince ?? self.began
         }
-        guard upstream.state == .open else { throw JobProblem.noSuchBucket }
-        let page = ImportPage(
-            of: self,
-            into: bucket,
-            from: try await self.imports.source(of: upstream)
-        )
-        return self.run.phase == .listedKeys
-            ? try await self.visitListedKeys(page) : try await self.visitUnlistedKeys(page)
+        return job
     }
 
     private func visitListedKeys(_ page: ImportPage) async throws -> JobRecord {

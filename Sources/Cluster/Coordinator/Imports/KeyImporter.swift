@@ -11,13 +11,13 @@ import StoreModel
 /// has the origin that was read. So attempts may be repeated, and may run on two nodes at once.
 /// Source: docs/protocol/imports.md, "One key".
 struct KeyImporter {
-    let page: ImportPage
-    let target: ObjectLocation
+    private let page: ImportPage
+    private let target: ObjectLocation
     private let entry: RemoteKey
     /// The result of the last attempt.
     var result = KeyResult()
     /// The origin and the newest version, as they were read or last written.
-    private(set) var origin = KeyOrigin.untouched
+    private var origin = KeyOrigin.untouched
     private var newest: Version?
     /// Whether an attempt has failed, perhaps because the list is out of date.
     private var isRetry = false
@@ -33,12 +33,22 @@ struct KeyImporter {
         )
     }
 
-    var key: ObjectKey { self.entry.key }
-    var job: JobRecord { self.page.step.job }
-    var metadata: MetadataClient { self.page.step.metadata }
-    var versions: VersionWriter { self.page.step.registry.operations.versions }
+    private var key: ObjectKey { self.entry.key }
+    private var job: JobRecord { self.page.step.job }
+    private var metadata: MetadataClient { self.page.step.metadata }
+    private var versions: VersionWriter { self.page.step.registry.operations.versions }
     private var run: ImportRun { self.page.step.run }
     private var archive: VersionArchive { self.versions.manifests.archive }
+
+    private var transfer: VersionTransfer {
+        VersionTransfer(
+            source: self.page.source,
+            target: self.target,
+            origin: self.origin,
+            versions: self.versions,
+            page: self.page
+        )
+    }
 
     /// - Throws: `JobProblem`, `RemoteError` or `ClusterError`.
     mutating func attempt() async throws {
@@ -64,7 +74,8 @@ struct KeyImporter {
         var history = self.entry.versions
         if includesVersions,
             history.isEmpty || self.isRetry
-                || self.origin != .untouched && history.last.map(self.mark) != self.newest?.id.low
+                || self.origin != .untouched
+                    && history.last.map(self.transfer.mark) != self.newest?.id.low
         {
             // The page is older than the record, so it must not be the reason for a change.
             history = try await self.listAgain()
@@ -83,15 +94,15 @@ struct KeyImporter {
     private func problem(ofLocal record: ObjectRecord) async throws(ClusterError) -> JobProblem {
         guard let last = self.entry.versions.last else { return .writtenHere }
         guard self.job.definition.includesVersions else {
-            guard let current = record.current, current.id.low >> 40 == self.keyHash else {
+            guard let current = record.current, current.id.low >> 40 == self.transfer.keyHash else {
                 return .writtenHere
             }
             return current.lastModified.seconds < last.modified.seconds ? .outdated : .writtenHere
         }
-        guard try await self.copies(in: record)[self.mark(of: last)] == nil else {
+        guard try await self.copies(in: record)[self.transfer.mark(of: last)] == nil else {
             return .writtenHere
         }
-        return self.entry.versions.contains { self.mark(of: $0) == record.current?.id.low }
+        return self.entry.versions.contains { self.transfer.mark(of: $0) == record.current?.id.low }
             ? .outdated : .versionsLeftBehind
     }
 
@@ -121,7 +132,7 @@ struct KeyImporter {
         async throws
     {
         let names = try await self.copies(in: record)
-        let marks = history.map(self.mark)
+        let marks = history.map(self.transfer.mark)
         let imported = marks.lastIndex { names[$0] != nil } ?? -1
         for (index, listed) in history.enumerated() {
             do {
@@ -202,7 +213,7 @@ struct KeyImporter {
         guard current?.versionID == (last.isMarker ? nil : last.id) else {
             throw JobProblem.sourceChanged
         }
-        while let newest = self.newest, newest.id.low != self.mark(of: last) {
+        while let newest = self.newest, newest.id.low != self.transfer.mark(of: last) {
             guard !listed.contains(newest.id.low) else { throw JobProblem.outOfOrder }
             // A delete marker has no content that could be lost.
             guard newest.isMarker || self.run.deletesVanished else {
@@ -252,7 +263,7 @@ struct KeyImporter {
         guard self.run.mode != .check else {
             throw self.newest == nil ? JobProblem.notImported : .differs
         }
-        guard let (outcome, object) = try await self.transfer(listed) else { return false }
+        guard let (outcome, object) = try await self.transfer.run(listed) else { return false }
         try self.apply(outcome)
         if let added = self.newest { self.count(added, as: object) }
         return true
@@ -307,22 +318,6 @@ struct KeyImporter {
             && (object.encryption == nil || stored.encryption != nil)
     }
 
-    /// The first 24 bits of a mark without a version id; they tell an import from a client's write.
-    private var keyHash: UInt64 { Idempotency.hash { self.key.encode(into: &$0) } >> 40 }
-
-    /// The last 64 bits of the id of a version's copy, by which later runs find it.
-    func mark(of listed: RemoteVersion) -> UInt64 {
-        guard let id = listed.id else {
-            return self.keyHash << 40 | self.metadata.environment.random.next() >> 24
-        }
-        return Idempotency.hash { writer in
-            self.key.encode(into: &writer)
-            writer.writeString(id)
-            writer.write(listed.isMarker)
-            if id == RemoteVersion.nullID { writer.write(listed.modified.seconds) }
-        }
-    }
-
     private func describe(_ id: String?, like stored: Version?) async throws -> RemoteObject? {
         try await self.page.request {
             try await $0.describe(self.key, version: id, copy: stored)
@@ -333,6 +328,7 @@ struct KeyImporter {
     private func listAgain() async throws -> [RemoteVersion] {
         var query = self.page.query
         query.prefix = self.key
+        query.isForOneKey = true
         // The key comes before all others that begin with it.
         query.limit = min(query.limit, 50)
         // All keys of a page may do this at once.

@@ -60,6 +60,8 @@ package final class JobRegistry: JobStore {
             target = try await self.metadata.bucketRecord(name)
         }
 
+        try source.checkHasAllKeys()
+        try target.checkHasAllKeys()
         for case let freeze? in [source.freeze, target.freeze]
         where freeze.conflicts(with: definition) {
             throw ClusterError(freeze)

@@ -13,6 +13,7 @@ extension ObjectLister {
     func listVersions(_ request: ListVersionsRequest) async throws(ClusterError) -> VersionPage {
         let bucket = try await self.metadata.bucketRecord(request.bucket)
         guard request.limit > 0 else { return VersionPage(entries: [], next: nil) }
+        if let merged = try await self.mergedPage(request, of: bucket) { return merged }
         let rest = try await self.rest(of: request, bucket)
         var entries = rest.entries
         if entries.count > request.limit { return Self.page(entries, cutTo: request.limit) }

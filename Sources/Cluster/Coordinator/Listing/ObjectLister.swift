@@ -12,11 +12,13 @@ final class ObjectLister: Sendable {
     let metadata: MetadataClient
     let archive: VersionArchive
     let lifecycleDay: LifecycleDay
+    let readThrough: ReadThrough
 
-    init(archive: VersionArchive, lifecycleDay: LifecycleDay) {
+    init(archive: VersionArchive, lifecycleDay: LifecycleDay, readThrough: ReadThrough) {
         self.metadata = archive.metadata
         self.archive = archive
         self.lifecycleDay = lifecycleDay
+        self.readThrough = readThrough
     }
 
     func list(_ request: ListRequest) async throws(ClusterError) -> ListPage {
@@ -44,6 +46,14 @@ final class ObjectLister: Sendable {
         _ request: ListRequest,
         of bucket: BucketRecord
     ) async throws(ClusterError) -> ListPage {
+        if let merged = try await self.mergedPage(request, of: bucket) { return merged }
+        return try await self.storedPage(request, of: bucket)
+    }
+
+    /// A page of the objects that this cluster has.
+    func storedPage(_ request: ListRequest, of bucket: BucketRecord) async throws(ClusterError)
+        -> ListPage
+    {
         let listing = self.listing(of: bucket, name: request.bucket) {
             $0.version(at: request.snapshot ?? .max)?.withoutContent.encoded
         }

@@ -17,11 +17,13 @@ final class ObjectDeleter: Sendable {
     private let metadata: MetadataClient
     private let archive: VersionArchive
     private let idempotency: Idempotency
+    private let readThrough: ReadThrough
 
-    init(archive: VersionArchive, idempotency: Idempotency) {
+    init(archive: VersionArchive, idempotency: Idempotency, readThrough: ReadThrough) {
         self.metadata = archive.metadata
         self.archive = archive
         self.idempotency = idempotency
+        self.readThrough = readThrough
     }
 
     func delete(_ request: DeleteRequest, in bucket: BucketRecord? = nil) async throws(ClusterError)
@@ -47,6 +49,12 @@ final class ObjectDeleter: Sendable {
         ) {
             request.condition.encode(into: &$0)
             $0.writeString(request.version?.description ?? "")
+        }
+        var promised = promised
+        if request.version ?? .null == .null,
+            try await self.readThrough.prepare(for: request.condition, at: target)
+        {
+            promised = nil
         }
         let terms = WriteTerms(promised: promised)
         let authority = await self.authority(of: request, in: target.bucket)
@@ -132,6 +140,10 @@ final class ObjectDeleter: Sendable {
             let record = try await self.metadata.record(target)
             guard (request.version == nil ? record.current : record.newest) == nil else {
                 return nil
+            }
+            if settings.readsThrough {
+                // Clients see the source's object, so they must be able to delete it.
+                guard case .nowhere = try await self.readThrough.lookUp(target) else { return nil }
             }
             throw error
         }

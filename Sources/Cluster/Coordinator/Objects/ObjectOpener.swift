@@ -8,19 +8,29 @@ final class ObjectOpener: Sendable {
     let metadata: MetadataClient
     let manifests: ManifestStore
     let lifecycleDay: LifecycleDay
+    private let readThrough: ReadThrough
 
-    init(manifests: ManifestStore, lifecycleDay: LifecycleDay) {
+    init(manifests: ManifestStore, lifecycleDay: LifecycleDay, readThrough: ReadThrough) {
         self.metadata = manifests.metadata
         self.manifests = manifests
         self.lifecycleDay = lifecycleDay
+        self.readThrough = readThrough
     }
 
     func open(
         _ name: ObjectName,
         version: VersionName?
     ) async throws(ClusterError) -> any ObjectHandle {
-        let (target, version) = try await self.manifests.archive.findVersion(name, version: version)
-        return self.reader(of: version, at: target)
+        let archive = self.manifests.archive
+        do throws(ClusterError) {
+            let (target, found) = try await archive.findVersion(name, version: version)
+            return self.reader(of: found, at: target)
+        } catch {
+            guard error.code == .needsUpstream else { throw error }
+        }
+        if let object = try await self.readThrough.open(name, version: version) { return object }
+        let (target, arrived) = try await archive.findVersion(name, version: version)
+        return self.reader(of: arrived, at: target)
     }
 
     func reader(of version: consuming Version, at target: ObjectLocation) -> ObjectReader {

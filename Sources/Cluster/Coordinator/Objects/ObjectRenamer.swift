@@ -133,6 +133,12 @@ final class ObjectRenamer: Sendable {
         guard found.bucket.settings.versioning == .never else {
             throw ClusterError(.bucketKeepsVersions)
         }
+        #if INJECTED_BUGS
+        if self.metadata.settings.injects(.renameDuringLiveMove) {
+            return (try await self.plan(request, in: found.bucket), found.bucket)
+        }
+        #endif
+        try found.bucket.checkHasAllKeys()
         if let result = found.result { return (try result.get(), found.bucket) }
         return (try await self.plan(request, in: found.bucket), found.bucket)
     }

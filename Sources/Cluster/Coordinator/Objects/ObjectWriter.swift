@@ -16,20 +16,22 @@ final class ObjectWriter: Sendable {
     private let idempotency: Idempotency
     private let versions: VersionWriter
     private let lifecycleDay: LifecycleDay
+    private let readThrough: ReadThrough
 
-    init(versions: VersionWriter, lifecycleDay: LifecycleDay) {
+    init(versions: VersionWriter, lifecycleDay: LifecycleDay, readThrough: ReadThrough) {
         self.metadata = versions.metadata
         self.manifests = versions.manifests
         self.idempotency = versions.idempotency
         self.versions = versions
         self.lifecycleDay = lifecycleDay
+        self.readThrough = readThrough
     }
 
     func put(_ request: PutRequest, body: any BodySource) async throws(ClusterError)
         -> ObjectSummary
     {
         let cached = self.cachedLocation(for: request)
-        let (target, promised) =
+        var (target, promised) =
             if let cached {
                 (cached, SharedBallot?.none)
             } else {
@@ -43,6 +45,7 @@ final class ObjectWriter: Sendable {
         let repeatable = attempt.map {
             PutChange.Request(.put, $0, began: self.metadata.ballots.now())
         }
+        if try await self.readThrough.prepare(for: request.condition, at: target) { promised = nil }
         try await self.checkEarly(
             request.condition,
             attempt: attempt,
@@ -190,9 +193,13 @@ final class ObjectWriter: Sendable {
         _ edit: VersionEdit,
         ifStill expected: VersionID?
     ) async throws(ClusterError) -> ObjectSummary {
-        let (target, promised) = try await self.metadata.prepare(name)
+        var (target, promised) = try await self.metadata.prepare(name)
         var change = EditChange(version, edit, ifStill: expected)
         change.authority = try await self.admit(edit, at: target)
+        let exists = WriteCondition.expects(ExpectedVersion(isRequired: true))
+        if try await self.readThrough.prepare(for: exists, at: target) {
+            promised = nil
+        }
         let isRestored =
             switch edit {
             case .tags, .access: true

@@ -10,7 +10,8 @@ extension VersionArchive {
     /// Reads a version of an object; the newest one if `name` is nil.
     ///
     /// - Throws: `objectNotFound`, `versionNotFound` or `versionIsMarker`; `internalError` if
-    ///   inline content does not have the size that the version states.
+    ///   inline content does not have the size that the version states; `needsUpstream` if the
+    ///   source of a live move answers for the key.
     func version(
         _ name: VersionName?,
         of target: ObjectLocation
@@ -21,13 +22,17 @@ extension VersionArchive {
         guard let name else {
             // The newest version is never archived.
             var record = try await self.metadata.record(target)
-            guard !record.versions.isEmpty else { throw ClusterError(.objectNotFound) }
+            guard !record.versions.isEmpty else {
+                throw ClusterError(target.isAtSource(record) ? .needsUpstream : .objectNotFound)
+            }
             let newest = record.versions.remove(at: 0)
             try newest.checkReadable(isNamed: false)
             return newest
         }
-        let found = try await self.read(target) { record, pages in pages.version(name, of: record) }
-        guard let found else { throw ClusterError(.versionNotFound) }
+        let (found, isAtSource) = try await self.read(target) { record, pages in
+            (pages.version(name, of: record), name == .null && target.isAtSource(record))
+        }
+        guard let found else { throw ClusterError(isAtSource ? .needsUpstream : .versionNotFound) }
         try found.checkReadable(isNamed: true)
         return found
     }
@@ -99,6 +104,14 @@ extension VersionArchive {
         let target = ObjectLocation(name: name, bucket: bucket)
         if let result { return (target, try result.get()) }
         return (target, try await self.version(version, of: target))
+    }
+}
+
+extension ObjectLocation {
+    /// Whether the source of a live move answers for the key that has this record.
+    fileprivate func isAtSource(_ record: ObjectRecord) -> Bool {
+        record.effectiveOrigin == .untouched && self.bucket.settings.readsThrough
+            && !self.name.skipsUpstream
     }
 }
 

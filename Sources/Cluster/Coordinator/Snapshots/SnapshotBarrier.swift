@@ -106,6 +106,12 @@ struct SnapshotBarrier: Sendable {
         return CreatedSnapshot(sealed, pause: pause)
     }
 
+    /// Returns once no write of a generation before the bucket's can still be chosen.
+    func sealEarlierGenerations() async throws(ClusterError) {
+        try await self.fence(self.bucket, on: self.layout.members)
+        try await self.decideRows(generation: self.bucket.generation)
+    }
+
     private func change(_ step: SnapshotChange.Step) async throws(ClusterError) -> BucketRecord? {
         try await self.registry.change(step, of: self.name, id: self.bucket.id)
     }

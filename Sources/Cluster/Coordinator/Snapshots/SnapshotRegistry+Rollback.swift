@@ -22,7 +22,9 @@ extension SnapshotRegistry {
         async throws(ClusterError)
         -> (keys: [(key: ObjectKey, difference: KeyDifference)], next: [UInt8]?)
     {
-        let snapshot = try await self.metadata.bucketRecord(request.bucket).sealedSnapshot(label)
+        let bucket = try await self.metadata.bucketRecord(request.bucket)
+        try bucket.checkHasAllKeys()
+        let snapshot = try bucket.sealedSnapshot(label)
         return try await self.jobs.operations.lister.changes(since: JobSnapshot(snapshot), request)
     }
 

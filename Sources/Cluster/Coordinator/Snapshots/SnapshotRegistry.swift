@@ -99,6 +99,7 @@ package final class SnapshotRegistry: SnapshotStore {
     private func check(_ request: SnapshotRequest, in bucket: BucketRecord, readsAlias: Bool)
         async throws(ClusterError)
     {
+        try bucket.checkHasAllKeys()
         if request.freeze != nil { try bucket.checkHasNoRollback() }
         guard
             bucket.snapshots.count(where: { $0.isProtected == request.isProtected })

@@ -72,7 +72,9 @@ struct SnapshotScheduler: Worker {
         {
             return true
         }
-        guard let schedule = bucket.settings.snapshotSchedule else { return false }
+        guard let schedule = bucket.settings.snapshotSchedule, !bucket.settings.readsThrough else {
+            return false
+        }
         let turn = UInt64(self.metadata.turn(of: .bucket(name)))
         let isDue =
             schedule.dueTime(among: bucket.snapshots, at: self.metadata.ballots.now()) != nil

@@ -61,6 +61,7 @@ final class UploadCompleter: Sendable {
     private let redundancy: RedundancyMonitor
     private let partBytesMin: UInt64
     private let lifecycleDay: LifecycleDay
+    private let readThrough: ReadThrough
 
     /// `partBytesMin`: see ``CoordinatorSettings/partBytesMin``.
     init(
@@ -69,7 +70,8 @@ final class UploadCompleter: Sendable {
         hints: UploadHints,
         redundancy: RedundancyMonitor,
         partBytesMin: UInt64,
-        lifecycleDay: LifecycleDay
+        lifecycleDay: LifecycleDay,
+        readThrough: ReadThrough
     ) {
         self.metadata = materializer.metadata
         self.manifests = materializer.manifests
@@ -80,6 +82,7 @@ final class UploadCompleter: Sendable {
         self.redundancy = redundancy
         self.partBytesMin = partBytesMin
         self.lifecycleDay = lifecycleDay
+        self.readThrough = readThrough
     }
 
     func completeUpload(
@@ -124,6 +127,11 @@ final class UploadCompleter: Sendable {
     ) async throws(ClusterError) -> CompleteUploadOutcome? {
         let layout = self.metadata.layouts.layout
         var plan = try await self.plan(request)
+        if plan.upload != nil,
+            try await self.readThrough.prepare(for: request.condition, at: plan.target)
+        {
+            plan = try await self.plan(request)
+        }
         plan.attempt = attempt
         plan.manifestChange = manifestChange
         if let layout, !layout.isJoint { plan.stableEpoch = layout.epoch }

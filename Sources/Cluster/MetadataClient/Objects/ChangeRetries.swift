@@ -51,6 +51,10 @@ struct ChangeRetries {
     ) throws(ClusterError) {
         self.fences += 1
         guard self.fences < MetadataClient.fencesMax else { throw ClusterError(.busy) }
+        // The request has not asked the source of a live move that has begun meanwhile (rule UP-3).
+        guard self.bucket.settings.readsThrough || !bucket.settings.readsThrough else {
+            throw ClusterError(.busy, "a live move has begun")
+        }
         self.bucket = bucket
         self.restart(at: now)
     }

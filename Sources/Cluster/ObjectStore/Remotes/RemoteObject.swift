@@ -8,7 +8,7 @@ package struct RemoteObject: Hashable, Sendable {
     package let etag: String?
     /// At most `Limit.assembledBytes`.
     package let size: UInt64
-    /// In whole seconds.
+    /// In whole seconds, except in lists.
     package let modified: HybridTime
     /// The access list is empty.
     package var attributes = ObjectAttributes(metadata: ObjectMetadata())

@@ -25,6 +25,45 @@ package protocol RemoteStore: Sendable {
 
     /// Starts to read a version; nil as in ``describe(_:version:copy:)``.
     func open(_ key: ObjectKey, version: String?) async throws(RemoteError) -> (any RemoteContent)?
+
+    // Only live moves need the following.
+
+    /// Describes the object of a key that a client has chosen, and never that of a similar key.
+    func find(_ key: ObjectKey) async throws(RemoteError) -> RemoteObject?
+
+    /// The first entries of a client's list, in byte order; there may be more than its limit.
+    ///
+    /// - Precondition: the request does not begin inside a common prefix.
+    /// - Throws: also if the store lists in another order.
+    func entries(of request: ListRequest) async throws(RemoteError) -> RemoteListing
+
+    /// The entry that lists have for exactly this key, with the milliseconds of its time.
+    func entry(of key: ObjectKey) async throws(RemoteError) -> RemoteObject?
+
+    /// A part of an object that is not empty; the body fails if the key has another object by now.
+    func read(_ range: Range<UInt64>, of object: RemoteObject, at key: ObjectKey) -> any BodySource
+
+    /// See ``RemoteContent/partSizes``.
+    func partSizes(of object: RemoteObject, at key: ObjectKey) async throws(RemoteError) -> [UInt64]
+}
+
+/// The keys and common prefixes with which a list of another store begins.
+package struct RemoteListing: Sendable {
+    /// A common prefix has no object; an object has only its ETag, size and time.
+    package private(set) var entries: [(name: [UInt8], object: RemoteObject?)] = []
+    /// Whether further entries may follow the last one; an empty list is complete.
+    package var isTruncated = false
+
+    package init() {}
+
+    /// Appends the entry that a name has in the request's list, unless it has none or no new one.
+    package mutating func append(_ name: [UInt8], object: RemoteObject?, for request: ListRequest) {
+        let group = request.group(of: name)
+        let last = self.entries.last?.name ?? request.after ?? []
+        guard name.starts(with: request.prefix), last.lexicographicallyPrecedes(group ?? name)
+        else { return }
+        self.entries.append((group ?? name, group == nil ? object : nil))
+    }
 }
 
 /// The bytes of an object of another store; ``BodySource/next()`` throws ``RemoteError``.
@@ -43,8 +82,9 @@ package protocol RemoteContent: BodySource {
 package struct RemoteQuery: Sendable {
     /// Whether each key comes with all its versions and delete markers.
     package var includesVersions: Bool
-    /// Limits a list of versions to one page, whose keys begin with this one.
     package var prefix: ObjectKey?
+    /// Whether only the key that equals the prefix is wanted, so that one page is enough.
+    package var isForOneKey = false
     /// A store that does not list in order may skip further keys.
     package var after: ObjectKey?
     /// Entries of one request; the versions of a key are never divided between pages.
@@ -70,6 +110,10 @@ package struct RemotePage: Sendable {
     package init(keys: [RemoteKey], next: [UInt8]?) {
         self.keys = keys
         self.next = next
+    }
+
+    package var isInOrder: Bool {
+        zip(self.keys, self.keys.dropFirst()).allSatisfy { $0.key < $1.key }
     }
 
     package var count: KeyCount { self.keys.reduce(KeyCount()) { $0 + $1.count } }

@@ -32,11 +32,21 @@ extension WriteContext {
         case .keep(let outcome):
             // The source may have the key that a client has just deleted.
             guard self.origins == .marked, old.origin != .local, old.versions.isEmpty,
-                (change as? DeleteChange)?.deletion == .null,
+                let delete = change as? DeleteChange, delete.deletion == .null,
                 outcome as? DeleteChange.Outcome == .absent
             else { return decision }
             old.origin = .local
-            return old.decision(outcome)
+            // In a live move it has deleted an object, so its retry must not delete a later one.
+            let gone = Version(
+                marker: .unstored,
+                isNull: true,
+                modified: delete.now,
+                access: AccessList()
+            )
+            let request = delete.attempt.map {
+                RecentRequest($0.key, .deleted, gone, at: delete.now)
+            }
+            return old.decision(outcome).recording(request, after: value, at: delete.now)
         case .write(let body, let hasGarbage, let nextAbove, let requests, let outcome):
             var record = try ObjectRecord(body: body)
             if self.origins == .removed {

@@ -44,7 +44,7 @@ package struct ImportRun: Hashable, Sendable, BinaryRecord {
     package var counts = ImportCounts()
     /// What is done of the page in progress, including the bytes of unfinished objects.
     package var ofPage = KeyCount()
-    /// Since when the source does not answer; nil if it does.
+    /// Since when the job waits for the source, or in the last phase for all nodes; else nil.
     package var waitingSince: HybridTime?
     /// Why the job waits for the source, or has failed because of it; otherwise empty.
     package var sourceError = ""

@@ -33,6 +33,20 @@ extension ObjectRecord {
     package var effectiveOrigin: KeyOrigin {
         self.origin ?? (self.versions.isEmpty ? .untouched : .local)
     }
+
+    /// Whether the import has written the key, and no client has.
+    package var isAsImported: Bool { ![.untouched, .local].contains(self.effectiveOrigin) }
+
+    /// What a list of a live move gets: the current version without its content, no bytes for a
+    /// deleted key, and nil if the source answers for the key.
+    package var listedDuringMove: [UInt8]? {
+        self.effectiveOrigin == .untouched ? nil : self.current?.withoutContent.encoded ?? []
+    }
+}
+
+extension VersionID {
+    /// No stored version has this id; it stands for an object that only a move's source has.
+    package static let unstored = VersionID(high: 0, low: 0)
 }
 
 /// What a scan reports of a record that has an origin.

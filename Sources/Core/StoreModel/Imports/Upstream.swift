@@ -1,6 +1,7 @@
 /// The bucket of another store from which a bucket moves in: the bytes of its document.
 ///
-///     state u8 | remote text | bucket text | includes versions u8 | hash of the rules u64
+///     state u8 | remote text | bucket text | 0, 1 (with versions) or 2 (live) u8
+///     | hash of the rules u64
 ///
 /// A bucket has at most one move in its life. Source: docs/protocol/imports.md.
 package struct Upstream: Hashable, Sendable, BinaryRecord, CustomStringConvertible {
@@ -24,20 +25,27 @@ package struct Upstream: Hashable, Sendable, BinaryRecord, CustomStringConvertib
     package let bucket: String
     /// Whether old versions and delete markers move, too.
     package let includesVersions: Bool
+    /// Whether clients see the keys of the source before those have arrived.
+    package let isLive: Bool
     /// The ``BucketSettings/lifecycleHash`` of the source at the beginning.
     package var lifecycleHash: UInt64 = 0
 
-    package init(remote: String, bucket: String, includesVersions: Bool) {
+    package init(remote: String, bucket: String, includesVersions: Bool, isLive: Bool = false) {
+        precondition(!includesVersions || !isLive, "A live move has no versions.")
         self.remote = remote
         self.bucket = bucket
         self.includesVersions = includesVersions
+        self.isLive = isLive
     }
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         self.state = try State(from: &reader)
         self.remote = try reader.readString(limit: Limit.userNameBytes)
         self.bucket = try reader.readString(limit: Self.bucketBytes)
-        self.includesVersions = try reader.readBool()
+        let kind: UInt8 = try reader.read()
+        guard kind <= 2 else { throw .unknownTag(kind) }
+        self.includesVersions = kind == 1
+        self.isLive = kind == 2
         self.lifecycleHash = try reader.read()
     }
 
@@ -45,7 +53,7 @@ package struct Upstream: Hashable, Sendable, BinaryRecord, CustomStringConvertib
         self.state.encode(into: &writer)
         writer.writeString(self.remote)
         writer.writeString(self.bucket)
-        writer.write(self.includesVersions)
+        writer.write(UInt8(self.isLive ? 2 : self.includesVersions ? 1 : 0))
         writer.write(self.lifecycleHash)
     }
 
@@ -61,6 +69,9 @@ extension BucketSettings {
 
     /// The state of ``upstream``, without decoding the rest: each write asks for it.
     package var moveState: Upstream.State? { self[.upstream]?.first.flatMap(Upstream.State.init) }
+
+    /// Whether the source of a live move answers for the keys that are untouched here.
+    package var readsThrough: Bool { self.moveState == .open && self.upstream?.isLive == true }
 
     /// Whether an import may still write, so that changes record their ``KeyOrigin``.
     package var isMovingIn: Bool { self.moveState.map { $0 == .open || $0 == .closed } ?? false }

@@ -62,7 +62,9 @@ package struct Upload: Hashable, Sendable, BinaryRecord {
 
         /// Whether the key has another current version by now.
         package func isOutdated(by record: ObjectRecord) -> Bool {
-            self != .unknown && self != .version(record.current?.id)
+            // An import is no write of a client; in a live move its object was visible before.
+            if self == .version(nil), record.isAsImported { return false }
+            return self != .unknown && self != .version(record.current?.id)
         }
     }
 

@@ -29,8 +29,9 @@ struct ImportTests {
     }
 
     /// Runs a test in which `photos` moves in; all changes of clients are forwarded.
-    private static func run(
+    static func run(
         hasVersions: Bool = false,
+        isLive: Bool = false,
         _ body: @escaping @Sendable (TestCluster, SimulatedRemote) async throws -> Void
     ) throws {
         let connector = Connector()
@@ -52,7 +53,12 @@ struct ImportTests {
                 try await cluster[0].changeAccessKeys { $0.remotes["old"] = SimulatedRemote.record }
                 var settings = BucketSettings(versioning: hasVersions ? .enabled : .never)
                 settings[.upstream] =
-                    Upstream(remote: "old", bucket: "b", includesVersions: hasVersions).encoded
+                    Upstream(
+                        remote: "old",
+                        bucket: "b",
+                        includesVersions: hasVersions,
+                        isLive: isLive
+                    ).encoded
                 try await cluster[0].imports.begin(photos, settings: settings)
                 try await body(cluster, remote)
             }
@@ -60,13 +66,13 @@ struct ImportTests {
     }
 
     @discardableResult
-    private static func complete(_ mode: ImportRun.Mode, in cluster: TestCluster) async throws
+    static func complete(_ mode: ImportRun.Mode, in cluster: TestCluster) async throws
         -> JobRecord
     {
         try await cluster.end(of: cluster[0].imports.start(ImportRun(mode), into: photos))
     }
 
-    private static func origin(of key: String, in cluster: TestCluster) async throws -> KeyOrigin? {
+    static func origin(of key: String, in cluster: TestCluster) async throws -> KeyOrigin? {
         let metadata = cluster[1].metadata
         return try await metadata.record(
             ObjectLocation(name: object(key), bucket: metadata.bucketRecord(photos))

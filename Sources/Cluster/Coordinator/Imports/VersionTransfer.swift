@@ -7,16 +7,28 @@ import Runtime
 import StoreModel
 
 /// Downloads, verifies and commits one version (rule UP-5).
-extension KeyImporter {
+struct VersionTransfer: Sendable {
     /// How far a kept time may be ahead, in seconds: signatures allow clocks to differ so much.
     private static let skewSecondsMax: UInt64 = 900
 
+    let source: any RemoteStore
+    let target: ObjectLocation
+    /// The origin that the key had before the source was asked.
+    let origin: KeyOrigin
+    let versions: VersionWriter
+    /// Has the limits and the progress of a run; nil if a client waits for the object.
+    var page: ImportPage?
+
+    private var key: ObjectKey { self.target.name.key }
+    private var metadata: MetadataClient { self.versions.metadata }
+
     /// - Returns: nil if the source does not have the version; no object for a delete marker.
-    func transfer(_ listed: RemoteVersion) async throws -> (
+    func run(_ listed: RemoteVersion) async throws(ClusterError) -> (
         outcome: ImportChange.Outcome, object: RemoteObject?
     )? {
+        let now = self.metadata.ballots.now()
         let id = VersionID(
-            at: max(self.metadata.ballots.now(), self.job.created),
+            at: max(now, self.page?.step.job.created ?? now),
             random: self.mark(of: listed)
         )
         return try await self.versions.withDraft(
@@ -38,9 +50,12 @@ extension KeyImporter {
             }
             let downloaded: (version: Version, object: RemoteObject)?
             do {
-                downloaded = try await self.page.request(bytes: listed.size) { _ in
-                    try await self.download(listed, into: draft)
-                }
+                downloaded =
+                    if let page = self.page {
+                        try await page.request(bytes: listed.size) { _ in
+                            try await self.download(listed, into: draft)
+                        }
+                    } else { try await self.download(listed, into: draft) }
             } catch { throw error as? ClusterError ?? ClusterError(.bodyInvalid, cause: error) }
             guard let (version, object) = downloaded else { return nil }
             // Only lists have milliseconds.
@@ -48,6 +63,22 @@ extension KeyImporter {
                 listed.modified.seconds == object.modified.seconds
                 ? listed.modified : object.modified
             return (try await self.commit(version, of: listed, at: time, in: draft), object)
+        }
+    }
+
+    /// The first 24 bits of a mark without a version id; they tell an import from a client's write.
+    var keyHash: UInt64 { Idempotency.hash { self.key.encode(into: &$0) } >> 40 }
+
+    /// The last 64 bits of the id of a version's copy, by which later runs find it.
+    func mark(of listed: RemoteVersion) -> UInt64 {
+        guard let id = listed.id else {
+            return self.keyHash << 40 | self.metadata.environment.random.next() >> 24
+        }
+        return Idempotency.hash { writer in
+            self.key.encode(into: &writer)
+            writer.writeString(id)
+            writer.write(listed.isMarker)
+            if id == RemoteVersion.nullID { writer.write(listed.modified.seconds) }
         }
     }
 
@@ -85,7 +116,7 @@ extension KeyImporter {
     private func download(_ listed: RemoteVersion, into draft: VersionDraft) async throws -> (
         version: Version, object: RemoteObject
     )? {
-        guard let remote = try await self.page.source.open(self.key, version: listed.id) else {
+        guard let remote = try await self.source.open(self.key, version: listed.id) else {
             return nil
         }
         let object = remote.object
@@ -94,7 +125,7 @@ extension KeyImporter {
             throw RemoteError(.sourceChanged, "it is longer than the list says")
         }
         try self.target.bucket.checkAccepts(object.attributes.lock)
-        let body = ImportedBody(remote, page: self.page)
+        let body = ImportedBody(remote, size: object.size, of: self)
         let parts: @Sendable () async -> PartList? = { await remote.partsAtEnd()?.list }
         var content = try await draft.store(
             body,
@@ -133,19 +164,19 @@ extension KeyImporter {
         case .length: break
         case .doubtful:
             // Damage on the way does not happen twice in the same manner.
-            guard let second = try await self.page.source.open(self.key, version: id),
+            guard let second = try await self.source.open(self.key, version: id),
                 second.object.isSameVersion(as: object)
             else { throw changed }
-            let body = ImportedBody(second, page: self.page)
+            let body = ImportedBody(second, size: object.size, of: self)
             while try await body.next() != nil {}
             guard await second.checksumsAtEnd() == version.checksums else { throw changed }
         }
-        let again = try await self.page.source.describe(self.key, version: id, copy: nil)
+        let again = try await self.source.describe(self.key, version: id, copy: nil)
         guard again?.isSameVersion(as: object) == true else { throw changed }
     }
 
     /// An object under a key that this cluster lacks is encrypted with the default key.
-    private func newKey(for object: RemoteObject) async throws(ClusterError) -> ContentKey? {
+    func newKey(for object: RemoteObject) async throws(ClusterError) -> ContentKey? {
         let keyring = self.metadata.keyring
         do throws(ClusterError) {
             return try await keyring.newKey(object.encryption, in: self.target.bucket)
@@ -194,33 +225,35 @@ enum ContentProof: Hashable {
     }
 }
 
-/// Content of the source that has exactly its announced length, and keeps the limit of bandwidth.
-private actor ImportedBody: BodySource {
-    private let content: any RemoteContent
-    private let page: ImportPage
+/// Content of the source that has exactly `size` bytes, and keeps a run's limit of bandwidth.
+actor ImportedBody: BodySource {
+    private let content: any BodySource
+    private let size: UInt64
+    private let transfer: VersionTransfer
     private var bytes: UInt64 = 0
 
-    init(_ content: any RemoteContent, page: ImportPage) {
+    init(_ content: any BodySource, size: UInt64, of transfer: VersionTransfer) {
         self.content = content
-        self.page = page
+        self.size = size
+        self.transfer = transfer
     }
 
-    deinit { self.page.step.tally.withdraw(bytes: self.bytes) }
+    deinit { self.transfer.page?.step.tally.withdraw(bytes: self.bytes) }
 
     func next() async throws -> ByteBuffer? {
         guard !Task.isCancelled else { throw ClusterError(.cancelled) }
         let buffer = try await self.content.next()
         let count = buffer?.readableBytes ?? 0
         self.bytes += UInt64(count)
-        self.page.step.tally.show(bytes: UInt64(count))
+        self.transfer.page?.step.tally.show(bytes: UInt64(count))
         #if INJECTED_BUGS
-        if self.page.step.metadata.settings.injects(.importTrustsLength) { return buffer }
+        if self.transfer.versions.metadata.settings.injects(.importTrustsLength) { return buffer }
         #endif
-        let size = self.content.object.size
+        let size = self.size
         guard buffer == nil ? self.bytes == size : self.bytes <= size else {
             throw RemoteError(.sourceUnavailable, "it has sent \(self.bytes) of \(size) bytes")
         }
-        await self.page.pace(bytes: count)
+        await self.transfer.page?.pace(bytes: count)
         return buffer
     }
 }

@@ -1,0 +1,221 @@
+import MetadataClient
+import ObjectStore
+import PeerProtocol
+import Runtime
+import StoreModel
+
+/// One page of a list during a live move: our keys, and those of the source that we do not hide.
+///
+/// Each round merges a page of both stores up to where the earlier one ends. One scan reports both
+/// the objects and the deletions, so each key has a state that was true during the request. A
+/// common prefix with deletions below it is searched for a key that is left.
+///
+/// Source: docs/protocol/imports.md, rule UP-6.
+struct MergedListing {
+    /// A key with its version, or a common prefix.
+    typealias Entry = (name: [UInt8], version: Version?)
+
+    /// Rounds after which a page that has an entry ends before it is full, and a search gives up.
+    private static let roundsMax = 32
+    /// The time after which a search gives up, and even an empty page ends.
+    private static let timeMax = Duration.seconds(10)
+
+    /// What a round knows of a name.
+    private enum Finding {
+        case object(Version)
+        case folder
+        /// A common prefix whose keys may all be deleted.
+        case doubtfulFolder
+        case deleted
+    }
+
+    private let bucket: BucketRecord
+    private let lister: ObjectLister
+    private let source: any RemoteStore
+    private let link: UpstreamLink
+    private var rounds = 0
+
+    init(of bucket: BucketRecord, lister: ObjectLister) async throws(ClusterError) {
+        self.bucket = bucket
+        self.lister = lister
+        (self.source, self.link) = try await lister.readThrough.connect(bucket)
+    }
+
+    private var metadata: MetadataClient { self.lister.metadata }
+
+    /// - Returns: the entries, and the name after which the next page begins; nil at the end.
+    /// - Throws: `needsUpstream` if the source fails, since sync tools delete what a list lacks.
+    mutating func page(_ request: ListRequest, isSearch: Bool = false) async throws(ClusterError)
+        -> (
+            entries: [Entry], next: [UInt8]?
+        )
+    {
+        precondition(request.limit > 0, "An empty page needs no source.")
+        let time = self.metadata.environment.time
+        let end = (round: self.rounds + Self.roundsMax, time: time.now.advanced(by: Self.timeMax))
+        var entries: [Entry] = []
+        var isLate: Bool {
+            self.rounds >= end.round && (isSearch || !entries.isEmpty) || time.now >= end.time
+        }
+        var rest = request
+        rest.limit = min(Limit.listEntries, request.limit + 1)
+        repeat {
+            let (findings, horizon) = try await self.round(rest)
+            for (name, finding) in findings {
+                if case .deleted = finding { continue }
+                guard entries.count < request.limit else { return (entries, entries.last?.name) }
+                switch finding {
+                case .object(let version): entries.append((name, version))
+                case .doubtfulFolder:
+                    if try await self.mayHaveKey(below: name, in: rest) {
+                        entries.append((name, nil))
+                    }
+                    if isLate { return (entries, entries.last?.name ?? name) }
+                default: entries.append((name, nil))
+                }
+            }
+            guard let horizon else { return (entries, nil) }
+            rest.after = horizon
+            rest.limit = Limit.listEntries
+        } while entries.count < request.limit && !isLate
+        // Clients continue after the last entry, too, if there is one.
+        return (entries, entries.last?.name ?? rest.after)
+    }
+
+    /// Searches a common prefix; one that begins with too many deleted keys counts as not empty.
+    private mutating func mayHaveKey(below group: [UInt8], in request: ListRequest)
+        async throws(ClusterError) -> Bool
+    {
+        let found = try await self.page(
+            ListRequest(bucket: request.bucket, prefix: group, after: request.after, limit: 1),
+            isSearch: true
+        )
+        return !found.entries.isEmpty || found.next != nil
+    }
+
+    /// The names of both stores in order, up to the horizon; that is nil at the end of both.
+    private mutating func round(_ request: ListRequest) async throws(ClusterError) -> (
+        findings: [(key: [UInt8], value: Finding)], horizon: [UInt8]?
+    ) {
+        // Stores disagree on whether a list that begins inside a common prefix has that one.
+        if let group = request.after.flatMap(request.group), group != request.after {
+            return ([(group, .doubtfulFolder)], group)
+        }
+        self.rounds += 1
+        let theirs = try await self.sourcePage(request)
+        await self.metadata.environment.failpoint(.readThrough)
+        let ours = try await self.lister.listing(of: self.bucket, name: request.bucket) {
+            $0.listedDuringMove
+        }
+        .entries(
+            .touched(self.bucket.id, prefix: request.prefix, delimiter: request.delimiter),
+            after: request.after,
+            limit: request.limit
+        )
+        var findings: [[UInt8]: Finding] = [:]
+        for (name, object) in theirs.entries {
+            findings[name] =
+                object.map { .object(Version(describing: $0, in: self.bucket)) } ?? .folder
+        }
+        try await self.overlay(ours.entries, on: &findings, of: request)
+        var ourEnd = ours.next
+        if let group = ourEnd.flatMap(request.group), group != ourEnd {
+            // Our page has run out of time inside a common prefix.
+            findings[group] = .doubtfulFolder
+            ourEnd = group
+        }
+        let horizon = [ourEnd, theirs.isTruncated ? theirs.entries.last?.name : nil].compactMap(
+            \.self
+        ).min { $0.lexicographicallyPrecedes($1) }
+        let ordered = findings.sorted { $0.key.lexicographicallyPrecedes($1.key) }
+        #if INJECTED_BUGS
+        if self.metadata.settings.injects(.listPassesSourcePage), ourEnd == nil, horizon != nil {
+            return (ordered, ordered.last?.key)
+        }
+        #endif
+        return (ordered.filter { horizon?.lexicographicallyPrecedes($0.key) != true }, horizon)
+    }
+
+    private func sourcePage(_ request: ListRequest) async throws(ClusterError) -> RemoteListing {
+        #if INJECTED_BUGS
+        if self.metadata.settings.injects(.listSurvivesOutage) {
+            return (try? await self.source.entries(of: request)) ?? RemoteListing()
+        }
+        #endif
+        return try await self.link.ask { [source] in try await source.entries(of: request) }
+    }
+
+    /// Replaces what the source says about the keys and common prefixes that are touched here.
+    private func overlay(
+        _ entries: [Listing.Entry],
+        on findings: inout [[UInt8]: Finding],
+        of request: ListRequest
+    ) async throws(ClusterError) {
+        for case .row(.object(_, let key), let body) in entries {
+            findings[key.bytes] =
+                body.isEmpty ? .deleted : .object(try decoding { try Version(decoding: body) })
+        }
+        let groups = entries.compactMap {
+            if case .commonPrefix(let group) = $0 { group } else { nil }
+        }
+        guard !groups.isEmpty else { return }
+        // An ordinary list shows which of them have an object here, and spares their search.
+        let stored = try await self.lister.storedPage(request, of: self.bucket)
+        let end = stored.next.map { request.group(of: $0) ?? $0 }
+        for group in groups
+        where findings[group] != nil || end.map(group.lexicographicallyPrecedes) == false {
+            findings[group] = .doubtfulFolder
+        }
+        for case .commonPrefix(let group) in stored.entries { findings[group] = .folder }
+    }
+}
+
+extension ObjectLister {
+    /// The merged page of a live move; nil if the bucket has none, or not any more.
+    func mergedPage(_ request: ListRequest, of bucket: BucketRecord) async throws(ClusterError)
+        -> ListPage?
+    {
+        try await self.merge(request, of: bucket).map { entries, next in
+            ListPage(
+                entries: entries.map { name, version in
+                    guard let version, let key = ObjectKey(name) else { return .commonPrefix(name) }
+                    return .object(key, version.summary(in: bucket))
+                },
+                next: next
+            )
+        }
+    }
+
+    /// The same for a list of versions, in which each key has only its null version.
+    func mergedPage(_ request: ListVersionsRequest, of bucket: BucketRecord)
+        async throws(ClusterError) -> VersionPage?
+    {
+        let list = ListRequest(
+            bucket: request.bucket,
+            prefix: request.prefix,
+            delimiter: request.delimiter,
+            after: request.after?.name,
+            limit: request.limit
+        )
+        return try await self.merge(list, of: bucket).map { entries, next in
+            VersionPage(
+                entries: entries.map { name, version in
+                    guard let version, let key = ObjectKey(name) else { return .commonPrefix(name) }
+                    return .version(ListedVersion(key, version, isLatest: true))
+                },
+                next: next.map { .init($0) }
+            )
+        }
+    }
+
+    private func merge(_ request: ListRequest, of bucket: BucketRecord) async throws(ClusterError)
+        -> (entries: [MergedListing.Entry], next: [UInt8]?)?
+    {
+        guard bucket.settings.readsThrough, request.snapshot == nil, request.limit > 0 else {
+            return nil
+        }
+        var listing = try await MergedListing(of: bucket, lister: self)
+        let page = try await listing.page(request)
+        return try await self.readThrough.isStillLive(bucket, name: request.bucket) ? page : nil
+    }
+}

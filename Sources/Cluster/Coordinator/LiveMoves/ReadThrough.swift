@@ -1,0 +1,211 @@
+import ChunkClient
+import Logging
+import Manifests
+import MetadataClient
+import ObjectStore
+import Runtime
+import StoreModel
+import Synchronization
+
+/// Lets the source of a live move answer for the keys that are still untouched here.
+///
+/// Problem: clients use a bucket before its objects have arrived, and must not notice that. Idea:
+/// the source has no writers, and a key never becomes untouched again while the move is open. So a
+/// request that depends on a key's past first imports the key, or learns that the source lacks it,
+/// and is then an ordinary request. Lists are merged (``MergedListing``).
+///
+/// Invariant: the source answers only for a key that was untouched while the move was open, at some
+/// instant during the request. Only its own "no such key" makes that key absent.
+///
+/// Source: docs/protocol/imports.md, "Live moves".
+final class ReadThrough: Sendable {
+    /// How long a read waits for the import of a short object, before it reads the source instead.
+    private static let readPatience = Duration.seconds(5)
+    /// How long a copy waits for its source; the gateway keeps its client waiting meanwhile.
+    private static let copyPatience = Duration.seconds(15 * 60)
+
+    /// Who answers for a key.
+    enum Lookup {
+        /// The key's record does, from now on.
+        case here
+        case nowhere
+        case atSource(SourceObject)
+    }
+
+    let versions: VersionWriter
+    private let connector: (any RemoteConnector)?
+    private let logger: Logger
+    /// By the names of their remotes.
+    private let links = Mutex(BoundedCache<String, UpstreamLink>(countMax: 100))
+    /// A new key of a remote takes effect when these have expired.
+    private let sources = Mutex(
+        BoundedCache<Upstream, any RemoteStore>(countMax: 1_000, ageMax: .seconds(1))
+    )
+
+    init(versions: VersionWriter, connector: (any RemoteConnector)?, logger: Logger) {
+        self.versions = versions
+        self.connector = connector
+        self.logger = logger
+    }
+
+    private var metadata: MetadataClient { self.versions.metadata }
+
+    // MARK: - What requests need
+
+    /// Opens an object whose read has failed with `needsUpstream`.
+    ///
+    /// - Returns: nil if the key's record answers by now.
+    func open(_ name: ObjectName, version: VersionName?) async throws(ClusterError) -> SourceObject?
+    {
+        guard let object = try await self.object(name, version: version) else { return nil }
+        // Without an ETag of the source only the import can compute one.
+        guard object.remote.etag != nil else {
+            try await object.bringHere(within: UpstreamLink.timeout)
+            return nil
+        }
+        guard !object.isLong else { return object }
+        do throws(ClusterError) { try await object.bringHere(within: Self.readPatience) } catch {
+            // A full disk or quota must not keep clients from reading.
+            guard error.code == .needsUpstream else { return object }
+            throw error
+        }
+        return nil
+    }
+
+    /// Finds the source of a copy, and imports it first if `check` allows the copy (rule UP-3).
+    ///
+    /// - Throws: the variants of "not found" that name a source.
+    func findSource(
+        _ name: ObjectName,
+        version: VersionName?,
+        for copy: CopyProgress,
+        check: (ObjectSummary) throws(ClusterError) -> Void
+    ) async throws(ClusterError) -> (ObjectLocation, Version) {
+        let archive = self.versions.manifests.archive
+        do throws(ClusterError) {
+            return try await archive.findVersion(name, version: version)
+        } catch {
+            guard error.code == .needsUpstream else { throw error.ofSource }
+        }
+        do throws(ClusterError) {
+            if let object = try await self.object(name, version: version) {
+                if object.remote.etag != nil { try check(object.summary) }
+                try await object.bringHere(within: Self.copyPatience, for: copy)
+            }
+            // The client may have given up, and written the target since.
+            try copy.check()
+            return try await archive.findVersion(name, version: version)
+        } catch { throw error.ofSource }
+    }
+
+    /// Returns once the key's record can decide the condition of a write (rule UP-3).
+    ///
+    /// - Returns: whether what was read of that record before may be out of date.
+    /// - Throws: the refusal, without an import, if the source's object fails the condition.
+    @discardableResult
+    func prepare(for condition: WriteCondition, at target: ObjectLocation)
+        async throws(ClusterError) -> Bool
+    {
+        guard condition != .none, target.bucket.settings.readsThrough else { return false }
+        #if INJECTED_BUGS
+        if self.metadata.settings.injects(.conditionIgnoresSource) { return false }
+        #endif
+        guard case .atSource(let object) = try await self.lookUp(target) else { return true }
+        let remote = object.remote
+        if let etag = remote.etag,
+            let refusal = condition.refusal(
+                onETag: etag,
+                size: remote.size,
+                modified: remote.modified
+            )
+        {
+            throw ClusterError(refusal)
+        }
+        try await object.bringHere(within: UpstreamLink.timeout)
+        return true
+    }
+
+    // MARK: - Asking the source
+
+    /// Reads the record, then the bucket, then the source (rule UP-4); nothing in other buckets.
+    func lookUp(_ target: ObjectLocation) async throws(ClusterError) -> Lookup {
+        guard target.bucket.settings.readsThrough else { return .here }
+        await self.metadata.environment.failpoint(.readThrough)
+        guard try await self.metadata.record(target).effectiveOrigin == .untouched,
+            try await self.isStillLive(target.bucket, name: target.name.bucket)
+        else { return .here }
+        let (source, link) = try await self.connect(target.bucket)
+        let key = target.name.key
+        let remote = try await link.ask { () -> RemoteObject? in
+            #if INJECTED_BUGS
+            if self.metadata.settings.injects(.outageCountsAsAbsence) {
+                return try? await source.find(key)
+            }
+            #endif
+            return try await source.find(key)
+        }
+        guard let remote else { return .nowhere }
+        let transfer = VersionTransfer(
+            source: source,
+            target: target,
+            origin: .untouched,
+            versions: self.versions
+        )
+        return .atSource(await SourceObject(remote, transfer: transfer, link: link))
+    }
+
+    /// Whether the move is still open, so that rows which were read before have all its deletions.
+    func isStillLive(_ bucket: BucketRecord, name: BucketName) async throws(ClusterError) -> Bool {
+        #if INJECTED_BUGS
+        if self.metadata.settings.injects(.missTrustsOldBucket) { return true }
+        #endif
+        let now = try await self.metadata.bucketRecord(name)
+        return now.id == bucket.id && now.settings.readsThrough
+    }
+
+    /// The source of a bucket's move, and the link through which it is to be asked.
+    func connect(_ bucket: BucketRecord) async throws(ClusterError) -> (
+        any RemoteStore, UpstreamLink
+    ) {
+        guard let upstream = bucket.settings.upstream else {
+            preconditionFailure("The bucket moves in.")
+        }
+        let link = self.links.withLock { links in
+            let link =
+                links.value(for: upstream.remote)
+                ?? UpstreamLink(
+                    to: upstream.remote,
+                    environment: self.metadata.environment,
+                    logger: self.logger
+                )
+            links.insert(link, for: upstream.remote)
+            return link
+        }
+        let now = self.metadata.environment.time.now
+        if let source = self.sources.withLock({ $0.value(for: upstream, at: now) }) {
+            return (source, link)
+        }
+        do {
+            let source = try await self.metadata.source(of: upstream, through: self.connector)
+            self.sources.withLock { $0.insert(source, for: upstream, at: now) }
+            return (source, link)
+        } catch { throw link.failure(error) }
+    }
+
+    /// - Returns: nil if the key's record answers.
+    private func object(_ name: ObjectName, version: VersionName?) async throws(ClusterError)
+        -> SourceObject?
+    {
+        let bucket =
+            if let cached = self.metadata.freshCachedBucket(of: name.bucket),
+                cached.settings.readsThrough
+            { cached } else {
+                try await self.metadata.bucketRecord(name.bucket)
+            }
+        switch try await self.lookUp(ObjectLocation(name: name, bucket: bucket)) {
+        case .here: return nil
+        case .nowhere: throw ClusterError(version == nil ? .objectNotFound : .versionNotFound)
+        case .atSource(let object): return object
+        }
+    }
+}
