@@ -27,6 +27,7 @@ enum MetricHelp {
         "task_blocked": "1 while a task waits for nodes or space.",
         "secrets_valid": "Valid values of a secret: 2 during a rotation.",
         "encryption_keys_rewrapped_total": "Versions and uploads moved to a newer cluster key.",
+        "upstream_errors_total": "Failures of the source of a live move, for requests of clients.",
         "snapshots_total": "Snapshots that were created, or failed for lack of a node.",
         "snapshot_overdue_seconds": "For how long a scheduled snapshot has failed.",
         "snapshot_revisions_pruned_total": "Old states of keys removed with their snapshots.",

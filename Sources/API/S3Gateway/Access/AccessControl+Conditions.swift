@@ -51,7 +51,8 @@ extension AccessControl {
             context: context.with("s3:VersionId", version?.description)
         )
         guard authorization.verdict == .open else { return }
-        if let object = try await self.existingObject(name, version: version) {
+        if let object = try await self.existingObject(authorization.scoped(name), version: version)
+        {
             try authorization.check(.read, on: object)
         } else if !authorization.mayList {
             throw S3Error(.accessDenied)

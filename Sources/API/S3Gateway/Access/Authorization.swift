@@ -52,6 +52,10 @@ struct Authorization: Sendable {
     /// Whether only the owner in an object's ACL counts: a snapshot must not keep it public.
     var ignoresGrants = false
     var deferred: DeferredDecision?
+    /// Whether the sender is denied both an absent key and a private object of the bucket's owner.
+    ///
+    /// The source of a live move has only those, so such a sender must cause no request to it.
+    var skipsUpstream = false
     /// The values of condition keys under which the action was authorized.
     var context = PolicyContext()
 
@@ -89,6 +93,13 @@ struct Authorization: Sendable {
         guard verdict == .allowed || self.isGranted(permission, by: self.list(of: object)) else {
             throw S3Error(.accessDenied)
         }
+    }
+
+    /// The name under which the object is opened for this sender.
+    func scoped(_ name: ObjectName) -> ObjectName {
+        var name = name
+        name.skipsUpstream = self.skipsUpstream
+        return name
     }
 
     /// The effective ACL of an object.

@@ -137,7 +137,11 @@ enum Authorizer {
         }
         let isGranted: Bool
         switch action.authority {
-        case .object: return authorization
+        case .object:
+            authorization.skipsUpstream =
+                authorization.verdict == .open && authorization.deferred == nil
+                && !authorization.mayList && !isOwner && access.bucket.settings.readsThrough
+            return authorization
         case .bucket(let permission):
             isGranted =
                 authorization.isGranted(permission, by: access.bucket.settings.access)

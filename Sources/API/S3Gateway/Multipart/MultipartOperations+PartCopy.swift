@@ -64,7 +64,7 @@ extension MultipartOperations {
 
         let now = request.now
         var copy = CopyPartRequest(
-            source: authorization.name,
+            source: authorization.reading.scoped(authorization.name),
             upload: UploadName(request.object, upload.id),
             number: number,
             range: directives.range?.bytes,

@@ -184,16 +184,18 @@ final class BucketOperations: StoreClient {
     }
 
     /// Aborts all open uploads; returns false without doing so if the bucket has a version, a
-    /// delete marker or a snapshot.
+    /// delete marker, a snapshot or an unfinished move.
     private func abortUploadsOfEmptyBucket(_ request: GatewayRequest) async throws(S3Error) -> Bool
     {
         let bucket = request.bucket
         return try await self.withS3Errors(request.subject) { () throws(ClusterError) in
+            let summary = try await self.store.bucket(bucket)
+            guard summary.snapshots.isEmpty, summary.settings.moveState ?? .finished == .finished
+            else { return false }
             let versions = try await self.store.listVersions(
                 ListVersionsRequest(bucket: bucket, limit: 1)
             )
-            guard versions.entries.isEmpty, try await self.store.bucket(bucket).snapshots.isEmpty
-            else { return false }
+            guard versions.entries.isEmpty else { return false }
             for _ in 0..<Self.pagesOfUploads {
                 let page = try await self.store.listUploads(
                     ListUploadsRequest(bucket: bucket, limit: Limit.listEntries)

@@ -77,7 +77,7 @@ final class CopyOperations: StoreClient {
         let sizeMax = self.settings.copyBytesMax
         let now = request.now
         var copy = CopyRequest(
-            source: source,
+            source: authorization.reading.scoped(source),
             target: target,
             mode: directives.mode,
             storageClass: directives.storageClass,

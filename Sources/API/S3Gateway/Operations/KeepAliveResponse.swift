@@ -151,7 +151,8 @@ final class KeepAliveResponse: Sendable {
     /// Whether the target's metadata has a quorum, without which the work cannot succeed.
     private func hasMajority() async -> Bool {
         do throws(ClusterError) {
-            _ = try await self.store.open(self.target, version: nil)
+            // A named version is never requested from the source of a live move.
+            _ = try await self.store.open(self.target, version: .id(.unstored))
             return true
         } catch { return error.code != .quorumUnavailable && error.code != .notReady }
     }

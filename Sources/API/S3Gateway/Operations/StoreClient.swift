@@ -32,7 +32,10 @@ extension StoreClient {
         let version = try request.version()
         do throws(S3Error) {
             let object = try await self.withS3Errors(request.subject) { () throws(ClusterError) in
-                try await self.store.open(request.object, version: version)
+                try await self.store.open(
+                    request.authorization.scoped(request.object),
+                    version: version
+                )
             }
             try request.authorization.check(permission, on: object.summary)
             return object

@@ -2,7 +2,7 @@ package import ObjectStore
 import S3Protocol
 import StoreModel
 
-/// Lists of another store: without a delimiter, and by the store's own tokens.
+/// The lists of runs: without a delimiter, and by the store's own tokens where those are safe.
 extension RemoteBucket {
     package func list(_ query: RemoteQuery, from cursor: [UInt8]?) async throws(RemoteError)
         -> RemotePage
@@ -11,28 +11,96 @@ extension RemoteBucket {
             throw RemoteError(.sourceInvalid, "the position in its list is not valid")
         }
         let (keys, token) =
-            query.includesVersions
-            ? try await self.versions(query, after: position.token ?? query.after?.description)
-            : try await self.objects(query, token: position.token)
+            if position.isOfMinIO,
+                let key = position.token.flatMap({ Self.key(inTokenOfMinIO: $0, for: query) })
+            {
+                try await self.keys(query, after: key, position: &position)
+            } else { try await self.keys(query, token: position.token) }
         guard let token else { return RemotePage(keys: keys, next: nil) }
+        // Another store's token has the tag only as a part of its last key.
+        if let last = keys.last, Self.key(inTokenOfMinIO: token, for: query) == last.key.bytes {
+            position.isOfMinIO = true
+        }
         try position.advance(to: token, isEmpty: keys.isEmpty)
         return RemotePage(keys: keys, next: position.encoded)
     }
 
-    private func objects(_ query: RemoteQuery, token: String?) async throws(RemoteError) -> (
+    /// MinIO appends this, and the name of a cached list, to the key at which a page ends.
+    private static let cacheTag = Array("[minio_cache:".utf8)
+
+    private static func key(inTokenOfMinIO token: String, for query: RemoteQuery) -> [UInt8]? {
+        let bytes = query.includesVersions ? Array(token.utf8) : Base64.bytes(token) ?? []
+        return bytes.ranges(of: Self.cacheTag).last.map { Array(bytes[..<$0.lowerBound]) }
+    }
+
+    /// Continues a list of MinIO, whose token is a mere marker once the cached list has expired.
+    ///
+    /// The page has at most two times the query's limit, and no marker that MinIO gets wrong.
+    private func keys(_ query: RemoteQuery, after key: [UInt8], position: inout ListCursor)
+        async throws(RemoteError) -> ([RemoteKey], next: String?)
+    {
+        var found: [RemoteKey] = []
+        for section in ListSection.sections(after: key, prefix: []) {
+            var part = query
+            switch section {
+            case .key(let name):
+                part.prefix = ObjectKey(name)
+                part.after = nil
+                part.isForOneKey = true
+                part.limit = 2
+                found += try await self.keys(part, token: nil).0.filter { $0.key.bytes == name }
+            case .keys(let prefix, let after):
+                part.prefix = ObjectKey(prefix)
+                part.after = after.flatMap { ObjectKey($0) }
+                // Inside one folder the token is safe, and spares MinIO reading that folder again.
+                let isSameList =
+                    after == key && prefix.count == position.prefixBytes && !query.includesVersions
+                let (keys, next) = try await self.keys(
+                    part,
+                    token: isSameList ? position.token : nil
+                )
+                found += keys
+                guard let next else { break }
+                guard Self.key(inTokenOfMinIO: next, for: query) != nil else {
+                    throw RemoteError(.sourceInvalid, "its tokens have changed their form")
+                }
+                position.prefixBytes = UInt32(prefix.count)
+                return (found, next)
+            }
+            guard found.count >= query.limit, let last = found.last?.key else { continue }
+            position.prefixBytes = .max
+            let marker = last.bytes + Self.cacheTag
+            return (
+                found,
+                query.includesVersions
+                    ? String(decoding: marker, as: UTF8.self) : Base64.text(marker)
+            )
+        }
+        return (found, nil)
+    }
+
+    private func keys(_ query: RemoteQuery, token: String?) async throws(RemoteError) -> (
         [RemoteKey], next: String?
     ) {
-        let page = try await self.page(
+        if query.includesVersions {
+            return try await self.versions(query, after: token ?? query.after?.description)
+        }
+        let page = try await self.objectPage(of: query, token: token, hasFolders: false)
+        return (Self.keys(of: page.entries), page.token)
+    }
+
+    /// Sends one ListObjectsV2; `hasFolders` gives it the delimiter `/`.
+    func objectPage(of query: RemoteQuery, token: String?, hasFolders: Bool)
+        async throws(RemoteError) -> ListDocument
+    {
+        try await self.page(
             named: "ListBucketResult",
             of: query,
             parameters: [
                 ("list-type", "2"), ("continuation-token", token),
                 ("start-after", token == nil ? query.after?.description : nil),
-            ]
-        )
-        return (
-            Self.keys(of: page.entries),
-            page.isTruncated ? page.document["NextContinuationToken"] ?? "" : nil
+            ],
+            hasFolders: hasFolders
         )
     }
 
@@ -48,13 +116,16 @@ extension RemoteBucket {
         var entries = page.entries
         guard page.isTruncated else { return (Self.keys(of: entries), nil) }
         guard let last = page.lastName else { return ([], try page.nextKey) }
-        guard query.prefix == nil || query.prefix?.bytes == last else {
+        guard !query.isForOneKey || query.prefix?.bytes == last else {
             return (Self.keys(of: entries.filter { $0.name != last }), nil)
         }
 
         // The last key may have further versions on the following pages.
         var rest = query
         rest.limit = 100
+        let isOfMinIO = try page.nextKey.utf8.starts(with: last + Self.cacheTag)
+        // MinIO would begin to cache the whole rest of the bucket.
+        if isOfMinIO { rest.prefix = ObjectKey(last) }
         var count = 0
         while page.isTruncated, page.lastName == last, count < query.versionsMax {
             page = try await self.page(
@@ -70,7 +141,7 @@ extension RemoteBucket {
             count += max(100, further.count)
             rest.limit = Limit.listEntries
         }
-        if page.entries.isEmpty {
+        if page.entries.isEmpty, !isOfMinIO {
             // OpenStack Swift 2.30 ends its list at any marker of a version.
             rest.prefix = ObjectKey(last)
             page = try await self.page(
@@ -87,18 +158,24 @@ extension RemoteBucket {
         {
             keys[index].problem = .tooManyVersions
         }
-        return (keys, String(decoding: last, as: UTF8.self))
+        return (keys, String(decoding: last + (isOfMinIO ? Self.cacheTag : []), as: UTF8.self))
     }
 
-    private func page(named root: String, of query: RemoteQuery, parameters: [(String, String?)])
+    private func page(
+        named root: String,
+        of query: RemoteQuery,
+        parameters: [(String, String?)],
+        hasFolders: Bool = false
+    )
         async throws(RemoteError) -> ListDocument
     {
         let common = [
             ("encoding-type", "url"), ("max-keys", "\(query.limit)"),
-            ("prefix", query.prefix?.description),
+            ("prefix", query.prefix?.description), ("delimiter", hasFolders ? "/" : nil),
         ]
         let response = try await self.client.send(.get, "/\(self.name)", query: parameters + common)
         let page = try ListDocument(try await self.client.document(named: root, in: response))
+        guard hasFolders || page.folders.isEmpty else { throw ListDocument.invalid }
         guard !query.includesVersions || page.entries.count <= 2 * Limit.listEntries else {
             throw RemoteError(.sourceInvalid, "its list has too many entries")
         }
@@ -132,26 +209,30 @@ struct ListDocument {
         let name: [UInt8]
         let version: RemoteVersion
         let isLatest: Bool
+        var etag: String?
     }
 
-    private static let invalid = RemoteError(.sourceInvalid, "its list is not valid")
+    fileprivate static let invalid = RemoteError(.sourceInvalid, "its list is not valid")
 
     let document: XMLNode
     let isTruncated: Bool
     private let isEncoded: Bool
     /// The versions of each key are in order, newest first.
     private(set) var entries: [Entry] = []
+    /// The common prefixes.
+    private(set) var folders: [[UInt8]] = []
 
     init(_ document: XMLNode) throws(RemoteError) {
-        guard let isTruncated = Bool(document["IsTruncated"] ?? ""),
-            document["CommonPrefixes"] == nil
-        else { throw Self.invalid }
+        guard let isTruncated = Bool(document["IsTruncated"] ?? "") else { throw Self.invalid }
         self.document = document
         self.isTruncated = isTruncated
         self.isEncoded = document["EncodingType"] == "url"
         for node in document.children
         where ["Contents", "Version", "DeleteMarker"].contains(node.name) {
             self.entries.append(try self.entry(node))
+        }
+        for node in document.all("CommonPrefixes") {
+            self.folders.append(try self.name(node["Prefix"]))
         }
         // Some stores list all versions, and then all delete markers; only times relate the two.
         let kinds = self.entries.map(\.version.isMarker)
@@ -177,6 +258,9 @@ struct ListDocument {
         let marker = try? self.name(self.document["NextKeyMarker"])
         return (self.entries.last { $0.name == marker } ?? self.entries.last)?.name
     }
+
+    /// The token of the next page of objects; nil after the last one.
+    var token: String? { self.isTruncated ? self.document["NextContinuationToken"] ?? "" : nil }
 
     var nextKey: String {
         get throws(RemoteError) {
@@ -206,7 +290,8 @@ struct ListDocument {
         return Entry(
             name: try self.name(node["Key"]),
             version: version,
-            isLatest: node["IsLatest"] == "true"
+            isLatest: node["IsLatest"] == "true",
+            etag: RemoteObject.etag(in: node["ETag"])
         )
     }
 
@@ -221,13 +306,16 @@ struct ListDocument {
 
 /// A position in a list, with what it takes to notice a list without an end.
 ///
-///     token text? | pages u32 | empty pages u32 | landmark u64
+///     token text? | pages u32 | empty pages u32 | landmark u64 | of MinIO u8 | prefix bytes u32
 private struct ListCursor: BinaryRecord {
     /// Pages of one list, for ten billion keys; and empty pages in a row.
     private static let pagesMax: (all: UInt32, empty: UInt32) = (10_000_000, 10_000)
     private static let tokenBytesMax = ImportRun.cursorBytes - 32
 
     private(set) var token: String?
+    var isOfMinIO = false
+    /// The length of the prefix of the request that has returned the token; `max` if none has.
+    var prefixBytes: UInt32 = 0
     private var pages: UInt32 = 0
     private var emptyPages: UInt32 = 0
     /// The hash of an earlier token, which a cycle reaches again (Brent's algorithm).
@@ -253,6 +341,8 @@ private struct ListCursor: BinaryRecord {
         self.pages = try reader.read()
         self.emptyPages = try reader.read()
         self.landmark = try reader.read()
+        self.isOfMinIO = try reader.readBool()
+        self.prefixBytes = try reader.read()
     }
 
     func encode(into writer: inout ByteWriter) {
@@ -260,5 +350,7 @@ private struct ListCursor: BinaryRecord {
         writer.write(self.pages)
         writer.write(self.emptyPages)
         writer.write(self.landmark)
+        writer.write(self.isOfMinIO)
+        writer.write(self.prefixBytes)
     }
 }

@@ -42,6 +42,18 @@ package struct RemoteBucket: RemoteStore {
         )
     }
 
+    package func read(_ range: Range<UInt64>, of object: RemoteObject, at key: ObjectKey)
+        -> any BodySource
+    {
+        RemoteRange(range, of: object, at: Place(bucket: self, key: key, version: nil))
+    }
+
+    package func partSizes(of object: RemoteObject, at key: ObjectKey) async throws(RemoteError)
+        -> [UInt64]
+    {
+        try await self.partSizes(of: object, at: Place(bucket: self, key: key, version: nil))
+    }
+
     /// A version in the bucket.
     struct Place: Sendable {
         let bucket: RemoteBucket
@@ -67,6 +79,7 @@ package struct RemoteBucket: RemoteStore {
     {
         guard response.status == 200 else {
             let refusal = await self.client.refusal(in: response)
+            if refusal.isForName { return nil }
             guard refusal.status == 404, ["NoSuchKey", "NoSuchVersion"].contains(refusal.code)
             else { throw refusal.error }
             return nil
@@ -189,7 +202,11 @@ extension RemoteObject {
             size <= Limit.assembledBytes,
             let time = CalendarTime(httpDate: headers.first("last-modified") ?? "")
         else { throw RemoteError(.sourceInvalid, "the object has no valid length or time") }
-        self.init(etag: Self.etag(in: headers), size: size, modified: HybridTime(time))
+        self.init(
+            etag: Self.etag(in: headers.first("etag")),
+            size: size,
+            modified: HybridTime(time)
+        )
         self.versionID = headers.first("x-amz-version-id") ?? RemoteVersion.nullID
         guard RemoteVersion.isID(self.versionID) else {
             throw RemoteError(.sourceInvalid, "the version's id is not valid")
@@ -228,8 +245,8 @@ extension RemoteObject {
     }
 
     /// The ETag without its quotes; nil if there is none that headers and conditions can carry.
-    static func etag(in headers: [HeaderField]) -> String? {
-        let bytes = (headers.first("etag") ?? "").utf8.filter { $0 != UInt8(ascii: "\"") }
+    static func etag(in text: String?) -> String? {
+        let bytes = (text ?? "").utf8.filter { $0 != UInt8(ascii: "\"") }
         guard (1...Version.etagBytes).contains(bytes.count),
             bytes.allSatisfy({ (0x2D...0x7A).contains($0) })
         else { return nil }

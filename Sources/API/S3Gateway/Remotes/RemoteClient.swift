@@ -20,12 +20,19 @@ package final class RemoteClient: Sendable {
 
         var code: String { self.fields?["Code"] ?? "" }
 
+        /// Whether MinIO says that none of its keys can have the name or the prefix.
+        var isForName: Bool {
+            self.status == 400
+                && ["XMinioInvalidObjectName", "XMinioInvalidResourceName"].contains(self.code)
+        }
+
         var error: RemoteError {
             let message = self.fields?["Message"] ?? ""
             // An error without a code comes from a proxy, whose store may be restarting.
             let isTransient =
                 self.isTransient
                 || self.status == 404 && self.code.isEmpty || self.code == "RequestTimeout"
+            if self.isForName { return RemoteError(.notAtSource, "400 \(self.code) \(message)") }
             let problem: JobProblem =
                 if isTransient { .sourceUnavailable } else if self.code == "InvalidObjectState" {
                     .archived

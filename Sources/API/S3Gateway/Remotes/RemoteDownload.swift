@@ -4,18 +4,86 @@ import ObjectStore
 import S3Protocol
 import StoreModel
 
-/// The content of an object of another store; a download that breaks continues where it was.
-actor RemoteDownload: RemoteContent {
+/// A range of an object of another store; a download that breaks continues where it was.
+actor RemoteRange: BodySource {
     /// A download continues only if its last request has brought this many bytes, or was its first.
     private static let progressBytesMin: UInt64 = 64 << 10
 
+    private let object: RemoteObject
+    private let place: RemoteBucket.Place
+    private let end: UInt64
+    private var reader: ResponseReader?
+    private var offset: UInt64
+    private var continuesFrom: UInt64 = 0
+
+    /// Without a `response` that has the range, the first read requests it.
+    init(
+        _ range: Range<UInt64>,
+        of object: RemoteObject,
+        at place: RemoteBucket.Place,
+        from response: RemoteResponse? = nil
+    ) {
+        precondition(response != nil || !range.isEmpty, "An empty range cannot be requested.")
+        self.object = object
+        self.place = place
+        self.offset = range.lowerBound
+        self.end = range.upperBound
+        self.reader = response.map { ResponseReader($0, time: place.bucket.client.time) }
+    }
+
+    func next() async throws -> ByteBuffer? {
+        while true {
+            var reader =
+                if let reader = self.reader { reader } else { try await self.requestRest() }
+            do throws(RemoteError) {
+                guard let buffer = try await reader.next() else { return nil }
+                self.reader = reader
+                self.offset += UInt64(buffer.readableBytes)
+                if buffer.readableBytes > 0 { return buffer }
+            } catch {
+                guard self.object.etag != nil, self.offset >= self.continuesFrom,
+                    self.offset < self.end, !Task.isCancelled
+                else { throw error }
+                self.continuesFrom = self.offset + Self.progressBytesMin
+                self.reader = nil
+            }
+        }
+    }
+
+    private func requestRest() async throws(RemoteError) -> ResponseReader {
+        let range = "\(self.offset)-\(self.end - 1)"
+        let etag = self.object.etag ?? ""
+        let response = try await self.place.send(
+            .get,
+            headers: [
+                HeaderField("range", "bytes=\(range)"), HeaderField("if-match", "\"\(etag)\""),
+            ]
+        )
+        // Some stores ignore the condition or the range.
+        let headers = response.headers
+        let size = self.object.size
+        let hasRange =
+            response.status == 206
+            ? headers.first("content-range") == "bytes \(range)/\(size)"
+            : response.status == 200 && self.end - self.offset == size
+        guard hasRange, RemoteObject.etag(in: headers.first("etag")) == etag,
+            headers.first("last-modified") == self.object.modified.calendarTime.httpDate
+        else {
+            throw RemoteError(
+                .sourceUnavailable,
+                "its answer (\(response.status)) is not bytes \(range) of the same object"
+            )
+        }
+        return ResponseReader(response, time: self.place.bucket.client.time)
+    }
+}
+
+/// The whole content of an object of another store, with its digests.
+actor RemoteDownload: RemoteContent {
     let object: RemoteObject
     let partSizes: [UInt64]
-    private let place: RemoteBucket.Place
-    private var reader: ResponseReader
+    private let body: RemoteRange
     private var digests: ContentDigests
-    private var offset: UInt64 = 0
-    private var continuesFrom: UInt64 = 0
 
     init(
         of object: RemoteObject,
@@ -25,44 +93,14 @@ actor RemoteDownload: RemoteContent {
     ) {
         self.object = object
         self.partSizes = partSizes
-        self.place = place
-        self.reader = ResponseReader(response, time: place.bucket.client.time)
+        self.body = RemoteRange(0..<object.size, of: object, at: place, from: response)
         self.digests = ContentDigests(by: object.checksum?.algorithm, partSizes: partSizes)
     }
 
     func next() async throws -> ByteBuffer? {
-        while true {
-            var reader = self.reader
-            do throws(RemoteError) {
-                guard let buffer = try await reader.next() else { return nil }
-                self.reader = reader
-                self.offset += UInt64(buffer.readableBytes)
-                self.digests.update(buffer)
-                if buffer.readableBytes > 0 { return buffer }
-            } catch { try await self.requestRest(after: error) }
-        }
-    }
-
-    private func requestRest(after error: RemoteError) async throws(RemoteError) {
-        let size = self.object.size
-        guard let etag = self.object.etag, self.offset >= self.continuesFrom, self.offset < size,
-            !Task.isCancelled
-        else { throw error }
-        self.continuesFrom = self.offset + Self.progressBytesMin
-        let response = try await self.place.send(
-            .get,
-            headers: [
-                HeaderField("range", "bytes=\(self.offset)-"),
-                HeaderField("if-match", "\"\(etag)\""),
-            ]
-        )
-        // Some stores ignore the condition or the range.
-        let headers = response.headers
-        guard response.status == 206, RemoteObject.etag(in: headers) == etag,
-            headers.first("last-modified") == self.object.modified.calendarTime.httpDate,
-            headers.first("content-range") == "bytes \(self.offset)-\(size - 1)/\(size)"
-        else { throw error }
-        self.reader = ResponseReader(response, time: self.place.bucket.client.time)
+        guard let buffer = try await self.body.next() else { return nil }
+        self.digests.update(buffer)
+        return buffer
     }
 
     func checksumsAtEnd() -> [Checksum] { self.digests.checksums(confirming: self.object.checksum) }

@@ -36,6 +36,10 @@ extension S3Error {
         if !error.detail.isEmpty, Self.explained.contains(error.code) {
             self = S3Error(code, "Nothing was written: \(error.detail).", elements)
         }
+        if let cause = error.cause as? RemoteError, let message {
+            // The store's own words may name its address, so only the log gets them.
+            self = S3Error(code, "\(message) \(cause.problem.text.code).")
+        }
         if error.undecodable != nil {
             self = S3Error(
                 code,
@@ -127,6 +131,17 @@ extension S3Error {
         case .snapshotUnavailable: (.serviceUnavailable, nil)
         case .forkInProgress: (.slowDown, "This fork is still being filled. Please try again.")
         case .rollbackInProgress: (.rollbackInProgress, nil)
+        case .bucketMovesLive:
+            (
+                .invalidBucketState,
+                "The bucket still moves in from another store. Versioning, snapshots, renames and "
+                    + "jobs work after the finish of that import."
+            )
+        case .needsUpstream:
+            (
+                .serviceUnavailable,
+                "The bucket still moves in from another store, which has given no usable answer."
+            )
         case .olderRelease:
             (.serviceUnavailable, "This works once all nodes have run release 0.3.0 or later.")
         case .tokenReused: (.idempotencyParameterMismatch, nil)

@@ -45,7 +45,7 @@ struct ErrorTableTests {
             let isRetryable = [
                 .busy, .quorumUnavailable, .notReady, .storageFull, .cancelled, .versionGone,
                 .tooManyVersions, .timeUnconfirmed, .olderRelease, .keyUnavailable,
-                .snapshotUnavailable, .forkInProgress,
+                .snapshotUnavailable, .forkInProgress, .needsUpstream,
             ].contains(code)
             #expect(error.isOverload == isRetryable, "\(code)")
         }

@@ -13,6 +13,11 @@ enum RemoteTarget {
             try require(keys.count == Set(list.entries.map(\.name)).count, "a key is lost")
             try require(keys.allSatisfy { !$0.versions.isEmpty }, "a key has no version")
             _ = (list.lastName, try? list.nextKey)
+            let names = try? list.orderedNames(for: RemoteQuery(includesVersions: false))
+            try require(
+                names?.allSatisfy { ObjectKey($0.name) != nil } != false,
+                "a client would get a name that is not valid"
+            )
         }
         var input = FuzzInput(bytes)
         var headers: [HeaderField] = []

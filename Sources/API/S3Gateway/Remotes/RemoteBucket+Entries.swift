@@ -1,0 +1,170 @@
+package import ObjectStore
+import S3Protocol
+package import StoreModel
+
+/// The lists of clients during a live move, which may begin anywhere and have a delimiter.
+extension RemoteBucket {
+    /// Pages of one section that may bring no entry.
+    private static let emptyPagesMax = 100
+    /// MinIO reads only a sixteenth more keys than are requested, and some precede the marker.
+    private static let requestedKeysMin = 100
+    private static let slash = [UInt8(ascii: "/")]
+
+    package func find(_ key: ObjectKey) async throws(RemoteError) -> RemoteObject? {
+        if key.mayBeNormalized, try await self.entry(of: key) == nil { return nil }
+        return try await self.describe(key, version: nil, copy: nil)
+    }
+
+    package func entry(of key: ObjectKey) async throws(RemoteError) -> RemoteObject? {
+        var query = RemoteQuery(includesVersions: false)
+        query.prefix = key
+        // For one key MinIO reads no folder: it opens the object, and repeats the requested name.
+        query.limit = key.mayBeNormalized ? 2 : 1
+        var found: RemoteObject?
+        try await self.visitPages(of: query, hasFolders: false) { page, _ in
+            found = page.first { $0.name == key.bytes }?.object
+            return page.isEmpty
+        }
+        return found
+    }
+
+    package func entries(of request: ListRequest) async throws(RemoteError) -> RemoteListing {
+        var listing = RemoteListing()
+        let isAfterGroup =
+            request.after != nil && request.after.flatMap(request.group) == request.after
+        // No key has the byte 0xFF, so this marker follows all keys of the common prefix.
+        let marker = request.after.map { isAfterGroup ? $0 + [0xFF] : $0 }
+        for section in ListSection.sections(after: marker, prefix: request.prefix) {
+            if listing.entries.count >= request.limit { listing.isTruncated = true }
+            if listing.isTruncated { break }
+            switch section {
+            case .key(let name):
+                guard let key = ObjectKey(name), let object = try await self.entry(of: key) else {
+                    continue
+                }
+                listing.append(name, object: object, for: request)
+            case .keys(let prefix, let after):
+                guard after != prefix + [0xFF], prefix.isEmpty || ObjectKey(prefix) != nil else {
+                    continue
+                }
+                var query = RemoteQuery(includesVersions: false)
+                query.prefix = ObjectKey(prefix)
+                query.after = after.flatMap(ObjectKey.init(notAfter:))
+                query.limit = max(request.limit, Self.requestedKeysMin)
+                try await self.append(query, to: &listing, for: request)
+            }
+        }
+        return listing
+    }
+
+    private func append(
+        _ query: RemoteQuery,
+        to listing: inout RemoteListing,
+        for request: ListRequest
+    ) async throws(RemoteError) {
+        // Stores get other delimiters wrong, so their keys are grouped here.
+        try await self.visitPages(of: query, hasFolders: request.delimiter == Self.slash) {
+            page,
+            isTruncated in
+            for (name, object) in page { listing.append(name, object: object, for: request) }
+            listing.isTruncated = isTruncated
+            return listing.entries.isEmpty
+        }
+    }
+
+    /// Passes the names of each page to `visit`, in order, for as long as that returns true.
+    private func visitPages(
+        of query: RemoteQuery,
+        hasFolders: Bool,
+        _ visit: (_ page: [ListDocument.Name], _ isTruncated: Bool) -> Bool
+    ) async throws(RemoteError) {
+        let prefix = query.prefix?.bytes ?? []
+        var query = query
+        var token: String?
+        for _ in 0..<Self.emptyPagesMax {
+            let page: ListDocument
+            do throws(RemoteError) {
+                page = try await self.objectPage(of: query, token: token, hasFolders: hasFolders)
+            } catch {
+                guard error.problem == .notAtSource, token == nil else { throw error }
+                // MinIO refuses `a/.` as a prefix or a marker, although it may have `a/.b`.
+                let folder = ObjectKey(
+                    Array(prefix.reversed().drop { [$0] != Self.slash }.reversed())
+                )
+                guard query.after != nil || query.prefix != folder else { return }
+                query = RemoteQuery(includesVersions: false)
+                query.prefix = folder
+                continue
+            }
+            let names = try page.orderedNames(for: query)
+            let isPast =
+                names.last.map { prefix.lexicographicallyPrecedes($0.name.prefix(prefix.count)) }
+                ?? false
+            token = isPast ? nil : page.token
+            guard visit(names.filter { $0.name.starts(with: prefix) }, token != nil), token != nil
+            else { return }
+        }
+        throw RemoteError(.sourceInvalid, "its list does not advance")
+    }
+
+    /// Whether lists of the store can be merged, as far as its name and its first page show.
+    package func listsInOrder() async throws(RemoteError) -> Bool {
+        let response = try await self.client.send(.head, "/\(self.name)")
+        // It lists `a/` before `a.txt`, which only some buckets would reveal.
+        if response.headers.first("server")?.hasPrefix("SeaweedFS") == true { return false }
+        return try await self.list(RemoteQuery(includesVersions: false), from: nil).isInOrder
+    }
+}
+
+extension ListDocument {
+    /// A key with its object, or a common prefix.
+    typealias Name = (name: [UInt8], object: RemoteObject?)
+
+    /// The keys and common prefixes together, in byte order.
+    ///
+    /// - Throws: unless the store has sent them in that order, and all behind the query's marker.
+    func orderedNames(for query: RemoteQuery) throws(RemoteError) -> [Name] {
+        let keys = self.entries.map(\.name)
+        for names in [keys, self.folders] {
+            guard
+                zip([query.after?.bytes ?? []] + names, names).allSatisfy({
+                    $0.lexicographicallyPrecedes($1)
+                })
+            else {
+                throw RemoteError(.sourceInvalid, "it does not list its keys in order")
+            }
+        }
+        guard (keys + self.folders).allSatisfy({ ObjectKey($0) != nil }),
+            self.folders.allSatisfy({ $0.last == UInt8(ascii: "/") && $0 != query.prefix?.bytes })
+        else { throw RemoteError(.sourceInvalid, "its list has a name that is not valid here") }
+        let objects: [Name] = self.entries.map {
+            (
+                $0.name,
+                RemoteObject(etag: $0.etag, size: $0.version.size, modified: $0.version.modified)
+            )
+        }
+        return (objects + self.folders.map { ($0, nil) }).sorted {
+            $0.name.lexicographicallyPrecedes($1.name)
+        }
+    }
+}
+
+extension ObjectKey {
+    /// Whether a store or its proxy may take the key for a path, and return another key's object.
+    ///
+    /// Policies and deletions here apply to exact names, so the source has to list such a key.
+    /// MinIO stores `a/` under the name `a__XLDIR__`.
+    fileprivate var mayBeNormalized: Bool {
+        let parts = self.bytes.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
+        return parts.contains { $0.allSatisfy { $0 == UInt8(ascii: ".") } }
+            || ["\\", "\0", "__XLDIR__"].contains { self.bytes.firstRange(of: $0.utf8) != nil }
+    }
+
+    /// A key that is close to a marker of any bytes, and not behind it; nil stands for the start.
+    fileprivate init?(notAfter marker: [UInt8]) {
+        let bytes = marker.last == 0xFF ? marker.dropLast() + "\u{10FFFF}".utf8 : marker
+        let text = String(decoding: bytes.prefix(Limit.keyBytes), as: UTF8.self)
+        let isValid = text.utf8.elementsEqual(bytes)
+        self.init(isValid ? text : String(text.unicodeScalars.prefix { $0 != "\u{FFFD}" }))
+    }
+}
