@@ -31,6 +31,8 @@ final class ImportClient: Sendable {
     private let remote: SimulatedRemote
     /// Reads versions, and writes bodies that no other write has.
     private let objects: JobClient
+    /// Takes the place of all writers and checks if the move is live.
+    private let live: LiveClient?
     private let writes = Mutex<[ObjectKey: Write]>([:])
     /// The ETags of all bodies that the source has ever had.
     private let sourceBodies = Mutex<Set<String>>([])
@@ -41,10 +43,12 @@ final class ImportClient: Sendable {
         self.scenario = scenario
         self.remote = remote
         self.objects = JobClient(cluster, history: history, scenario: scenario)
+        self.live =
+            scenario.movesLive ? LiveClient(cluster, history: history, seed: scenario.seed) : nil
     }
 
     private var simulator: Simulator { self.cluster.simulator }
-    private var hasVersions: Bool { self.scenario.seed % 4 >= 2 }
+    private var hasVersions: Bool { self.live == nil && self.scenario.seed % 4 >= 2 }
     private var unlisted: [ObjectKey] {
         stride(from: 0, to: Self.keys.count, by: 5).map { Self.keys[$0] }
     }
@@ -53,7 +57,12 @@ final class ImportClient: Sendable {
     func begin() async -> Bool {
         var settings = BucketSettings(versioning: self.hasVersions ? .enabled : .never)
         settings[.upstream] =
-            Upstream(remote: "old", bucket: "old", includesVersions: self.hasVersions).encoded
+            Upstream(
+                remote: "old",
+                bucket: "old",
+                includesVersions: self.hasVersions,
+                isLive: self.live != nil
+            ).encoded
         return await self.execute("begin the move") { [settings] coordinator in
             let remote = try await coordinator.protected(SimulatedRemote.record)
             try await coordinator.changeAccessKeys { $0.remotes["old"] = remote }
@@ -64,6 +73,7 @@ final class ImportClient: Sendable {
 
     /// Plays until `end`, in virtual nanoseconds.
     func run(until end: UInt64) async {
+        if let live = self.live { return await self.run(beside: live, until: end) }
         let half = (self.simulator.nanoseconds + end) / 2
         self.remote.withState { state in
             state.keepsVersions = self.hasVersions
@@ -81,6 +91,25 @@ final class ImportClient: Sendable {
                 await self.start(finishes ? .finish : .copy)
                 await self.checkBodies()
                 await self.simulator.sleep(nanoseconds: 100_000_000)
+            }
+        }
+        self.remote.withState { $0.faultPermille = 0 }
+    }
+
+    /// Leaves the clients alone with the source for a while, and then tries to finish.
+    private func run(beside live: LiveClient, until end: UInt64) async {
+        live.fill(self.remote)
+        self.remote.withState { $0.faultPermille = 70 }
+        let wait =
+            end.elapsed(since: self.simulator.nanoseconds)
+            / UInt64(self.simulator.draw { $0.number(in: 2...6) })
+        await withDiscardingTaskGroup { group in
+            for _ in 0..<4 { group.addTask { await live.run(until: end) } }
+            await self.simulator.sleep(nanoseconds: wait)
+            self.remote.withState { $0.faultPermille = 20 }
+            while self.simulator.nanoseconds < end {
+                await self.start(.finish)
+                await self.simulator.sleep(nanoseconds: 200_000_000)
             }
         }
         self.remote.withState { $0.faultPermille = 0 }
@@ -167,14 +196,16 @@ final class ImportClient: Sendable {
         guard await self.finish() else {
             return self.history.report(Violation(.noProgress, "the move does not end"))
         }
-        for key in Self.keys {
+        await self.live?.check()
+        for key in Self.keys where self.live == nil {
             guard let versions = await self.objects.versions(of: ObjectName(Self.bucket, key)),
                 let fault = self.fault(of: key, versions: versions.map { $0?.etag })
             else { continue }
             self.history.report(Violation(.wrongImport, "\(key): \(fault)"))
         }
         // A write decides each import whose outcome is still unknown.
-        self.objects.unsettled.withLock { $0 = Self.keys.map { ObjectName(Self.bucket, $0) } }
+        let keys = self.live == nil ? Self.keys : LiveClient.keys
+        self.objects.unsettled.withLock { $0 = keys.map { ObjectName(Self.bucket, $0) } }
         await self.objects.empty([Self.bucket])
     }
 
@@ -184,6 +215,12 @@ final class ImportClient: Sendable {
                 try await $0.bucket(Self.bucket)
             }
             if bucket?.settings.moveState == .finished { return true }
+            // The last steps of a live move need all nodes.
+            if self.live != nil, bucket?.settings.moveState == .closed,
+                self.cluster.all.contains(where: \.isRetired)
+            {
+                return true
+            }
             await self.start(.finish, mayCancel: false)
             await self.simulator.sleep(nanoseconds: 1_000_000_000)
         }
@@ -229,10 +266,17 @@ final class ImportClient: Sendable {
 extension Scenario {
     /// Delays the commits of an import, while clients write to its keys.
     mutating func exposeImportBug(_ bug: InjectedBug) -> Bool {
-        guard
-            [.deletionNotRemembered, .importIgnoresOrigin, .importTrustsLength, .importTrustsList]
-                .contains(bug)
-        else { return false }
+        switch bug {
+        case .deletionNotRemembered, .importIgnoresOrigin, .importTrustsLength, .importTrustsList:
+            self.movesLive = false
+        case .conditionIgnoresSource, .outageCountsAsAbsence, .listSurvivesOutage,
+            .listPassesSourcePage, .deletionsForgottenEarly, .renameDuringLiveMove:
+            self.movesLive = true
+        case .missTrustsOldBucket:
+            self.movesLive = true
+            self.delay(at: .readThrough, 300, 100_000...900_000)
+        default: return false
+        }
         self.hasImports = true
         self.nodes = 3
         self.faults.kinds = [.lateness]

@@ -22,6 +22,12 @@ package final class SimulatedRemote: RemoteConnector, RemoteStore {
         package var faultPermille = 0
         /// The time that a body takes, in nanoseconds.
         package var bodyDelay: UInt64 = 0
+        /// The time that each answer takes beyond the usual one, in nanoseconds.
+        package var answerDelay: UInt64 = 0
+        /// The most entries in a page of a client's list.
+        package var pageEntries = Limit.listEntries
+        /// The number of requests so far, without those for ranges.
+        package var requests = 0
         /// The keys whose content was requested, in order.
         package var opened: [ObjectKey] = []
         fileprivate var writes: UInt64 = 0
@@ -116,6 +122,40 @@ package final class SimulatedRemote: RemoteConnector, RemoteStore {
         )
     }
 
+    package func entries(of request: ListRequest) async throws(RemoteError) -> RemoteListing {
+        try await self.answer { state in
+            var listing = RemoteListing()
+            for (key, entries) in state.keys.sorted(by: { $0.key < $1.key })
+            where !state.unlisted.contains(key) && entries.last?.body != nil {
+                listing.isTruncated = listing.entries.count >= min(request.limit, state.pageEntries)
+                if listing.isTruncated { break }
+                listing.append(key.bytes, object: entries.last?.object, for: request)
+            }
+            return listing
+        }
+    }
+
+    package func find(_ key: ObjectKey) async throws(RemoteError) -> RemoteObject? {
+        try await self.entry(of: key)
+    }
+
+    package func entry(of key: ObjectKey) async throws(RemoteError) -> RemoteObject? {
+        try await self.entry(key, version: nil)?.object
+    }
+
+    package func read(_ range: Range<UInt64>, of object: RemoteObject, at key: ObjectKey)
+        -> any BodySource
+    {
+        let length = self.drawFault() ? range.count / 2 : range.count
+        let body = self.withState { $0.keys[key]?.last?.body }?.getSlice(
+            at: Int(range.lowerBound),
+            length: length
+        )
+        return PiecewiseBody(body ?? ByteBuffer(), self.simulator, pauseMicroseconds: 0)
+    }
+
+    package func partSizes(of object: RemoteObject, at key: ObjectKey) -> [UInt64] { [] }
+
     private func entry(_ key: ObjectKey, version: String?) async throws(RemoteError) -> Entry? {
         try await self.answer { state in
             let entry = state.keys[key]?.last {
@@ -130,9 +170,11 @@ package final class SimulatedRemote: RemoteConnector, RemoteStore {
         -> Value
     {
         let value = self.withState(read)
+        self.withState { $0.requests += 1 }
         let microseconds = self.drawFault() ? 600_000 : 3_000
         await self.simulator.sleep(
             nanoseconds: UInt64(self.simulator.draw { $0.number(in: 1...microseconds) }) * 1_000
+                + self.withState { $0.answerDelay }
         )
         guard !self.withState({ $0.isDown }), !self.drawFault() else {
             throw RemoteError(.sourceUnavailable, "it is down")

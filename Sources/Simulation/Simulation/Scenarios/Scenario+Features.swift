@@ -1,3 +1,4 @@
+import Runtime
 import SimulatedRuntime
 
 /// The features that seeds combine, since faults lie where two of them meet.
@@ -42,6 +43,10 @@ extension Scenario {
         if random.chance(permille: 500) || self.hasLongTransfers { self.drawDrills() }
         // This comes last, so that the seeds of earlier findings keep their other draws.
         if random.chance(permille: Self.featurePermille) { self.add(.imports) }
+        self.movesLive = random.chance(permille: 500)
+        if self.hasImports, self.movesLive, random.chance(permille: 300) {
+            self.injectedDelays[.readThrough] = InjectedDelay(100, 100_000...900_000)
+        }
     }
 
     /// Adds a feature to any seed.

@@ -56,6 +56,8 @@ package struct Scenario: Sendable {
     package var hasJobs = false
     /// Whether a further bucket moves in from another store: see ``ImportClient``.
     package var hasImports = false
+    /// Whether that move is live: see ``LiveClient``.
+    package var movesLive = false
     /// Whether a further bucket has object lock: see ``LockClient``.
     package var hasLocks = false
     /// Whether nodes encrypt objects, and their key is rotated: see ``KeyOperator``.

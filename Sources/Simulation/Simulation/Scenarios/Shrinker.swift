@@ -203,6 +203,7 @@ extension Scenario {
             "scenario.expiresObjects = \(self.expiresObjects)",
             "scenario.hasJobs = \(self.hasJobs)",
             "scenario.hasImports = \(self.hasImports)",
+            "scenario.movesLive = \(self.movesLive)",
             "scenario.hasLocks = \(self.hasLocks)",
             "scenario.encrypts = \(self.encrypts)",
             "scenario.hasSnapshots = \(self.hasSnapshots)",
