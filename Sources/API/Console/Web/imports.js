@@ -25,7 +25,7 @@ import {
 import { bytes, count, duration, number, parseBytes, time } from "./format.js";
 
 const KEYS_PER_REQUEST = 500;
-const ACTIVE = ["counting", "running", "waiting", "stalled"];
+const ACTIVE = ["counting", "running", "waiting", "sealing", "stalled"];
 
 const bandwidth = () =>
     field("Bandwidth", { name: "rate", hint: "Optional: at most this much a second, such as 50 MB." });
@@ -83,6 +83,7 @@ async function importBucket(remote) {
         field("Bucket here", { name: "target", hint: "New or empty. By default it has the same name." }),
         field("Owner", { name: "owner", hint: "A user. By default root owns the bucket." }),
         checkbox("Old versions, too", { name: "versions" }),
+        checkbox("Live: clients switch before the copy", { name: "live" }),
     ], { action: "Show the plan", submit: (values) => chosen = values });
     if (isChosen) {
         await confirmPlan(chosen.target || chosen.source, {
@@ -90,6 +91,7 @@ async function importBucket(remote) {
             source: chosen.source,
             owner: chosen.owner || null,
             versions: "versions" in chosen,
+            live: "live" in chosen,
         });
     }
 }
@@ -119,6 +121,7 @@ async function confirmPlan(bucket, request) {
             show(shown, planFacts(plan), problems(plan.problems), remarks(plan));
             if (!plan.next) return plan;
             const page = await readPage(plan.next);
+            if (page.obstacles.length) throw new Error(page.obstacles.join(" "));
             for (const sum of ["keys", "bytes", "inspected", "refused"]) plan[sum] += page[sum];
             plan.problems = [...plan.problems, ...page.problems].slice(0, 20);
             plan.warnings = [...new Set([...plan.warnings, ...page.warnings])];
@@ -191,7 +194,7 @@ function finish(bucket) {
 function abandon(bucket) {
     return dialog(
         `Abandon the move of ${bucket}`,
-        muted("What has arrived stays. The rest can then never be imported."),
+        muted("What has arrived stays. The rest can then never be read or imported."),
         {
             action: "Abandon",
             isDangerous: true,
@@ -237,6 +240,7 @@ async function report(bucket) {
 
 function runState(run) {
     if (run.state === "stalled") return badge("stalled: the cluster cannot store its progress", "warn");
+    if (run.state === "sealing") return badge("the source is no longer used; waiting for all nodes", "warn");
     if (run.state === "waiting") return [badge("waiting for the source", "warn"), " ", name(run.failure)];
     if (!ACTIVE.includes(run.state)) {
         return [
@@ -254,7 +258,7 @@ function runState(run) {
     ];
 }
 
-function moveLine({ bucket, source, state, run }) {
+function moveLine({ bucket, source, state, live, run }) {
     const action = (text, work) => button(text, () => work(bucket), { label: `${text} ${bucket}` });
     const actions = ACTIVE.includes(run?.state)
         ? action("Cancel", () => call("DELETE", `/v1/imports/${encodeURIComponent(bucket)}/run`))
@@ -262,7 +266,7 @@ function moveLine({ bucket, source, state, run }) {
     return [
         name(bucket),
         name(source),
-        badge(state),
+        badge(live && state === "open" ? "live" : state),
         run ? runState(run) : "",
         row(actions, run && action("Report", report)),
     ];

@@ -14,6 +14,12 @@ struct ImportPlanner: Sendable {
     private static let omissionWarning =
         "MinIO's lists omit a/b while an object a exists or has versions. To finish, name the"
         + " keys of its drives with --keys FILE, or pass --trust-lists (docs/reference/import.md)."
+    private static let disorder =
+        "The source does not list its keys in order, so lists cannot be merged: import without"
+        + " --live, and switch the clients after the finish."
+    private static let liveWarning =
+        "LIVE: stop all writers of the source first, and keep it reachable at its address until the"
+        + " finish. Refused keys get 503. Versioning, snapshots, renames and jobs wait."
     /// Objects that are inspected at a time.
     private static let parallelRequests = 16
 
@@ -149,10 +155,13 @@ struct ImportPlanner: Sendable {
         var upstream = Upstream(
             remote: self.request.remote,
             bucket: self.request.source,
-            includesVersions: self.request.versions == true && theirs.versioning != .never
+            includesVersions: self.request.versions == true && theirs.versioning != .never,
+            isLive: self.request.live == true && theirs.versioning == .never
         )
         upstream.lifecycleHash = theirs.lifecycleHash
-        if self.request.versions == true, found.unreadable.contains("versioning") {
+        if self.request.versions == true || self.request.live == true,
+            found.unreadable.contains("versioning")
+        {
             plan.obstacles.append("The remote's key may not read whether the bucket has versions.")
         }
         var settings = self.present ?? BucketSettings(access: AccessList(owner: owner ?? ""))
@@ -186,6 +195,16 @@ struct ImportPlanner: Sendable {
                 plan.losses.append("The setting \(kind) differs there: the bucket keeps its own.")
             }
         }
+        if self.request.live == true, !hasBegun {
+            if settings.versioning != .never {
+                plan.obstacles.append(
+                    "A live move is only for buckets without versions, there and here:"
+                        + " import without --live, and switch the clients after the finish."
+                )
+            } else if try await !self.source.listsInOrder() {
+                plan.obstacles.append(Self.disorder)
+            }
+        }
         if !hasBegun { settings[.upstream] = upstream.encoded }
         return settings
     }
@@ -193,6 +212,13 @@ struct ImportPlanner: Sendable {
     private func obstacle(to wanted: Upstream) async throws -> String? {
         guard let present = self.present else { return nil }
         guard let upstream = present.upstream else {
+            let isBusy = try await self.store.jobs.jobs().contains {
+                $0.state.isActive
+                    && [$0.definition.source.bucket, $0.definition.target?.bucket].contains(
+                        self.name
+                    )
+            }
+            if isBusy { return "A job works on the bucket: wait for its end." }
             let page = try await self.store.listVersions(
                 ListVersionsRequest(bucket: self.name, prefix: [], after: nil, limit: 1)
             )
@@ -203,6 +229,9 @@ struct ImportPlanner: Sendable {
             return "Its move has ended, and no run follows that: choose a new bucket."
         }
         if "\(upstream)" != "\(wanted)" { return "The bucket moves in from \(upstream)." }
+        if self.request.live == true, !upstream.isLive {
+            return "The move has begun without --live: that needs a new bucket."
+        }
         return wanted.includesVersions && !upstream.includesVersions
             ? "The move has begun without old versions: those need a new bucket." : nil
     }
@@ -233,7 +262,7 @@ struct ImportPlanner: Sendable {
     }
 
     private func warnings(about settings: BucketSettings) async throws -> [String] {
-        var warnings: [String] = []
+        var warnings = settings.readsThrough ? [Self.liveWarning] : []
         if self.isPublic(settings) {
             warnings.append("PUBLIC: the bucket allows requests without a key.")
         } else if settings[.policy] != nil || !settings.access.grants.isEmpty {
@@ -278,7 +307,28 @@ struct ImportPlanner: Sendable {
         let quotas = try await self.store.metadata.quotas().filter {
             [.bucket(self.name), .user(settings.access.owner)].contains($0.subject)
         }
-        return quotas.compactMap(\.bytes).reduce(sum / UInt64(stored) * UInt64(data) + used, min)
+        var room = sum / UInt64(stored) * UInt64(data) + used
+        for quota in quotas {
+            guard let bytes = quota.bytes else { continue }
+            let taken =
+                quota.subject == .bucket(self.name)
+                ? 0 : try await self.otherBytes(of: settings.access.owner)
+            room = min(room, bytes - min(bytes, taken))
+        }
+        return room
+    }
+
+    /// The bytes that the other buckets of a user take of its quota.
+    private func otherBytes(of owner: String) async throws -> UInt64 {
+        let others = try await self.store.metadata.listing().buckets().filter { name, bucket in
+            name != self.name && bucket.settings.access.owner == owner
+        }
+        guard !others.isEmpty else { return 0 }
+        let used = try await self.store.metadata.usage(of: others.map(\.1.id)).buckets.reduce(
+            Usage.zero,
+            +
+        )
+        return UInt64(clamping: used.bytes &+ used.oldBytes &+ used.uploadBytes)
     }
 
     // MARK: Keys
@@ -293,6 +343,10 @@ struct ImportPlanner: Sendable {
             RemoteQuery(includesVersions: includesVersions),
             from: cursor
         )
+        guard page.isInOrder || self.request.live != true else {
+            plan.obstacles.append(Self.disorder)
+            return nil
+        }
         plan.keys = page.count.keys
         plan.bytes = page.count.bytes
         plan.versions = UInt64(page.keys.reduce(0) { $0 + $1.versions.count })

@@ -73,6 +73,7 @@ package struct ImportPlan: Sendable, Codable {
         self.lockedUntil = [self.lockedUntil, page.lockedUntil].compactMap(\.self).max()
         self.problems = Array((self.problems + page.problems).prefix(Self.problemsMax))
         self.warnings += page.warnings.filter { !self.warnings.contains($0) }
+        self.obstacles += page.obstacles
         self.next = page.next
     }
 }
@@ -83,6 +84,8 @@ package struct ImportReport: Sendable, Codable {
     /// `REMOTE/BUCKET`.
     package var source: String
     package var versions: Bool
+    /// Whether the source answers for what has not arrived, for as long as the move is open.
+    package var live: Bool
     /// `open`, `closing` or `finished`.
     package var state: String
     /// The last run; null if the cluster remembers none.
@@ -94,6 +97,7 @@ package struct ImportReport: Sendable, Codable {
         self.bucket = bucket.text
         self.source = "\(upstream)"
         self.versions = upstream.includesVersions
+        self.live = upstream.isLive
         self.state = [.open, .finished].contains(upstream.state) ? "\(upstream.state)" : "closing"
         self.run = job.flatMap { RunReport($0, at: now) }
     }
@@ -109,7 +113,8 @@ package struct RunReport: Sendable, Codable {
     package var id: String
     /// `copy`, `check`, `finish` or `abandon`.
     package var mode: String
-    /// `counting`, `running`, `waiting` for the source, `stalled`, `done`, `cancelled` or `failed`.
+    /// One of `counting`, `running`, `stalled`, `done`, `cancelled` and `failed`; or `waiting` for
+    /// the source, or `sealing` while the end of a live move waits for all nodes.
     package var state: String
     package var totalKeys: UInt64
     package var totalBytes: UInt64
@@ -150,7 +155,8 @@ package struct RunReport: Sendable, Codable {
         let processed = progress.processed + run.ofPage
         self.id = "\(job.id)"
         self.mode = "\(run.mode)"
-        self.state = run.waitingSince == nil ? "\(job.state)" : "waiting"
+        self.state =
+            run.waitingSince == nil ? "\(job.state)" : run.phase == .closing ? "sealing" : "waiting"
         if job.state.isActive, now.seconds > job.updated.seconds + Self.silentSecondsMax {
             self.state = "stalled"
         }
@@ -184,7 +190,7 @@ package struct RunReport: Sendable, Codable {
     }
 
     package var isActive: Bool {
-        ["counting", "running", "waiting", "stalled"].contains(self.state)
+        ["counting", "running", "waiting", "sealing", "stalled"].contains(self.state)
     }
 }
 

@@ -8,6 +8,8 @@ package struct ImportRequest: Sendable, Codable {
     package var source: String
     /// Whether old versions and delete markers move, too; the beginning of a move fixes that.
     package var versions: Bool?
+    /// Whether clients see the keys of the source at once; the beginning fixes that, too.
+    package var live: Bool?
     /// The user who owns the bucket; by default root.
     package var owner: String?
     /// For a plan: the `next` of the page before.

@@ -76,7 +76,9 @@ struct ImportCommand: AsyncParsableCommand {
             guard let name = self.bucket else {
                 guard !self.watch else { throw Failure("--watch needs a bucket", .usage) }
                 let moves = try await self.port.call(Endpoints.imports).imports
-                let rows = moves.map { [$0.bucket, $0.source, $0.state, $0.run?.summary ?? "-"] }
+                let rows = moves.map {
+                    [$0.bucket, $0.source, $0.stateText, $0.run?.summary ?? "-"]
+                }
                 return try self.port.print(
                     moves,
                     [["bucket", "source", "move", "last run"]] + rows,
@@ -131,7 +133,7 @@ struct ImportCommand: AsyncParsableCommand {
         func run() async throws {
             guard self.yes else {
                 throw Failure(
-                    "what is missing can then never be imported (add --yes to confirm)",
+                    "the rest can then never be read or imported (add --yes to confirm)",
                     .usage
                 )
             }

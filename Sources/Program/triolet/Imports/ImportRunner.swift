@@ -169,7 +169,7 @@ extension AdminOption {
                 throw Failure("the run has ended, and another one has begun: triolet import status")
             }
             if let state = move.run?.state, state != run.state,
-                ["waiting", "stalled"].contains(state)
+                ["waiting", "sealing", "stalled"].contains(state)
             {
                 line.clear()
                 Terminal.warn("\(move.bucket): \(move.run?.summary ?? "")")

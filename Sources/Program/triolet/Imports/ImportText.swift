@@ -45,9 +45,12 @@ extension UserImportReport {
 }
 
 extension ImportReport {
+    var stateText: String { self.live && self.state == "open" ? "live" : self.state }
+
     var lines: [String] {
         let state =
-            self.state == "open" ? "open, until: triolet import finish \(self.bucket)" : self.state
+            self.state == "open"
+            ? "\(self.stateText), until: triolet import finish \(self.bucket)" : self.state
         guard let run = self.run else {
             return ["\(self.bucket): no run"] + labelled(["move": [state]])
         }
@@ -73,6 +76,8 @@ extension RunReport {
         switch self.state {
         case "counting": return "counting: \(self.totalKeys) keys"
         case "waiting": return "waiting for the source: \(self.failure ?? "")"
+        case "sealing":
+            return "sealing: the source is no longer used; waiting for all nodes (triolet status)"
         case "stalled": return "stalled: the cluster cannot store its progress (triolet status)"
         case "running":
             return ProgressLine.bar(self.fraction)

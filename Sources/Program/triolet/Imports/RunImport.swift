@@ -21,6 +21,9 @@ struct RunImport: AsyncParsableCommand {
     @Flag(help: "Also old versions and delete markers; the first run decides that.")
     var versions = false
 
+    @Flag(help: "Serve clients at once, and read from the source what has not arrived yet.")
+    var live = false
+
     @Flag(help: "Also the users, secrets and policies of a MinIO.")
     var users = false
 
@@ -67,6 +70,7 @@ struct RunImport: AsyncParsableCommand {
         for (source, target) in try await self.moves(of: bucket) {
             var move = ImportRequest(remote: self.remote, source: source)
             move.versions = self.versions
+            move.live = self.live
             move.owner = self.owner
             let plan = try await self.plan(move, into: target)
             obstacles += plan.obstacles.map { "\(target): \($0)" }
@@ -86,6 +90,9 @@ struct RunImport: AsyncParsableCommand {
         // All buckets begin at once, so that `import status` shows those that have yet to move.
         for (target, move) in requests.sorted(by: { $0.key < $1.key }) {
             try await self.port.send(move, to: Endpoints.beginImport, of: target)
+            if self.live, !self.port.json {
+                Terminal.printError("\(target): clients can use the bucket now")
+            }
         }
         try await self.runner.run(runs)
     }
