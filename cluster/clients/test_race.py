@@ -68,6 +68,7 @@ def test_exactly_one_client_creates_a_key(fresh_cluster):
     cluster = fresh_cluster
     cluster.s3(1).create_bucket(Bucket=BUCKET)
     racers = [Racer(cluster, number) for number in range(CLIENTS)]
+    readers = {node: cluster.s3(node) for node in (1, 2)}
     outcomes = {WON: 0, LOST: 0, UNKNOWN: 0}
     with ThreadPoolExecutor(CLIENTS) as pool:
         list(pool.map(Racer.prepare, racers))
@@ -84,8 +85,8 @@ def test_exactly_one_client_creates_a_key(fresh_cluster):
             winners = [racer for racer, result in zip(racers, results) if result == WON]
             assert len(winners) <= 1, f"{key}: {len(winners)} winners"
             possible = winners or [racer for racer, result in zip(racers, results) if result == UNKNOWN]
-            for node in (1, 2):
-                found = cluster.s3(node).get_object(Bucket=BUCKET, Key=key)["Body"].read()
+            for node, reader in readers.items():
+                found = reader.get_object(Bucket=BUCKET, Key=key)["Body"].read()
                 assert found in [racer.body for racer in possible], f"{key} through n{node}"
     print(f"{ROUNDS} rounds of {CLIENTS} clients: {outcomes}")
     assert outcomes[WON] + outcomes[UNKNOWN] >= ROUNDS

@@ -82,7 +82,8 @@ class Scene:
     def run_command(self, *arguments):
         result = self.node.command(*arguments, check=False)
         if result.returncode != 0:
-            output = result.stdout + result.stderr
+            # Only the report of an import names a cause on the standard output.
+            output = result.stderr + (result.stdout if arguments[0] == "import" else "")
             codes = [code for words, code in COMMAND_REFUSALS.items() if words in output]
             assert len(codes) == 1, output
             raise Refused(503, f"<Code>{codes[0]}</Code>".encode())

@@ -3,6 +3,7 @@
 import contextlib
 import http.client
 import json
+import random
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from types import SimpleNamespace
@@ -11,7 +12,7 @@ from urllib.parse import urlsplit
 import boto3
 from botocore.config import Config
 
-from .cluster import content, wait_until
+from .cluster import code, content, wait_until
 from .identities import unique
 
 MIB = 1 << 20
@@ -136,6 +137,17 @@ def history(s3, bucket):
     return found
 
 
+def names_in_list(s3, operation, **query):
+    """The keys with their sizes and the common prefixes of all pages, in their order."""
+    names = []
+    for page in s3.get_paginator(operation).paginate(**query):
+        keys = [(entry["Key"], entry["Size"]) for entry in page.get("Contents", page.get("Versions", []))]
+        found = keys + [(entry["Prefix"], None) for entry in page.get("CommonPrefixes", [])]
+        assert len(found) <= query["MaxKeys"]
+        names += sorted(found)
+    return names
+
+
 class Move:
     """A new bucket of the store behind a `Tap`, and the commands that move it into a cluster."""
 
@@ -181,6 +193,15 @@ class Move:
     def run(self, *arguments, **options):
         return self.report(self.source, "--yes", *arguments, **options)
 
+    def begin_live(self, *arguments):
+        """Begins a live move, and cancels its run before that has copied anything."""
+        gate = threading.Event()
+        self.tap.tamper = lambda answer: answer.method == "GET" and "?" not in answer.path and gate.wait(30)
+        self.run("--live", "--no-wait", *arguments)
+        assert self.report("cancel", self.bucket).copied_keys == 0
+        gate.set()
+        self.tap.downloads()
+
     def finish(self, *arguments, **options):
         return self.report("finish", self.bucket, *arguments, **options)
 
@@ -224,3 +245,38 @@ class Move:
 
     def assert_equal_history(self):
         assert history(self.new, self.bucket) == history(self.old, self.bucket)
+
+    def assert_merged_lists(self, queries):
+        """Fills both sides of a live move, and compares its lists with those of an ordinary bucket."""
+        draw, twin = random.Random(1), unique("twin")
+        folders, ends = ["a/", "a-b/", "c/", "c.d/", "\u00e9 +/"], ["", "x", "a0", "c!", ".e"]
+        keys = sorted(
+            {"".join(draw.choices(folders, k=draw.randint(0, 3))) + draw.choice(ends) for _ in range(90)} - {""}
+        )
+        own = ["/z", "a//b", "a/../b", "a/.", "new/x", "y" * 300 + "/z", *draw.sample(keys, 8)]
+        deleted = {"new/x", *draw.sample(keys, 8), *(key for key in keys if key.startswith("c.d/"))}
+        self.put(*keys, body=b"")
+        self.begin_live()
+        self.new.create_bucket(Bucket=twin)
+        for key in keys:
+            self.new.put_object(Bucket=twin, Key=key)
+        for bucket in self.bucket, twin:
+            for key in own:
+                self.new.put_object(Bucket=bucket, Key=key, Body=b"own")
+            self.new.delete_objects(Bucket=bucket, Delete={"Objects": [{"Key": key} for key in deleted]})
+        for key in draw.sample(sorted(set(keys) - deleted), 8):
+            self.new.head_object(**self.at(key))
+        for key in keys[::5]:
+            for similar in {"/" + key, "./" + key, key + "/", key.rstrip("/") + "__XLDIR__"} - {*keys, *own}:
+                assert code(self.new.get_object, **self.at(similar)) == "NoSuchKey", similar
+        markers = {"list_objects": "Marker", "list_objects_v2": "StartAfter", "list_object_versions": "KeyMarker"}
+        for _ in range(queries):
+            key, operation = draw.choice(draw.choice([keys, keys, own])), draw.choice(list(markers))
+            query = {
+                "Prefix": key[: draw.choice([0, 0, 1, 2, 3, 4, 6])],
+                "Delimiter": draw.choice(["", "/", "/", "-", "/c"]),
+                "MaxKeys": draw.choice([2, 9, 1000]),
+                markers[operation]: draw.choice(["", key, draw.choice(keys)])[: draw.randint(1, 12)],
+            }
+            merged, plain = (names_in_list(self.new, operation, Bucket=name, **query) for name in (self.bucket, twin))
+            assert merged == plain, query

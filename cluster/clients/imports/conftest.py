@@ -38,3 +38,9 @@ def new_move(old):
 @pytest.fixture
 def move(new_move, new):
     return new_move(new)
+
+
+@pytest.fixture
+def single(tmp_path):
+    """One node without keys for encryption."""
+    yield from started(tmp_path / "single", nodes=1)

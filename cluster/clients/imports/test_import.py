@@ -6,7 +6,7 @@ import shutil
 import time
 
 import pytest
-from lib.cluster import code, content, started, wait_until
+from lib.cluster import code, content, wait_until
 from lib.identities import Key, allow, policy
 from lib.moves import MIB, add_remote
 
@@ -278,12 +278,6 @@ def test_an_opaque_etag_stays_and_is_not_taken_for_an_md5(move):
     assert len(bytes.fromhex(etag.strip('"'))) == hashlib.md5().digest_size
     move.new.complete_multipart_upload(**upload, MultipartUpload={"Parts": [{"PartNumber": 1, "ETag": etag}]})
     assert move.new.get_object(**move.at("c"))["Body"].read() == body
-
-
-@pytest.fixture
-def single(tmp_path):
-    """One node without keys for encryption."""
-    yield from started(tmp_path / "single", nodes=1)
 
 
 def test_a_quota_a_full_disk_and_missing_keys_lose_nothing(new_move, single):

@@ -39,7 +39,7 @@ def test_move_from_minio(store, program, minio, tmp_path):
         (umask 077; echo password >minio.secret)""")
     page = (REPOSITORY / "docs/tutorials/from-minio.md").read_text()
     page = page.replace("http://old:9000", minio).replace("/data/photos", "drive/photos")
-    plan, copy, *finish = re.findall(r"```sh\n(.*?)```", page, re.DOTALL)
+    plan, copy, *finish, live = re.findall(r"```sh\n(.*?)```", page, re.DOTALL)
     shown = run(plan)
     for text in "PUBLIC", "2 encrypted, 1 locked for good", "lists omit", "policy, lifecycle, objectLock":
         assert text in shown
@@ -49,6 +49,8 @@ def test_move_from_minio(store, program, minio, tmp_path):
     run(
         "mc rm --versions --force old/photos/gone; mc tag set old/photos/a k=w; mc retention set compliance 2d old/photos/a"
     )
+    run(f"mc mb old/backups; mc mirror tree old/backups; {live}")
+    assert store.contents("backups") == tree
     assert "gone: Vanished" in run("".join(finish))
 
     texts = {"a": b"text\n", "a/b": b"text\n", "marker/": b""}

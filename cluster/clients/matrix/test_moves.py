@@ -1,7 +1,9 @@
 """Moves from real stores, judged by real clients. MinIO and Garage come from conda-forge, which needs `micromamba`."""
 
+import base64
 import contextlib
 import datetime
+import re
 import shutil
 from concurrent.futures import ThreadPoolExecutor
 
@@ -60,6 +62,14 @@ class Side:
     def variables(self):
         return self.options | {"AWS_DEFAULT_REGION": "us-east-1", "RESTIC_PASSWORD": "password"}
 
+    def restic(self, program, directory, bucket, *arguments):
+        return Program(self, directory, program("restic"))(
+            "--no-cache", "-r", f"s3:{self.origin}/{bucket}/backup", *arguments
+        )
+
+    def append(self, table, number):
+        deltalake.write_deltalake(table, pyarrow.table({"n": [number]}), mode="append", storage_options=self.options)
+
     def rows(self, table, time):
         found = deltalake.DeltaTable(table, storage_options=self.options)
         found.load_as_version(time)
@@ -78,9 +88,7 @@ def test_move(source, fresh_cluster, program, tmp_path, record_property):
         bucket, table = move.bucket, f"s3://{move.bucket}/table"
 
         def restic(side, *arguments):
-            return Program(side, tmp_path, program("restic"))(
-                "--no-cache", "-r", f"s3:{side.origin}/{bucket}/backup", *arguments
-            )
+            return side.restic(program, tmp_path, bucket, *arguments)
 
         def sync(side, *places):
             return Program(side, tmp_path, program("aws"))("s3", "sync", *places)
@@ -91,7 +99,7 @@ def test_move(source, fresh_cluster, program, tmp_path, record_property):
         restic(old, "init")
         restic(old, "backup", "files")
         for number in range(4):
-            deltalake.write_deltalake(table, pyarrow.table({"n": [number]}), mode="append", storage_options=old.options)
+            old.append(table, number)
         move.put("described", Metadata={"a": "b"}, Tagging="k=v", ContentType="text/x", ChecksumAlgorithm="SHA256")
         move.upload("gaps", {1: 5 * MIB, 3: 5 * MIB + 1, 7: 9})
         sync(old, f"s3://{bucket}/table", "download")
@@ -137,3 +145,98 @@ def test_pages(source, fresh_cluster, record_property):
         assert move.listed(move.new) == move.listed(move.old)
         if name != "Garage":
             move.assert_equal_history()
+
+
+@pytest.mark.on_request
+def test_neighbours(source, fresh_cluster, record_property):
+    """Import of a folder whose neighbour `logs-old/` fills a page, after the source has lost its cached list"""
+    name, origin, key = source
+    Store(fresh_cluster, "moves", record_property).note(f"{name} as a source", VERSIONS[name])
+
+    def forget(found):
+        marker, tag, _ = base64.b64decode(found[1]).partition(b"[minio_cache:v2")
+        return b"<NextContinuationToken>" + base64.b64encode(marker + tag + b"]")
+
+    with Tap(origin) as tap, ThreadPoolExecutor(8) as pool:
+        move = Move(fresh_cluster, tap, key)
+        keys = ["logs0", "z", *(f"{folder}/{number}" for folder in ("logs-old", "logs") for number in range(1100))]
+        list(pool.map(move.put, keys))
+        if name != "SeaweedFS":
+            move.begin_live()
+            assert list(move.listed(move.new)) == sorted(keys)
+        if name == "MinIO":
+            token = re.compile(b"<NextContinuationToken>([^<]+)")
+            tap.tamper = lambda answer: setattr(answer, "body", token.sub(forget, answer.body))
+        assert move.run().copied_keys == len(keys)
+        if name != "Garage":
+            move.keep_versions()
+            assert move.run("with-versions", "--versions").copied_keys == len(keys)
+
+
+@pytest.mark.on_request
+def test_live_lists(source, fresh_cluster, record_property):
+    """Lists during a live move equal those of an ordinary bucket; SeaweedFS is refused"""
+    name, origin, key = source
+    Store(fresh_cluster, "moves", record_property).note(f"{name} as a source", VERSIONS[name])
+    with Tap(origin) as tap:
+        move = Move(fresh_cluster, tap, key)
+        if name == "SeaweedFS":
+            assert "does not list its keys in order" in move.command(move.source, "--live", "--yes", status=1)
+        else:
+            move.assert_merged_lists(queries=300)
+
+
+@pytest.mark.parametrize(
+    "source",
+    ["Triolet", *(pytest.param(name, marks=pytest.mark.on_request) for name in ("MinIO", "Garage"))],
+    indirect=True,
+)
+def test_live_move(source, fresh_cluster, program, tmp_path, record_property):
+    """restic and a Delta writer work through a [live move](../reference/import.md#live-moves), its finish and a killed node"""
+    name, origin, key = source
+    store = Store(fresh_cluster, "moves", record_property)
+    store.note(f"{name} as a source", VERSIONS[name])
+    old, new = Side(origin, key), Side(fresh_cluster.endpoint(3), (store.access_key, store.secret_key))
+    with Tap(origin) as tap, ThreadPoolExecutor(2) as pool:
+        move = Move(fresh_cluster, tap, key)
+        table = f"s3://{move.bucket}/table"
+
+        def restic(side, *arguments):
+            output = side.restic(program, tmp_path, move.bucket, *arguments)
+            assert "retrying" not in output
+            return output
+
+        def back_up(side, number):
+            (tmp_path / "file").write_bytes(content(0, 9 * MIB) + content(number, MIB))
+            restic(side, "backup", "file")
+
+        def finish():
+            fresh_cluster.kill(2)
+            move.finish("--trust-lists", "--bandwidth", "3MiB", "--no-wait")
+            fresh_cluster.restart(2)
+            return move.status("--watch")
+
+        restic(old, "init")
+        back_up(old, 1)
+        for number in range(3):
+            old.append(table, number)
+        before = move.listed(move.old)
+        move.begin_live()
+        assert "no errors" in restic(new, "check", "--read-data")
+        back_up(new, 2)
+        new.append(table, 3)
+        ending = pool.submit(finish)
+        pruning = pool.submit(lambda: (back_up(new, 3), restic(new, "forget", "--keep-last", "1", "--prune")))
+        commits = 4
+        while not ending.done():
+            new.append(table, commits)
+            commits += 1
+        pruning.result()
+        assert ending.result().failed_keys == 0
+        tap.is_cut = True
+        assert "no errors" in restic(new, "check", "--read-data")
+        assert new.rows(table, commits - 1) == list(range(commits))
+        after = move.listed(move.new)
+        assert all(after[key] == entry for key, entry in before.items() if key.startswith("table/"))
+        assert sum(key.startswith("backup/snapshots/") for key in after) == 1
+        assert move.listed(move.old) == before
