@@ -95,6 +95,8 @@ def test_move(source, fresh_cluster, program, tmp_path, record_property):
 
         for file, size in {"a b+c%20": 10, "caf\u00e9": 20_000, "empty": 0, "parts": 9 * MIB}.items():
             (tmp_path / "files" / file).write_bytes(content(size, size))
+        # With MinIO an upload beside that of an empty file has got an answer without an ETag.
+        sync(old, "files", f"s3://{bucket}/files", "--exclude", "empty")
         sync(old, "files", f"s3://{bucket}/files")
         restic(old, "init")
         restic(old, "backup", "files")

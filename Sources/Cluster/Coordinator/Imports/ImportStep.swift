@@ -5,7 +5,7 @@ import StoreModel
 
 /// One step of an import between two checkpoints: one page of its present phase.
 ///
-///     count ─► keys that the source lists ─► keys that only we know ─► close, for a finish
+///     count ─► listed keys ─► keys that only we know ─► omitted keys ─► close, for a finish
 ///
 /// Unlike a ``JobStep`` it sends heartbeats all the time, since even a list of the source may take
 /// minutes, and it waits for a source that is down. Source: docs/protocol/imports.md, "A run".
@@ -129,8 +129,12 @@ struct ImportStep: Sendable {
                 through: self.registry.settings.remotes
             )
         )
-        return self.run.phase == .listedKeys
-            ? try await self.visitListedKeys(page) : try await self.visitUnlistedKeys(page)
+        switch self.run.phase {
+        case .listedKeys: return try await self.visitListedKeys(page)
+        case .unlistedKeys: return try await self.visitUnlistedKeys(page)
+        case .omittedKeys: return try await self.visitOmittedKeys(page)
+        case .closing: preconditionFailure("The end of a move needs no source.")
+        }
     }
 
     private func close(_ upstream: Upstream) async throws(ClusterError) -> JobRecord {
@@ -159,7 +163,7 @@ struct ImportStep: Sendable {
             if listed.next == nil { job.state = .running }
         } else if listed.next == nil {
             job.run?.phase = .unlistedKeys
-            if self.run.isFirst { job.end(as: .done) }
+            if self.run.isFirst { return self.afterVisits(job) }
         }
         return job
     }
@@ -193,10 +197,52 @@ struct ImportStep: Sendable {
 
         var job = self.tally.job
         job.position = own.next
-        guard own.next == nil else { return job }
-        if self.run.mode != .finish {
+        return own.next == nil ? self.afterVisits(job) : job
+    }
+
+    /// Visits the keys that the list of objects has, and that are still missing or different here.
+    ///
+    /// A list of versions can omit whole folders (findings/seaweedfs-version-pages.sh).
+    private func visitOmittedKeys(_ page: ImportPage) async throws -> JobRecord {
+        var query = page.query
+        query.includesVersions = false
+        let listed = try await page.source.list(query, from: self.run.cursor)
+        let reported = Set(self.job.progress.report.map(\.key))
+        let entries = listed.keys.filter { $0.problem == nil && !reported.contains($0.key) }
+        let omitted = await self.metadata.inBatches(entries) { entry in
+            await outcome { () throws(ClusterError) in
+                let record = try await self.metadata.record(
+                    ObjectLocation(name: ObjectName(self.name, entry.key), bucket: page.bucket)
+                )
+                let wanted = entry.versions.last
+                let isHere = record.current.map {
+                    $0.size == wanted?.size
+                        && $0.keptTime.map { $0.seconds == wanted?.modified.seconds } != false
+                }
+                return isHere != true && record.effectiveOrigin != .local
+            }
+        }
+        guard omitted.count == entries.count else { throw ClusterError(.cancelled) }
+        try await page.process(
+            omitted.compactMap { entry, isOmitted in
+                try isOmitted.get() ? RemoteKey(entry.key) : nil
+            }
+        )
+        var job = self.tally.job
+        job.run?.cursor = listed.next
+        return listed.next == nil ? self.afterVisits(job) : job
+    }
+
+    /// The job once the keys that are listed or known here have had their turn.
+    private func afterVisits(_ job: JobRecord) -> JobRecord {
+        var job = job
+        // After a failure another run has to follow, and the failed keys would count twice.
+        let mayEnd = job.progress.failed.keys == 0 || self.run.acceptsLoss
+        if job.definition.includesVersions, mayEnd, self.run.phase != .omittedKeys {
+            job.run?.phase = .omittedKeys
+        } else if self.run.mode != .finish {
             job.end(as: .done)
-        } else if job.progress.failed.keys == 0 || self.run.acceptsLoss {
+        } else if mayEnd {
             job.run?.phase = .closing
         } else {
             job.end(as: .failed, failure: .keysFailed)

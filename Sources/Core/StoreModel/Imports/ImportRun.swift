@@ -19,6 +19,8 @@ package struct ImportRun: Hashable, Sendable, BinaryRecord {
         case listedKeys = 1
         /// The job visits the keys that are known here, and that the source does not list.
         case unlistedKeys = 2
+        /// In a move with versions the job visits the objects that their list has omitted.
+        case omittedKeys = 4
         /// The job ends the move.
         case closing = 3
     }

@@ -16,6 +16,8 @@ package final class SimulatedRemote: RemoteConnector, RemoteStore {
         /// The versions of each key, oldest first.
         package var keys: [ObjectKey: [Entry]] = [:]
         package var unlisted: Set<ObjectKey> = []
+        /// Only the list of all versions omits these.
+        package var omittedFromVersions: Set<ObjectKey> = []
         package var keepsVersions = false
         package var isDown = false
         /// How many of 1,000 requests fail; as many stall, and as many bodies end early.
@@ -80,6 +82,8 @@ package final class SimulatedRemote: RemoteConnector, RemoteStore {
                 after.lexicographicallyPrecedes(key.bytes)
                     && key.bytes.starts(with: query.prefix?.bytes ?? [])
                     && !state.unlisted.contains(key)
+                    && !(query.includesVersions && query.prefix == nil
+                        && state.omittedFromVersions.contains(key))
                     && (query.includesVersions ? !entries.isEmpty : entries.last?.body != nil)
             }
             let keys = listed.prefix(query.limit).map { key, entries in

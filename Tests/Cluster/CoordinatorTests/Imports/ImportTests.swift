@@ -117,6 +117,19 @@ struct ImportTests {
         }
     }
 
+    @Test(
+        "A key that only the list of objects has arrives with all its versions",
+        arguments: [ImportRun.Mode.copy, .finish]
+    )
+    func omitted(mode: ImportRun.Mode) throws {
+        try Self.run(hasVersions: true) { cluster, remote in
+            for key in "abcdeff" { remote.write(content(1), to: object("\(key)").key) }
+            remote.withState { $0.omittedFromVersions = [object("f").key] }
+            let job = try await Self.complete(mode, in: cluster)
+            #expect(job.progress.done.keys == 6 && job.run?.counts[.copiedBytes] == 7)
+        }
+    }
+
     @Test("After the move a deletion leaves a tombstone again")
     func afterwards() throws {
         try Self.run { cluster, remote in
