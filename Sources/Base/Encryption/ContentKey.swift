@@ -135,7 +135,7 @@ extension SecretHolder {
             )
         }
         let secret = String(decoding: bytes, as: UTF8.self)
-        guard isAuthentic, AccessKey.isSecret(secret) else { return nil }
+        guard isAuthentic, Self.isSecret(secret) else { return nil }
         var record = self
         record.secret = SecretText(secret)
         record.encryptedSecret = nil

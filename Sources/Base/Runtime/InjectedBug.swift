@@ -236,6 +236,16 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
     case tombstonesNeverReported = "listings ignore all tombstones"
     case tombstoneSettledByOneReplica = "a tombstone is settled without a quorum"
     case differentTombstonesAreAgreement = "a listing takes any tombstones for agreement"
+    case forwardedChangeHasNoEvent = "a forwarded change is accepted without its event"
+    case renameArrivesWithoutEvent = "the offer of a rename does not carry the event of its arrival"
+    case eventFromLocalRow = "a dispatcher delivers the events of one replica's row"
+    case sequencerWithoutPosition = "the events of one ballot have the same sequencer"
+    case newestEventFirst = "the waiting events of a key are delivered in reverse"
+    case failedEventAcknowledged = "an event is acknowledged although its delivery has failed"
+    case subscriptionWithoutFence = "a new subscription does not fence older writes"
+    case staleBucketDiscardsEvents =
+        "events are discarded because a cached bucket lacks their subscriber"
+    case eventsDroppedAtTheBound = "events are acknowledged although the dead letters have no room"
 }
 
 /// The settings of a part of a node into which bugs can be injected.

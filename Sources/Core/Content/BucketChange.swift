@@ -51,7 +51,8 @@ package enum BucketChange: RegisterChange {
             current = nil
         }
         switch (self, current) {
-        case (.create(let record), nil):
+        case (.create(var record), nil):
+            try record.settings.assignSubscribers(after: nil, in: record.generation)
             return try Self.write(record, after: current, outcome: .created)
         case (.beginDelete(let generation), var record?)
         where record.state == .active && record.generation == generation
@@ -71,6 +72,7 @@ package enum BucketChange: RegisterChange {
         where record.state == .active && record.id == id:
             let before = record.settings
             record.settings.set(setting)
+            try record.settings.assignSubscribers(after: before, in: record.generation + 1)
             guard record.settings != before else { return .keep(.set(record)) }
             guard record.settings.keepsObjectLock(of: before) else { return .keep(.refused) }
             guard record.settings.versioning == .never || !record.settings.readsThrough else {

@@ -22,6 +22,7 @@ package struct ExpireChange: PagedChange {
         package var next: UInt64?
         /// Why a due entry was not removed.
         package var refusal: WriteRefusal?
+        var effects: [ObjectEffect] = []
 
         package init() {}
 
@@ -86,11 +87,17 @@ package struct ExpireChange: PagedChange {
         removal.outcome.refusal = refusal
         for id in due.versions {
             guard let version = record.versions.first(where: { $0.id == id }) else { continue }
-            removal.remove(\.versions) { $0.drop(version, at: $1, by: self.clock.authority) }
+            removal.remove(\.versions, as: ObjectEffect(.expiry, version: version.name)) {
+                $0.drop(version, at: $1, by: self.clock.authority)
+            }
         }
         if due.needsPages { self.removeArchived(&removal, pages: &pages) }
         if let id = due.current, let current = record.current, current.id == id {
-            removal.remove(\.objects) { record, ballot in
+            let effect = ObjectEffect(
+                self.marker == nil ? .expiry : .expiryMarker,
+                version: (self.marker ?? current).name
+            )
+            removal.remove(\.objects, as: effect) { record, ballot in
                 guard let marker = self.marker else {
                     return record.delete(current, at: ballot, by: self.clock.authority, &pages)
                 }
@@ -126,7 +133,7 @@ package struct ExpireChange: PagedChange {
             &pages
         )
         for version in due {
-            removal.remove(\.versions) {
+            removal.remove(\.versions, as: ObjectEffect(.expiry, version: version.name)) {
                 $0.delete(version, at: $1, by: self.clock.authority, &pages)
             }
         }
@@ -152,6 +159,7 @@ private struct Removal {
 
     mutating func remove(
         _ counter: WritableKeyPath<ExpireChange.Outcome, Int>,
+        as effect: ObjectEffect,
         _ drop: (inout ObjectRecord, Ballot) -> ObjectRecord.Dropping
     ) {
         guard self.entries < ExpireChange.entriesMax else {
@@ -161,6 +169,7 @@ private struct Removal {
         switch drop(&self.record, self.ballot) {
         case .dropped:
             self.entries += 1
+            self.outcome.effects.append(effect)
             self.outcome[keyPath: counter] += 1
             assert(
                 self.outcome.objects + self.outcome.versions == self.entries,

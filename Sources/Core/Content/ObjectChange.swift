@@ -248,7 +248,7 @@ extension ObjectRecord {
         let isEmpty =
             self.versions.isEmpty && self.garbage.isEmpty
             && self.pending == nil && self.archive == nil && self.revisions.isEmpty
-            && self.origin == nil
+            && self.origin == nil && self.outbox.isEmpty
         return isEmpty ? nil : self.encoded
     }
 }

@@ -2,12 +2,14 @@ package import Register
 package import StoreModel
 
 /// What a change of an object knows of its bucket: the record whose generation its accept carries.
-package struct WriteContext: Hashable, Sendable {
+package struct WriteContext: Sendable {
     /// The generation of the change.
     package let generation: UInt64
     /// The generation that the newest snapshot closes; 0 if there is none.
     package let closed: UInt64
     package var origins = Origins.removed
+    /// Nil if no subscription covers the key.
+    package var feed: FeedContext?
 
     package init(generation: UInt64 = 0, closed: UInt64 = 0) {
         self.generation = generation
@@ -22,7 +24,7 @@ package struct WriteContext: Hashable, Sendable {
 
 /// The only wrapper of a change of an object: it adds the steps that all changes have in common.
 ///
-/// Problem: renames and snapshots concern every put, copy, edit and deletion, and a change that
+/// Problem: renames, snapshots and events concern every put, edit and deletion, and a change that
 /// forgets one of them loses a version. Idea: a change knows only its own rule, and ``apply`` lists
 /// what happens before and after it, in the same proposal. Invariant: a wrapped change never takes
 /// effect while a rename is pending at its key, and never drops a version that a snapshot shows.
@@ -36,6 +38,8 @@ package struct ObjectMutation<Base: RegisterChange>: RegisterChange {
         case pending(PendingRename)
         /// The record has no room for the revision that a snapshot needs; nothing changes.
         case full
+        /// Too many events of the key wait for their receivers; nothing changes.
+        case outboxFull
     }
 
     package let base: Base
@@ -70,6 +74,13 @@ package struct ObjectMutation<Base: RegisterChange>: RegisterChange {
         if self.context.concernsOrigin(value) {
             decision = try self.context.mark(decision, of: self.base, after: value)
         }
+        // 5. Append the events of the change, so that they are chosen with it or not at all.
+        if let feed = self.context.feed {
+            guard let announced = try feed.announce(decision, of: self.base, at: ballot) else {
+                return .keep(.outboxFull)
+            }
+            decision = announced
+        }
         return decision.map { .executed($0) }
     }
 }
@@ -88,6 +99,7 @@ extension ObjectMutation.Outcome: BinaryRecord where Base.Outcome: BinaryRecord 
         case 0: self = .executed(try Base.Outcome(from: &reader))
         case 1: self = .pending(try PendingRename(from: &reader))
         case 2: self = .full
+        case 3: self = .outboxFull
         case let tag: throw .unknownTag(tag)
         }
     }
@@ -98,6 +110,7 @@ extension ObjectMutation.Outcome: BinaryRecord where Base.Outcome: BinaryRecord 
             writer.write(UInt8(0))
             outcome.encode(into: &writer)
         case .full: writer.write(UInt8(2))
+        case .outboxFull: writer.write(UInt8(3))
         case .pending(let rename):
             writer.write(UInt8(1))
             rename.encode(into: &writer)

@@ -16,6 +16,7 @@ package struct PurgeKeyChange: RegisterChange {
         let before = try ObjectRecord(value)
         var record = before
         record.origin = nil
+        record.outbox = KeyOutbox()
         if let ceiling = record.prune(at: ballot, { _ in true }) { return .retry(above: ceiling) }
         var isComplete = record.revisions.isEmpty
         switch record.replacePages(by: [], at: ballot) {

@@ -201,6 +201,9 @@ package struct ApplyRenameChange: RegisterChange {
         record.pending = nil
         if self.isCommitted { record.insertNewest(incoming.version) }
         if self.isCommitted, record.origin != nil { record.origin = .local }
+        if let entry = record.outbox.offered.take(), self.isCommitted {
+            record.outbox.append(entry, at: ballot)
+        }
         assert(
             record.holders.contains { $0.id == self.arrival } == self.isCommitted,
             "The version exists exactly if the rename was committed."

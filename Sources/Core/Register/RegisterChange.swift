@@ -16,6 +16,13 @@ package protocol RegisterChange: Sendable {
         to value: RegisterValue?,
         ballot: Ballot
     ) throws(RecordError) -> ChangeDecision<Outcome>
+
+    /// What a write with this outcome has done to an object, in order (rule FEED-2).
+    func effects(of outcome: Outcome) -> [ObjectEffect]
+}
+
+extension RegisterChange {
+    package func effects(of outcome: Outcome) -> [ObjectEffect] { [] }
 }
 
 /// The decision of a change on the value that it was evaluated on.

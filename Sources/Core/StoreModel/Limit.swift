@@ -192,6 +192,23 @@ package enum Limit {
     /// Revisions of one key: one for each snapshot, and as many that wait for pruning.
     package static let revisions = 4 * snapshots
 
+    /// Waiting events of one key at which its changes are refused.
+    package static let outboxEntries = 256
+
+    /// Webhooks of a cluster.
+    package static let webhooks = 64
+
+    /// Webhooks to which one bucket subscribes.
+    package static let subscribers = 16
+
+    /// Notification rules of one bucket.
+    ///
+    /// Source: S3, "Amazon S3 quotas".
+    package static let notificationRules = 100
+
+    /// Longest secret of any record, in bytes: the token of a webhook may be a JSON Web Token.
+    package static let secretBytes = 8 << 10
+
     /// Nodes of one layout.
     package static let nodes = 1_024
     /// Replicas of metadata and of STANDARD chunks.

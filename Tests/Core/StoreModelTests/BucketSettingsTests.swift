@@ -61,10 +61,11 @@ struct BucketSettingsTests {
         #expect(settings.access.owner == "o")
     }
 
-    @Test("Only versioning, lifecycle rules, object lock, encryption and moves fence writes")
+    @Test("Only versioning, lifecycle, object lock, encryption, moves and events fence writes")
     func fencing() {
         for kind in BucketDocument.Kind.allCases {
-            let isFenced = [.lifecycle, .objectLock, .encryption, .upstream].contains(kind)
+            let isFenced = [.lifecycle, .objectLock, .encryption, .upstream, .notification]
+                .contains(kind)
             #expect(BucketSetting.document(kind, nil).bindsWrites == isFenced)
             #expect(BucketSetting.replacement(kind, of: nil, by: []).bindsWrites == isFenced)
         }

@@ -19,7 +19,7 @@ package struct CompactionThresholds: Hashable, Sendable {
         // Changes report a record that cannot be decoded.
         guard let outline = try? RecordOutline(of: body) else { return false }
         return outline.versions > self.versions
-            || outline.versions > 1 && body.count - outline.revisionBytes > self.bytes
+            || outline.versions > 1 && body.count - outline.fixedBytes > self.bytes
             || outline.archive.map { self.areExceeded(by: $0.masks) } ?? false
     }
 

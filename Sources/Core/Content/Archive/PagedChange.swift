@@ -8,6 +8,9 @@ package protocol PagedChange: Sendable {
     /// As ``RegisterChange/apply(to:ballot:)``; the decision is void if pages are missing.
     func apply(to value: RegisterValue?, ballot: Ballot, pages: inout PageSet) throws(RecordError)
         -> ChangeDecision<Outcome>
+
+    /// See ``RegisterChange/effects(of:)``.
+    func effects(of outcome: Outcome) -> [ObjectEffect]
 }
 
 /// Executes a ``PagedChange`` if the pages that were read for it are those that it needs (rule V7).
@@ -33,5 +36,9 @@ package struct ChangeWithPages<Base: PagedChange>: RegisterChange {
         var pages = self.pages
         let decision = try self.base.apply(to: value, ballot: ballot, pages: &pages)
         return pages.missing.isEmpty ? decision.map { .executed($0) } : .keep(.needsPages(value))
+    }
+
+    package func effects(of outcome: Outcome) -> [ObjectEffect] {
+        if case .executed(let outcome) = outcome { self.base.effects(of: outcome) } else { [] }
     }
 }

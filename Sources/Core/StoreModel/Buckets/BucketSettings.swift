@@ -28,6 +28,8 @@ package struct BucketDocument: Hashable, Sendable, BinaryRecord {
         case code = 10
         /// An ``Upstream``.
         case upstream = 11
+        /// ``NotificationRules``.
+        case notification = 12
 
         /// The kinds that a backup restores; a move cannot go on without the origins of its keys.
         package static let restored = Self.allCases.filter { $0 != .upstream }
@@ -38,7 +40,8 @@ package struct BucketDocument: Hashable, Sendable, BinaryRecord {
             case .policy, .cors, .tagging, .publicAccessBlock, .ownershipControls:
                 Traits(format: .first, bindsWrites: false)
             case .lifecycle: Traits(format: .first, bindsWrites: true)
-            case .objectLock, .encryption, .upstream: Traits(format: .second, bindsWrites: true)
+            case .objectLock, .encryption, .upstream, .notification:
+                Traits(format: .second, bindsWrites: true)
             case .snapshotSchedule, .code: Traits(format: .second, bindsWrites: false)
             }
         }

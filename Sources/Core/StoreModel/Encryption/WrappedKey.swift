@@ -145,7 +145,7 @@ package struct EncryptedSecret: Hashable, Sendable, BinaryRecord {
     package init(from reader: inout ByteReader) throws(RecordError) {
         self.key = try WrappedKey(from: &reader)
         self.tag = try AuthenticationTag(from: &reader)
-        self.ciphertext = try reader.readBytes(limit: Limit.accessKeyBytes)
+        self.ciphertext = try reader.readBytes(limit: Limit.secretBytes)
     }
 
     package func encode(into writer: inout ByteWriter) {

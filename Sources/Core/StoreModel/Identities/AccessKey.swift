@@ -150,4 +150,11 @@ package protocol SecretHolder: Hashable, Sendable {
     /// Empty while it is encrypted, and if there is none.
     var secret: SecretText { get set }
     var encryptedSecret: EncryptedSecret? { get set }
+
+    /// Whether a decrypted text is valid as the ``secret``.
+    static func isSecret(_ text: String) -> Bool
+}
+
+extension SecretHolder {
+    package static func isSecret(_ text: String) -> Bool { AccessKey.isSecret(text) }
 }

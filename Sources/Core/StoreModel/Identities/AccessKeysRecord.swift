@@ -2,7 +2,7 @@
 ///
 ///     version u8 | keys: u32 count, each, in the order of their ids
 ///     | from version 2: for each key an optional expiry u64 and an optional policy | identities
-///     | in version 3: remotes
+///     | from version 3: remotes | in version 4: webhooks
 ///
 /// Version 1 is written as long as it can express the record, since release 0.2.0 reads only that.
 /// Source: docs/protocol/identities.md.
@@ -14,6 +14,8 @@ package struct AccessKeysRecord: Hashable, Sendable, BinaryRecord {
     package var identities = Identities()
     /// Other stores, by their names.
     package var remotes: [String: RemoteRecord] = [:]
+    /// The receivers of events, by their names.
+    package var webhooks: [String: WebhookRecord] = [:]
 
     /// - Precondition: at most ``Limit/accessKeys`` keys with distinct ids.
     package init(_ keys: [AccessKey] = []) {
@@ -29,12 +31,15 @@ package struct AccessKeysRecord: Hashable, Sendable, BinaryRecord {
 
     /// The oldest cluster format whose nodes read the record.
     package var format: ClusterFormat {
-        self.identities == Identities() && self.remotes.isEmpty
+        self.identities == Identities() && self.remotes.isEmpty && self.webhooks.isEmpty
             && self.keys.allSatisfy { $0.expiry == nil && $0.policy == nil && $0.user != .root }
             ? .first : .second
     }
 
-    private var version: UInt8 { self.format == .first ? 1 : self.remotes.isEmpty ? 2 : 3 }
+    private var version: UInt8 {
+        if !self.webhooks.isEmpty { return 4 }
+        return self.format == .first ? 1 : self.remotes.isEmpty ? 2 : 3
+    }
 
     /// A user exists as long as it has a key, or a record among the identities.
     package var users: [KeyUser] {
@@ -47,7 +52,7 @@ package struct AccessKeysRecord: Hashable, Sendable, BinaryRecord {
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         let version: UInt8 = try reader.read()
-        guard (1...3).contains(version) else { throw .unsupportedVersion(version) }
+        guard (1...4).contains(version) else { throw .unsupportedVersion(version) }
         var keys = try reader.readList(limit: Limit.accessKeys, AccessKey.init(from:))
         guard Self.areOrdered(keys) else { throw .invalid("order of access keys") }
         for index in keys.indices where version >= 2 {
@@ -58,7 +63,8 @@ package struct AccessKeysRecord: Hashable, Sendable, BinaryRecord {
         }
         self.keys = keys
         if version >= 2 { self.identities = try Identities(from: &reader) }
-        if version == 3 { self.remotes = try reader.readTable() }
+        if version >= 3 { self.remotes = try reader.readTable() }
+        if version == 4 { self.webhooks = try reader.readTable() }
         guard version == self.version else {
             throw .invalid("version of access keys")
         }
@@ -74,6 +80,7 @@ package struct AccessKeysRecord: Hashable, Sendable, BinaryRecord {
             writer.writeOptional(key.policy) { $1.encode(into: &$0) }
         }
         self.identities.encode(into: &writer)
-        if version == 3 { writer.writeTable(self.remotes) }
+        if version >= 3 { writer.writeTable(self.remotes) }
+        if version == 4 { writer.writeTable(self.webhooks) }
     }
 }

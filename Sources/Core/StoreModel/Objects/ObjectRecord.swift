@@ -67,13 +67,14 @@ package struct Garbage: Hashable, Sendable, BinaryRecord {
 ///
 ///     version u8 = 6 | flags u8 | if bit 0: fence u64, pending rename? | if bit 1: archive root
 ///     | if bit 2: since u64, revisions: bytes with a list | if bit 3: origin
+///     | if bit 4: bytes with an outbox
 ///     | versions: u32 count, each | garbage: u32 count, each | last modified u64
 ///
 /// In a record with an archive root each version follows its sequence number.
 ///
 /// Versions are newest first and include delete markers; at most one is the null version, and a
 /// bucket that was never versioned has no other. A record without versions exists only
-/// while it has garbage, revisions, an origin or a pending rename.
+/// while it has garbage, revisions, an origin, events or a pending rename.
 package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
     package var versions: [Version]
     /// At most ``Limit/garbage``, oldest first.
@@ -94,6 +95,7 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
     package var revisions: [Revision] = []
     /// Set during a move from another store; the first change after the move removes it.
     package var origin: KeyOrigin?
+    package var outbox = KeyOutbox()
 
     package init(
         versions: [Version],
@@ -136,6 +138,7 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
         )
         self.since = head.since
         self.origin = head.origin
+        if let bytes = head.outbox { self.outbox = try KeyOutbox(decoding: bytes) }
         if let bytes = head.revisions { self.revisions = try [Revision](decoding: bytes) }
     }
 
@@ -144,6 +147,7 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
     private static let archiveFlag: UInt8 = 2
     private static let snapshotFlag: UInt8 = 4
     static let originFlag: UInt8 = 8
+    static let outboxFlag: UInt8 = 16
 
     /// The fields of an encoded record that precede its versions.
     struct Head {
@@ -154,12 +158,14 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
         /// Encoded, since most readers of a head do not need them.
         var revisions: [UInt8]?
         var origin: KeyOrigin?
+        /// Encoded, like the revisions.
+        var outbox: [UInt8]?
 
         init(from reader: inout ByteReader) throws(RecordError) {
             let version: UInt8 = try reader.read()
             guard version == ObjectRecord.formatVersion else { throw .unsupportedVersion(version) }
             let flags: UInt8 = try reader.read()
-            guard flags <= renameFlag | archiveFlag | snapshotFlag | originFlag else {
+            guard flags <= renameFlag | archiveFlag | snapshotFlag | originFlag | outboxFlag else {
                 throw .unknownTag(flags)
             }
             if flags & renameFlag != 0 {
@@ -174,6 +180,9 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
                 self.revisions = try reader.readBytes(limit: Limit.registerValueBytes)
             }
             if flags & originFlag != 0 { self.origin = try KeyOrigin(from: &reader) }
+            if flags & outboxFlag != 0 {
+                self.outbox = try reader.readBytes(limit: Limit.registerValueBytes)
+            }
         }
     }
 
@@ -210,6 +219,7 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
             (isRenaming ? Self.renameFlag : 0) | (self.archive == nil ? 0 : Self.archiveFlag)
                 | (self.since == 0 ? 0 : Self.snapshotFlag)
                 | (self.origin == nil ? 0 : Self.originFlag)
+                | (self.outbox.isEmpty ? 0 : Self.outboxFlag)
         )
         if isRenaming {
             writer.write(self.fence)
@@ -222,6 +232,7 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
             writer.writeBytes(self.revisions.encoded)
         }
         self.origin?.encode(into: &writer)
+        if !self.outbox.isEmpty { writer.writeBytes(self.outbox.encoded) }
         if self.archive != nil {
             writer.writeNumbered(self.versions)
         } else {

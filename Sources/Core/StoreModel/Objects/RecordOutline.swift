@@ -3,6 +3,8 @@ package struct RecordOutline: Sendable {
     package let archive: ArchiveRoot?
     /// Versions in the record.
     package let versions: Int
+    /// Bytes of the record that revisions and events take; no compaction moves those.
+    package let fixedBytes: Int
     private let revisions: [UInt8]?
     /// At the first version.
     private let reader: ByteReader
@@ -12,12 +14,10 @@ package struct RecordOutline: Sendable {
         let head = try ObjectRecord.Head(from: &reader)
         self.archive = head.archive
         self.revisions = head.revisions
+        self.fixedBytes = (head.revisions?.count ?? 0) + (head.outbox?.count ?? 0)
         self.versions = Int(try reader.read(UInt32.self))
         self.reader = reader
     }
-
-    /// Bytes of the record that its revisions take.
-    package var revisionBytes: Int { self.revisions?.count ?? 0 }
 
     /// The sizes of the key's versions; for most records it needs no memory.
     func usage() throws(RecordError) -> Usage {

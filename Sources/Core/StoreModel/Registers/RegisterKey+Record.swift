@@ -8,6 +8,7 @@ extension RegisterKey {
         case .upload: _ = try UploadRecord(decoding: body)
         case .part: _ = try PartRecord(decoding: body)
         case .manifest: _ = try ManifestRecord(decoding: body)
+        case .deadLetter: _ = try DeadLetter(decoding: body)
         case .bucket: _ = try BucketRecord(decoding: body)
         case .layout: _ = try LayoutRecord(decoding: body)
         case .accessKeys: _ = try AccessKeysRecord(decoding: body)
@@ -32,6 +33,7 @@ extension BucketSettings {
             case .encryption: _ = try BucketEncryption(decoding: bytes)
             case .snapshotSchedule: _ = try SnapshotSchedule(decoding: bytes)
             case .upstream: _ = try Upstream(decoding: bytes)
+            case .notification: _ = try NotificationRules(decoding: bytes)
             case .code: _ = try BucketCode(decoding: bytes)
             case .policy, .cors, .tagging, .publicAccessBlock, .ownershipControls: break
             }

@@ -7,6 +7,7 @@
 ///     upload   0x14 | bucket u64 | key and upload id (``UploadRowName``)
 ///     part     0x18 | bucket u64 | upload id (16 bytes) | part number u16 | key bytes
 ///     manifest 0x20 | partition u16 | creation ballot (16 bytes)
+///     dead letter 0x30 | id of the event (43 bytes)
 ///     bucket   0x40 | name bytes
 ///     layout   0x50
 ///     access keys 0x60
@@ -21,6 +22,7 @@ package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
     /// A part of an upload: in the partition of its object, on the same replicas.
     case part(BucketID, ObjectKey, UploadID, PartNumber)
     case manifest(ManifestID)
+    indirect case deadLetter(EventID)
     case bucket(BucketName)
     case layout
     /// All access keys created while the cluster runs, in one value.
@@ -69,6 +71,9 @@ package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
         case .manifest(let manifest):
             writer.write(UInt8(0x20))
             manifest.encode(into: &writer)
+        case .deadLetter(let event):
+            writer.write(UInt8(0x30))
+            event.encode(into: &writer)
         case .bucket(let name):
             writer.write(UInt8(0x40))
             writer.writeRaw(name.text.utf8)
@@ -113,6 +118,8 @@ package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
             self = .part(bucket, try Self.key(&reader), upload, number)
         case 0x20:
             self = .manifest(try ManifestID(from: &reader))
+        case 0x30:
+            self = .deadLetter(try EventID(from: &reader))
         case 0x40:
             guard let name = BucketName(try Self.text(&reader)) else {
                 throw .invalid("bucket name")
@@ -187,6 +194,8 @@ package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
         case .upload(let bucket, let key, _), .part(let bucket, let key, _, _):
             return RegisterKey.object(bucket, key).partition
         case .manifest(let manifest): return manifest.partition
+        case .deadLetter(let event):
+            return PartitionID(hash: StableHash.value(ofWords: event.encoded))
         case .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts, .clusterKeys: return .system
         }
     }
@@ -204,7 +213,9 @@ package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
     package var bucket: BucketID? {
         switch self {
         case .object(let bucket, _), .upload(let bucket, _, _), .part(let bucket, _, _, _): bucket
-        case .manifest, .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts, .clusterKeys: nil
+        case .manifest, .deadLetter, .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts,
+            .clusterKeys:
+            nil
         }
     }
 
@@ -222,6 +233,7 @@ package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
             "part \(number) of upload \(upload) of \(bucket)/\(key)"
         case .manifest(let manifest): "manifest \(manifest)"
         case .bucket(let name): "bucket \(name)"
+        case .deadLetter(let event): "dead letter \(event)"
         case .layout: "layout"
         case .accessKeys: "access keys"
         case .quotas: "quotas"

@@ -1,0 +1,78 @@
+/// What a change has done to an object.
+///
+/// Source: S3, "Event notification types and destinations".
+package enum EventType: UInt8, CaseIterable, Hashable, Sendable, BinaryRecord {
+    case put = 1
+    case post, copy, completion
+    case deletion, deleteMarker
+    case tagging, tagDeletion, accessList
+    case expiry, expiryMarker
+
+    /// The `eventName` of a record; a subscription has `s3:` before it.
+    package var name: String {
+        switch self {
+        case .put: "ObjectCreated:Put"
+        case .post: "ObjectCreated:Post"
+        case .copy: "ObjectCreated:Copy"
+        case .completion: "ObjectCreated:CompleteMultipartUpload"
+        case .deletion: "ObjectRemoved:Delete"
+        case .deleteMarker: "ObjectRemoved:DeleteMarkerCreated"
+        case .tagging: "ObjectTagging:Put"
+        case .tagDeletion: "ObjectTagging:Delete"
+        case .accessList: "ObjectAcl:Put"
+        case .expiry: "LifecycleExpiration:Delete"
+        case .expiryMarker: "LifecycleExpiration:DeleteMarkerCreated"
+        }
+    }
+}
+
+/// A set of event types: a u16 in which the number of each type selects a bit.
+package struct EventTypes: OptionSet, Hashable, Sendable {
+    package let rawValue: UInt16
+
+    package init(rawValue: UInt16) { self.rawValue = rawValue }
+
+    package init(of types: [EventType]) {
+        self.rawValue = types.reduce(0) { $0 | 1 << $1.rawValue }
+    }
+
+    package func includes(_ type: EventType) -> Bool { self.rawValue & 1 << type.rawValue != 0 }
+}
+
+/// One effect of a change on one version.
+///
+///     type u8 | version id? (absent for the null version) | size u64 | ETag text
+package struct ObjectEffect: Hashable, Sendable, BinaryRecord {
+    package var type: EventType
+    package let version: VersionName
+    /// In bytes; 0 for deletions and delete markers.
+    package private(set) var size: UInt64 = 0
+    /// Empty for deletions and delete markers.
+    package private(set) var etag = ""
+
+    package init(_ type: EventType, version: VersionName) {
+        self.type = type
+        self.version = version
+    }
+
+    package init(_ type: EventType, of version: Version) {
+        self.init(type, version: version.name)
+        self.size = version.size
+        self.etag = version.etag
+    }
+
+    package init(from reader: inout ByteReader) throws(RecordError) {
+        self.type = try EventType(from: &reader)
+        self.version = try reader.readOptional(VersionID.init(from:)).map { .id($0) } ?? .null
+        self.size = try reader.read()
+        self.etag = try reader.readString(limit: Version.etagBytes)
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        self.type.encode(into: &writer)
+        writer.write(self.version != .null)
+        if case .id(let id) = self.version { id.encode(into: &writer) }
+        writer.write(self.size)
+        writer.writeString(self.etag)
+    }
+}
