@@ -6,7 +6,8 @@ package import StoreModel
 ///
 ///     receiver's incarnation u32 | sender's incarnation u32 | number u64 | register key
 ///     | generation u64 | deadline u64 | ceiling? | kind u8, with 4 added to mark the origin
-///     | with 2 added to the kind: closed generation u64 | change: u32 length, bytes
+///     | with 2 added to the kind: closed generation u64
+///     | with 8 added: context of events: u32 length, bytes | change: u32 length, bytes
 ///
 /// Source: docs/protocol/registers.md, "Forwarded changes".
 package struct ChangeRequest: Hashable, Sendable, BinaryRecord {
@@ -35,6 +36,8 @@ package struct ChangeRequest: Hashable, Sendable, BinaryRecord {
     package var closed: UInt64 = 0
     /// Whether the bucket moves in from another store, so that the change marks its key as local.
     package var marksOrigin = false
+    /// The encoded `FeedContext`; nil if no subscription covers the key.
+    package var feed: [UInt8]?
     package let kind: Kind
     /// In the format of its kind (docs/protocol/messages.md).
     package let change: [UInt8]
@@ -66,15 +69,16 @@ package struct ChangeRequest: Hashable, Sendable, BinaryRecord {
         self.generation = try reader.read()
         self.deadline = try reader.read()
         self.ceiling = try reader.readOptional(Ballot.init(from:))
-        let flagged: UInt8 = try reader.read()
-        self.marksOrigin = (5...8).contains(flagged)
-        let tag = self.marksOrigin ? flagged - 4 : flagged
-        guard let kind = Kind(rawValue: tag > 2 ? tag - 2 : tag) else { throw .unknownTag(tag) }
-        self.kind = kind
-        if tag > 2 {
+        let tag: UInt8 = try reader.read()
+        guard (1...16).contains(tag) else { throw .unknownTag(tag) }
+        let flags = tag - 1
+        self.kind = flags & 1 == 0 ? .put : .delete
+        self.marksOrigin = flags & 4 != 0
+        if flags & 2 != 0 {
             self.closed = try reader.read()
             guard self.closed > 0 else { throw .invalid("closed generation") }
         }
+        if flags & 8 != 0 { self.feed = try reader.readBytes(limit: Self.changeBytesMax) }
         self.change = try reader.readBytes(limit: Self.changeBytesMax)
     }
 
@@ -86,8 +90,13 @@ package struct ChangeRequest: Hashable, Sendable, BinaryRecord {
         writer.write(self.generation)
         writer.write(self.deadline)
         writer.writeOptional(self.ceiling) { $1.encode(into: &$0) }
-        writer.write(self.kind.rawValue + (self.closed > 0 ? 2 : 0) + (self.marksOrigin ? 4 : 0))
+        var tag = self.kind.rawValue
+        if self.closed > 0 { tag += 2 }
+        if self.marksOrigin { tag += 4 }
+        if self.feed != nil { tag += 8 }
+        writer.write(tag)
         if self.closed > 0 { writer.write(self.closed) }
+        if let feed = self.feed { writer.writeBytes(feed) }
         writer.writeBytes(self.change)
     }
 }

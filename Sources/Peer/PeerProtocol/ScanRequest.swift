@@ -4,7 +4,8 @@ package import StoreModel
 ///
 ///     what u8 (1 objects, 2 buckets, 3 garbage, 4 tombstones, 5 damaged, 6 unconfirmed,
 ///     7 contents, 8 chunk manifests, 10 parts, 11 part rows, 12 manifests, 13 versions, 14 judged,
-///     15 snapshot, 16 changed, 17 revised, 19 uploads, 20 origins, 21 touched)
+///     15 snapshot, 16 changed, 17 revised, 19 uploads, 20 origins, 21 touched, 22 outboxes,
+///     23 dead letters)
 ///     | parameters of the subject | after? | limit u32
 ///
 /// Byte strings have a u32 length; optional ones a u8 for presence first.
@@ -32,6 +33,10 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
         case changed(BucketID, UInt64, prefix: [UInt8])
         /// Objects with revisions, of one bucket or of all; these are reported without content.
         case revised(BucketID?)
+        /// Objects whose events wait, of one bucket or of all; their outboxes are reported.
+        case outboxes(BucketID?)
+        /// The dead letters of one subscription or of all; their names are encoded `EventID`s.
+        case deadLetters(SubscriptionID?)
         /// Keys of a bucket that have an origin, also those without versions: ``ListedOrigin``.
         case origins(BucketID)
         /// Keys for which the source of a live move does not answer, selected as objects are.
@@ -77,7 +82,9 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
         /// Whether clients list these rows.
         package var isListing: Bool {
             switch self {
-            case .objects, .versions, .uploads, .snapshot, .changed, .origins, .touched: true
+            case .objects, .versions, .uploads, .snapshot, .changed, .origins, .touched,
+                .deadLetters:
+                true
             default: false
             }
         }
@@ -166,6 +173,8 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
                 prefix: try text(&reader)
             )
         case 17: self.subject = .revised(try reader.readOptional(BucketID.init(from:)))
+        case 22: self.subject = .outboxes(try reader.readOptional(BucketID.init(from:)))
+        case 23: self.subject = .deadLetters(try reader.readOptional(SubscriptionID.init(from:)))
         case 20: self.subject = .origins(try BucketID(from: &reader))
         case 11: self.subject = .partRows
         case 10: self.subject = .parts(try BucketID(from: &reader), try UploadID(from: &reader))
@@ -212,6 +221,12 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
         case .revised(let bucket):
             writer.write(UInt8(17))
             writer.writeOptional(bucket) { $1.encode(into: &$0) }
+        case .outboxes(let bucket):
+            writer.write(UInt8(22))
+            writer.writeOptional(bucket) { $1.encode(into: &$0) }
+        case .deadLetters(let subscription):
+            writer.write(UInt8(23))
+            writer.writeOptional(subscription) { $1.encode(into: &$0) }
         case .origins(let bucket):
             writer.write(UInt8(20))
             bucket.encode(into: &writer)

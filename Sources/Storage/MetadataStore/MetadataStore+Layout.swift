@@ -107,7 +107,7 @@ extension MetadataStore {
             if DetachedListRow.canExist(at: row) { batch.delete(.detachedLists, row) }
             batch.delete(.partitions, index)
             batch.delete(.partitions, GarbageRow.key(of: row))
-            batch.delete(.partitions, RevisionRow.key(of: row))
+            for index in ObjectIndex.all { batch.delete(.partitions, index.key(of: row)) }
             batch.delete(.partitions, TombstoneRow.key(of: row, round: accepted.round))
         }
         let changes = batch

@@ -235,7 +235,7 @@ extension MetadataStore {
 }
 
 extension RowBatch {
-    /// Updates the secondary indexes of garbage, revisions and tombstones along with a row.
+    /// Updates the secondary indexes of garbage, objects and tombstones along with a row.
     fileprivate mutating func updateIndexes(
         of key: RegisterKey,
         from before: AcceptorRow,
@@ -248,11 +248,13 @@ extension RowBatch {
             self.delete(.partitions, GarbageRow.key(of: row))
         }
         guard before.accepted != after.accepted else { return }
-        if case .object = key, after.hasRevisions != before.hasRevisions {
-            if after.hasRevisions {
-                self.put(.partitions, RevisionRow.key(of: row), [])
-            } else {
-                self.delete(.partitions, RevisionRow.key(of: row))
+        if case .object = key {
+            for index in ObjectIndex.all where index.includes(after) != index.includes(before) {
+                if index.includes(after) {
+                    self.put(.partitions, index.key(of: row), [])
+                } else {
+                    self.delete(.partitions, index.key(of: row))
+                }
             }
         }
         if before.isTombstone {

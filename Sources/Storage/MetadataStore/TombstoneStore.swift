@@ -106,7 +106,7 @@ extension RegisterKey {
     /// Whether tombstones of the register are settled: clients list many of its kind.
     var canSettle: Bool {
         switch self {
-        case .object, .upload: true
+        case .object, .upload, .deadLetter: true
         case .part, .manifest, .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts,
             .clusterKeys:
             false

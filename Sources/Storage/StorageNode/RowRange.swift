@@ -8,6 +8,8 @@ enum RowRange {
     static let parts: [UInt8] = [0x18]
     /// The tag of a manifest.
     static let manifests: [UInt8] = [0x20]
+    /// The tag of a dead letter.
+    static let deadLetters: [UInt8] = [0x30]
     /// The tag of a bucket's name (``RegisterKey``).
     static let buckets: [UInt8] = [0x40]
 

@@ -68,11 +68,10 @@ struct RowScan: Sendable {
                 nameStart: RowRange.buckets.count
             )
         case .garbage: return try await self.indexed(by: self.rows.garbage)
-        case .revised(let bucket):
-            let prefix = bucket.map(RowRange.objects) ?? RowRange.objects
-            return try await self.indexed { [rows] after, limit throws(MetadataError) in
-                try await RevisionRow.rows(in: rows, withPrefix: prefix, after: after, limit: limit)
-            }
+        case .revised(let bucket): return try await self.objects(in: .revisions, of: bucket)
+        case .outboxes(let bucket): return try await self.objects(in: .outboxes, of: bucket)
+        case .deadLetters(let subscription):
+            return try await self.names(in: RowRange.deadLetters, subscription?.encoded ?? [])
         case .tombstones(let round): return try await self.tombstones(before: round)
         case .damaged: return self.damaged()
         case .unconfirmed, .manifests: return try await self.rows(of: RowRange.manifests)
@@ -80,6 +79,16 @@ struct RowScan: Sendable {
         case .partRows: return try await self.rows(of: RowRange.parts)
         // These are no rows: see ``StorageNode/dispatch(_:under:from:)``.
         case .chunkManifests: return ScanPage(rows: [], next: nil)
+        }
+    }
+
+    /// The rows of an index, of one bucket or of all.
+    private mutating func objects(in index: ObjectIndex, of bucket: BucketID?)
+        async throws(MetadataError) -> ScanPage
+    {
+        let prefix = bucket.map(RowRange.objects) ?? RowRange.objects
+        return try await self.indexed { [rows] after, limit throws(MetadataError) in
+            try await index.rows(in: rows, withPrefix: prefix, after: after, limit: limit)
         }
     }
 
@@ -199,7 +208,7 @@ struct RowScan: Sendable {
     private func content(of key: RegisterKey, _ value: RegisterValue) -> ScannedRow.Content {
         guard let body = value.body else { return .deleted }
         switch key {
-        case .bucket, .part: return .live(body)
+        case .bucket, .part, .deadLetter: return .live(body)
         case .upload: return Self.listedUpload(body)
         case .manifest, .layout, .accessKeys, .quotas, .jobs, .signOuts, .clusterKeys:
             return .live([])
@@ -221,6 +230,7 @@ struct RowScan: Sendable {
                         Revision($0.version.withoutContent, in: $0.generations, isOwner: $0.isOwner)
                     }.encoded
                 )
+            case .outboxes: return .live(record.outbox.encoded)
             case .versions: return VersionList(record).map { .live($0.encoded) } ?? .deleted
             case .origins: return ListedOrigin(of: record).map { .live($0.encoded) } ?? .deleted
             case .touched: return record.listedDuringMove.map { .live($0) } ?? .deleted

@@ -46,8 +46,13 @@ extension MetadataStore {
         guard let value = after.value else { return !PromiseTable.covers(key) }
         guard let body = value.body, body != before.value?.body else { return false }
         let old = before.value?.body
-        let isMuchLonger = body.count > (old?.count ?? 0) + Self.deletionBytesMax
-        guard case .object = key else { return isMuchLonger || old == nil && !value.hasGarbage }
+        var growth = body.count - (old?.count ?? 0)
+        guard case .object = key else {
+            return growth > Self.deletionBytesMax || old == nil && !value.hasGarbage
+        }
+        // The events of deletions must pass, or a full disk could not be emptied (rule FEED-7).
+        growth -= (try? ObjectRecord.outboxBytes(in: body))?.count ?? 0
+        growth += (try? ObjectRecord.outboxBytes(in: old))?.count ?? 0
         guard let record = try? ObjectRecord(decoding: body) else { return true }
         let known = old.flatMap { try? ObjectRecord(decoding: $0) }
         let versions = Set(known?.liveHolders.map(\.id) ?? [])
@@ -59,7 +64,7 @@ extension MetadataStore {
         let added = record.liveHolders.filter { !$0.isMarker && !versions.contains($0.id) }
         // A deletion of the newest version brings the next one back from the archive.
         guard archived > 0, !added.isEmpty else {
-            return isMuchLonger && !isRevised || !added.isEmpty
+            return growth > Self.deletionBytesMax && !isRevised || !added.isEmpty
         }
         return added.contains { $0.sequence > archived }
     }

@@ -38,6 +38,8 @@ struct UsageTable: Hashable, Sendable, BinaryRecord {
         case .upload(let bucket, _, let id), .part(let bucket, _, let id, _):
             add(to: &self.partitions[index].uploads[UploadName(bucket: bucket, id: id)])
         case .manifest: self.partitions[index].manifests += usage
+        case .deadLetter(let event):
+            add(to: &self.partitions[index].objects[event.subscription.account])
         case .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts, .clusterKeys: break
         }
     }
