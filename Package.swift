@@ -249,11 +249,20 @@ let package = Package(
             path: "Sources/Cluster/Membership"
         ),
         .target(
+            name: "Feed",
+            dependencies: [
+                "Content", "Encryption", "MetadataClient", "ObjectStore", "PeerProtocol",
+                "Placement", "Register", "Runtime", "StoreModel", .logging, .metrics,
+            ],
+            path: "Sources/Cluster/Feed"
+        ),
+        .target(
             name: "Coordinator",
             dependencies: [
-                "ChunkClient", "Content", "Cryptography", "Encryption", "Maintenance", "Manifests",
-                "Membership", "MetadataClient", "ObjectStore", "PeerProtocol", "Placement",
-                "Register", "Runtime", "StoreModel", "Wire", .nioCore, .logging, .metrics,
+                "ChunkClient", "Content", "Cryptography", "Encryption", "Feed", "Maintenance",
+                "Manifests", "Membership", "MetadataClient", "ObjectStore", "PeerProtocol",
+                "Placement", "Register", "Runtime", "StoreModel", "Wire", .nioCore, .logging,
+                .metrics,
             ],
             path: "Sources/Cluster/Coordinator"
         ),
@@ -270,10 +279,10 @@ let package = Package(
             name: "CoordinatorTests",
             dependencies: [
                 "ChunkClient", "ChunkStore", "Content", "Coordinator", "Cryptography", "Encryption",
-                "Maintenance", "Manifests", "Membership", "MetadataClient", "MetadataStore", "Node",
-                "ObjectStore", "PeerProtocol", "Placement", "Register", "Runtime", "Salvage",
-                "SimulatedRuntime", "Simulation", "StorageNode", "StoreModel", "TestSupport",
-                "Wire", .nioCore, .logging,
+                "Feed", "Maintenance", "Manifests", "Membership", "MetadataClient", "MetadataStore",
+                "Node", "ObjectStore", "PeerProtocol", "Placement", "Register", "Runtime",
+                "Salvage", "SimulatedRuntime", "Simulation", "StorageNode", "StoreModel",
+                "TestSupport", "Wire", .nioCore, .logging,
             ],
             path: "Tests/Cluster/CoordinatorTests"
         ),
@@ -362,7 +371,7 @@ let package = Package(
             name: "NodeSettings",
             dependencies: [
                 "CYAML", "ChunkClient", "ChunkStore", "Console", "Content", "Coordinator",
-                "Cryptography", "Encryption", "HTTPServer", "Maintenance", "Membership",
+                "Cryptography", "Encryption", "Feed", "HTTPServer", "Maintenance", "Membership",
                 "MetadataClient", "MetadataStore", "Platform", "S3Gateway", "StoreModel", "Wire",
                 .nioCore, .nioPosix, .logging,
             ],
@@ -371,7 +380,7 @@ let package = Package(
         .target(
             name: "Node",
             dependencies: [
-                "Coordinator", "Maintenance", "Membership", "MetadataClient", "ObjectStore",
+                "Coordinator", "Feed", "Maintenance", "Membership", "MetadataClient", "ObjectStore",
                 "PeerProtocol", "Placement", "Runtime", "StorageNode", "StoreModel", .logging,
             ],
             path: "Sources/Program/Node"
@@ -380,7 +389,7 @@ let package = Package(
             name: "Administration",
             dependencies: [
                 "AdminAPI", "CLibdeflate", "ChunkStore", "Console", "Content", "Coordinator",
-                "Cryptography", "Encryption", "HTTPServer", "Maintenance", "Membership",
+                "Cryptography", "Encryption", "Feed", "HTTPServer", "Maintenance", "Membership",
                 "MetadataClient", "Node", "NodeSettings", "ObjectStore", "PeerProtocol",
                 "Placement", "Platform", "Runtime", "S3Gateway", "S3Protocol", "StorageNode",
                 "StoreModel", .nioHTTP1, .logging, .metrics, .nioCore,
@@ -391,7 +400,7 @@ let package = Package(
             name: "NodeProcess",
             dependencies: [
                 "AdminAPI", "Administration", "ChunkStore", "Console", "Coordinator", "Encryption",
-                "HTTPServer", "MetadataClient", "MetadataStore", "Node", "NodeSettings",
+                "Feed", "HTTPServer", "MetadataClient", "MetadataStore", "Node", "NodeSettings",
                 "ObjectStore", "OutgoingHTTP", "PeerCertificates", "PeerProtocol", "Peering",
                 "Placement", "Platform", "Runtime", "S3Gateway", "S3Protocol", "StorageNode",
                 "StoreModel", .nioCore, .nioPosix, .nioSSL, .logging, .metrics, .lifecycle,
@@ -410,11 +419,11 @@ let package = Package(
             name: "triolet",
             dependencies: [
                 "AdminAPI", "Administration", "ChunkStore", "Console", "Coordinator",
-                "Cryptography", "Encryption", "LoadGenerator", "MetadataClient", "MetadataStore",
-                "Node", "NodeProcess", "NodeSettings", "ObjectStore", "OutgoingHTTP", "Platform",
-                "Runtime", "S3Client", "S3Gateway", "S3Protocol", "Salvage", "StorageNode",
-                "StoreModel", .nioCore, .nioPosix, .nioHTTP1, .logging, .unixSignals, .arguments,
-                .asyncAlgorithms, .atomics, .deque, .numerics,
+                "Cryptography", "Encryption", "Feed", "LoadGenerator", "MetadataClient",
+                "MetadataStore", "Node", "NodeProcess", "NodeSettings", "ObjectStore",
+                "OutgoingHTTP", "Platform", "Runtime", "S3Client", "S3Gateway", "S3Protocol",
+                "Salvage", "StorageNode", "StoreModel", .nioCore, .nioPosix, .nioHTTP1, .logging,
+                .unixSignals, .arguments, .asyncAlgorithms, .atomics, .deque, .numerics,
             ],
             path: "Sources/Program/triolet",
             linkerSettings: [.staticRuntime]
@@ -448,8 +457,8 @@ let package = Package(
             name: "Simulation",
             dependencies: [
                 "ChunkClient", "ChunkStore", "Content", "Coordinator", "Cryptography", "Encryption",
-                "Maintenance", "Manifests", "Membership", "MetadataClient", "MetadataStore", "Node",
-                "ObjectStore", "PeerProtocol", "Placement", "Register", "Runtime",
+                "Feed", "Maintenance", "Manifests", "Membership", "MetadataClient", "MetadataStore",
+                "Node", "ObjectStore", "PeerProtocol", "Placement", "Register", "Runtime",
                 "SimulatedRuntime", "StorageNode", "StoreModel", "Wire", .nioCore, .logging,
             ],
             path: "Sources/Simulation/Simulation"

@@ -143,6 +143,10 @@ package final class ChangeReceiver: ChangeHandler {
         guard case .object = request.key else { throw RecordError.invalid("register") }
         var context = WriteContext(generation: request.generation, closed: request.closed)
         if request.marksOrigin { context.origins = .marked }
+        context.feed = try request.feed.map(FeedContext.init(decoding:))
+        #if INJECTED_BUGS
+        if self.metadata.settings.injects(.forwardedChangeHasNoEvent) { context.feed = nil }
+        #endif
         let mutation = ObjectMutation(change, context: context)
         return try await self.metadata.writer.change(request.key, mutation, terms).outcome.encoded
     }

@@ -26,6 +26,7 @@ extension Coordinator {
             record.identities.issuers[name] = try plain(issuer)
         }
         for (name, remote) in record.remotes { record.remotes[name] = try plain(remote) }
+        for (name, webhook) in record.webhooks { record.webhooks[name] = try plain(webhook) }
         return record
     }
 

@@ -1,4 +1,5 @@
 package import Encryption
+import Feed
 import MetadataClient
 package import ObjectStore
 package import StoreModel
@@ -38,6 +39,12 @@ extension Coordinator: ObjectStore {
 
     package func bucket(_ name: BucketName) async throws(ClusterError) -> BucketSummary {
         try await self.operations.buckets.bucket(name)
+    }
+
+    package func webhooks(allowedFor bucket: BucketName) async throws(ClusterError) -> [String] {
+        try await self.feed.webhooks.read().sortedByName.filter { $0.value.allows(bucket) }.map(
+            \.key
+        )
     }
 
     package func usage(of name: BucketName) async throws(ClusterError) -> Usage {

@@ -1,4 +1,5 @@
 import ChunkClient
+package import Feed
 package import Logging
 package import Maintenance
 import Manifests
@@ -29,6 +30,7 @@ package final class Coordinator: Sendable {
     package let receiver: ChangeReceiver
     package let jobs: JobRegistry
     package let snapshots: SnapshotRegistry
+    package let feed: ChangeFeed
     let operations: ClientOperations
 
     /// Composes a coordinator for the local node of `network`.
@@ -113,6 +115,11 @@ package final class Coordinator: Sendable {
             logger: makeLogger("triolet.jobs")
         )
         self.snapshots = SnapshotRegistry(jobs: self.jobs)
+        self.feed = ChangeFeed(
+            metadata: self.metadata,
+            settings: settings.feed,
+            logger: makeLogger("triolet.events")
+        )
         // After a restart requests may arrive before the node has joined the cluster again.
         if let index = layouts.layout?.index(of: network.own) { ballots.become(node: index) }
     }

@@ -1,4 +1,5 @@
 package import ChunkClient
+package import Feed
 package import Maintenance
 package import Manifests
 package import Membership
@@ -17,6 +18,7 @@ package struct CoordinatorSettings: Sendable {
     package var maintenance = MaintenanceSettings()
     package var membership = MembershipSettings()
     package var jobs = JobSettings()
+    package var feed = FeedSettings()
     /// Hedge delay of requests for chunks: how long one may take before another node gets it too.
     ///
     /// Longer than a sync on a busy disk, and short enough for clients not to notice a node that

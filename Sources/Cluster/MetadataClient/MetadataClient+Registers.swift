@@ -34,9 +34,10 @@ extension MetadataClient {
         let outcomes = await RequestBatcher.batching {
             await self.environment.background.map(items, width: RequestBatcher.requestsMax) {
                 item in
-                await self.batchedItems.acquire()
-                defer { self.batchedItems.release() }
-                return await body(item)
+                let place = BatchPlace(among: self.batchedItems)
+                await place.take()
+                defer { place.giveUp() }
+                return await BatchPlace.$current.withValue(place) { await body(item) }
             }
         }
         return zip(items, outcomes).compactMap { item, outcome in outcome.map { (item, $0) } }
@@ -46,16 +47,16 @@ extension MetadataClient {
     ///
     /// Otherwise one job could keep all places from deletions, repair and the other jobs.
     ///
-    /// - Precondition: the caller runs in the `body` of ``inBatches(_:_:)``, and has its place.
+    /// - Precondition: the caller runs in the `body` of ``inBatches(_:_:)``.
     package func outsideBatch<Value, Failure: Error>(_ work: () async throws(Failure) -> Value)
         async throws(Failure) -> Value
     {
-        self.batchedItems.release()
+        BatchPlace.current?.giveUp()
         let result: Result<Value, Failure>
         do throws(Failure) { result = .success(try await work()) } catch {
             result = .failure(error)
         }
-        await self.batchedItems.acquire()
+        await BatchPlace.current?.take()
         return try result.get()
     }
 
@@ -88,6 +89,28 @@ extension MetadataClient {
     package func turn(of key: RegisterKey) -> Int {
         let replicas = self.layouts.layout?.replicaSet(of: key.partition) ?? []
         return replicas.firstIndex(of: self.caller.own) ?? replicas.count
+    }
+
+    /// Has the local replica accept what is chosen, if its row lists work that is done already.
+    ///
+    /// Otherwise each pass would read the row again, and enough such rows would fill whole passes.
+    /// A chosen accept may be repeated, behind any fence. If the local row is newer, only a
+    /// recommit decides whether its value is chosen.
+    package func updateOwnReplica(_ key: RegisterKey, to state: RegisterState) async throws {
+        guard let value = state.value,
+            case .conflict(let newest) = try await self.local.register(
+                key,
+                .accept(state.ballot, value, generation: .max)
+            )
+        else { return }
+        _ = try await self.completing(key) { generation throws(RegisterError) in
+            try await self.proposer.recommit(
+                key,
+                generation: generation,
+                above: newest,
+                deadline: self.settings.registerTimeout
+            )
+        }
     }
 
     /// Changes an object's register even if the bucket is being deleted, or is deleted: for cleanup

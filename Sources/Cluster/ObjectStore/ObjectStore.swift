@@ -35,6 +35,9 @@ package protocol ObjectStore: Sendable {
     /// - Throws: `bucketNotEmpty`.
     func deleteBucket(_ name: BucketName) async throws(ClusterError)
 
+    /// The names of the webhooks to which a bucket may subscribe, sorted.
+    func webhooks(allowedFor bucket: BucketName) async throws(ClusterError) -> [String]
+
     // MARK: - Encryption
 
     /// Checks that new objects can have this encryption.

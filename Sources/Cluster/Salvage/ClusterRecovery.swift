@@ -102,7 +102,13 @@ package final class ClusterRecovery: SalvageTarget {
         for (name, remote) in remotes.sortedByName {
             remotes[name] = try await self.coordinator.protected(remote)
         }
-        try await self.coordinator.changeAccessKeys { [keys, identities, remotes] record in
+        var webhooks = found.webhooks
+        for (name, webhook) in webhooks.sortedByName {
+            webhooks[name] = try await self.coordinator.protected(webhook)
+        }
+        try await self.coordinator.changeAccessKeys {
+            [keys, identities, remotes, webhooks] record in
+            record.webhooks.merge(webhooks) { present, _ in present }
             record.remotes.merge(remotes) { present, _ in present }
             let present = Set(record.keys.map(\.id))
             record.keys += keys.filter { !present.contains($0.id) }

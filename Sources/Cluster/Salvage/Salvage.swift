@@ -82,6 +82,8 @@ package struct Salvage: Sendable {
             issuer.encryptedSecret = nil
             self.accessKeys.identities.issuers[name] = issuer
         }
+        self.accessKeys.webhooks =
+            keys?.webhooks.compactMapValues { $0.decrypted(with: clusterKeys) } ?? [:]
         self.accessKeys.remotes =
             keys?.remotes.compactMapValues { $0.decrypted(with: clusterKeys) } ?? [:]
         let used = await self.values(of: .clusterKeys).first?.record(ClusterKeysRecord.self)

@@ -135,6 +135,13 @@ final class BucketRegistry: Sendable {
         self.metadata.buckets.remember(name, record: record, since: began)
         // Also if the setting had this value: the request that set it may have failed to fence.
         guard setting.bindsWrites else { return }
+        #if INJECTED_BUGS
+        if self.metadata.settings.injects(.subscriptionWithoutFence),
+            case .document(.notification, _) = setting
+        {
+            return
+        }
+        #endif
         do throws(ClusterError) {
             _ = try await self.withStableLayout { layout throws(ClusterError) in
                 try await self.fence(record, by: layout, outlastingCaches: true)

@@ -277,7 +277,8 @@ final class ObjectCopier: Sendable {
             if: request.condition,
             request: plan.attempt.map {
                 PutChange.Request(.copy(source: plan.sourceName), $0, began: plan.began)
-            }
+            },
+            isCopy: true
         )
     }
 }

@@ -85,12 +85,15 @@ struct JobWorker: Worker {
                 guard let type = job.definition.operation.kind else {
                     return try await ImportStep(of: job, registry: registry, share: share).advance()
                 }
-                try await JobStep(
-                    type: type,
-                    registry: registry,
-                    authority: authority,
-                    share: share
-                ).advance(job)
+                let sender = EventSender(principal: job.sender.accessKey)
+                try await sender.acting { () throws(ClusterError) in
+                    try await JobStep(
+                        type: type,
+                        registry: registry,
+                        authority: authority,
+                        share: share
+                    ).advance(job)
+                }
             }
             if case .failure = result {
                 await environment.time.sleep(for: registry.settings.interval)

@@ -200,6 +200,10 @@ final class ObjectDeleter: Sendable {
                     }
                 )
             }
+            // Each further deletion would wait for seconds, too.
+            if case .failure(let error)? = results.last, error.cause is OutboxFull {
+                results += requests[results.count...].map { _ in .failure(error) }
+            }
         }
         return results
     }

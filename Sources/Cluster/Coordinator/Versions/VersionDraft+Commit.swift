@@ -55,11 +55,18 @@ extension VersionDraft {
     /// - Throws: `preconditionFailed`, `objectNotFound` (a condition on an absent target),
     ///   `tooManyVersions`, `bucketNotFound`, `busy`, `quorumUnavailable`, `lockNotEnabled`,
     ///   `timeUnconfirmed`, `outcomeUnknown`.
-    func commit(_ version: Version, if condition: WriteCondition, request: PutChange.Request? = nil)
+    func commit(
+        _ version: Version,
+        if condition: WriteCondition,
+        request: PutChange.Request? = nil,
+        isCopy: Bool = false
+    )
         async throws(ClusterError) -> CommittedVersion
     {
         let outcome = try await self.propose(version) { terms throws(ClusterError) in
-            try await self.metadata.change(self.target, as: .put, terms) { bucket in
+            var terms = terms
+            terms.isCopy = isCopy
+            return try await self.metadata.change(self.target, as: .put, terms) { bucket in
                 try self.checkStillValid(version, in: bucket)
                 try self.checkEncryption(of: version, in: bucket)
                 var put = PutChange(version, condition: condition, request: request)
@@ -155,7 +162,7 @@ extension VersionDraft {
     ///
     /// It gets no default retention. `isNull` is nil if the bucket's versioning decides that.
     ///
-    /// - Throws: `cancelled` if the move is closed, and as ``commit(_:if:request:)``.
+    /// - Throws: `cancelled` if the move is closed, and as ``commit(_:if:request:isCopy:)``.
     func commit(imported version: Version, isNull: Bool?, after origin: KeyOrigin)
         async throws(ClusterError) -> ImportChange.Outcome
     {

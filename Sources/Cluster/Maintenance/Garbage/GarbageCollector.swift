@@ -167,7 +167,9 @@ package final class GarbageCollector: MaintenancePart {
             case .manifest(let manifest):
                 try await self.collectManifest(manifest, key: key, into: &summary)
             case .part: try await self.collectPart(key, into: &summary)
-            case .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts, .clusterKeys: return
+            case .deadLetter, .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts,
+                .clusterKeys:
+                return
             }
         } catch {
             self.logger.debug(
@@ -190,27 +192,9 @@ package final class GarbageCollector: MaintenancePart {
         return dropped + wait.wholeMicroseconds <= self.environment.time.wallMicroseconds
     }
 
-    /// Has the local replica accept what is chosen: its row lists garbage that was collected while
-    /// the node was down.
-    ///
-    /// Otherwise each pass would read the row again, and enough such rows would fill whole passes.
-    /// A chosen accept may be repeated, behind any fence. If the local row is newer, only a
-    /// recommit decides whether its value is chosen.
     private func updateOwnReplica(_ key: RegisterKey, state: RegisterState) async {
-        guard let value = state.value else { return }
-        let reply = await self.logger.attempt("update \(key)") {
-            try await self.local.register(key, .accept(state.ballot, value, generation: .max))
-        }
-        guard case .conflict(let newest)? = reply else { return }
-        _ = await self.logger.attempt("recommit \(key)") {
-            try await self.metadata.completing(key) { generation throws(RegisterError) in
-                try await self.metadata.proposer.recommit(
-                    key,
-                    generation: generation,
-                    above: newest,
-                    deadline: self.metadata.settings.registerTimeout
-                )
-            }
+        _ = await self.logger.attempt("update \(key)") {
+            try await self.metadata.updateOwnReplica(key, to: state)
         }
     }
 }

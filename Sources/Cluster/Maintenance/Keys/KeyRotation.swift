@@ -129,10 +129,18 @@ struct KeyRotation: MaintenancePart {
         let keys = try replacements(of: record.keys)
         let issuers = try replacements(of: record.identities.issuers.sortedByName.map(\.value))
         let remotes = try replacements(of: record.remotes.sortedByName.map(\.value))
-        guard !keys.isEmpty || !issuers.isEmpty || !remotes.isEmpty else { return }
+        let webhooks = try replacements(of: record.webhooks.sortedByName.map(\.value))
+        guard !keys.isEmpty || !issuers.isEmpty || !remotes.isEmpty || !webhooks.isEmpty else {
+            return
+        }
         _ = try await self.metadata.writer.change(
             .accessKeys,
-            ReencryptAccessKeysChange(keys: keys, issuers: issuers, remotes: remotes)
+            ReencryptAccessKeysChange(
+                keys: keys,
+                issuers: issuers,
+                remotes: remotes,
+                webhooks: webhooks
+            )
         )
     }
 

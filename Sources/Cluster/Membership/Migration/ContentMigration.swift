@@ -166,7 +166,8 @@ extension Membership {
                 }
                 guard await self.migrateChunks(of: part, &pass) else { return false }
             }
-        case .object, .upload, .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts,
+        case .object, .upload, .deadLetter, .bucket, .layout, .accessKeys, .quotas, .jobs,
+            .signOuts,
             .clusterKeys:
             break
         }

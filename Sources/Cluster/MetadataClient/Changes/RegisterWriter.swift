@@ -20,6 +20,7 @@ package final class RegisterWriter: Sendable {
     private struct Observer {
         weak var compactor: (any RecordCompactor)?
         weak var client: MetadataClient?
+        weak var dispatcher: (any OutboxObserver)?
     }
 
     init(
@@ -38,6 +39,12 @@ package final class RegisterWriter: Sendable {
     package var compactor: (any RecordCompactor)? {
         get { self.observer.withLock { $0.compactor } }
         set { self.observer.withLock { $0.compactor = newValue } }
+    }
+
+    /// The dispatcher that gets the outboxes which this node writes; held weakly.
+    package var dispatcher: (any OutboxObserver)? {
+        get { self.observer.withLock { $0.dispatcher } }
+        set { self.observer.withLock { $0.dispatcher = newValue } }
     }
 
     /// The client that this writer belongs to, which reads buckets; held weakly.
@@ -144,6 +151,7 @@ package final class RegisterWriter: Sendable {
                         return bucket?.state == .active ? bucket?.generation : nil
                     }
                 }
+                var ballots: [Ballot] = []
                 let result = await self.proposer.change(
                     key,
                     operation: self.newOperation(),
@@ -151,6 +159,7 @@ package final class RegisterWriter: Sendable {
                     options,
                     CombinedChange(open.map(\.change), checkingRecordOf: key)
                 ) { ballot, outcome in
+                    ballots.append(ballot)
                     #if INJECTED_BUGS
                     if self.settings.injects(.combinedCeilingNotRaised) {
                         return await batch.prepareFirst(outcome, at: ballot)
@@ -159,6 +168,11 @@ package final class RegisterWriter: Sendable {
                     return await batch.prepare(outcome, at: ballot)
                 }
                 self.learn(from: result, key, generation: batch.generation)
+                if case .object = key, case .success(let changed?) = result.result,
+                    let body = changed.state.body, ObjectRecord.hasOutbox(in: body)
+                {
+                    self.dispatcher?.recordChosen(body, at: key, proposedAt: ballots)
+                }
                 return batch.finish(result)
             }
             self.instruments.proposed(open.count - rest.count)

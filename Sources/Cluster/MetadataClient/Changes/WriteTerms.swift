@@ -18,6 +18,8 @@ package struct WriteTerms: Sendable {
     var ignoresFreeze: Bool
     /// Whether the change is not that of a client, and so leaves the `KeyOrigin` to an import.
     package var keepsOrigin: Bool
+    /// Whether events call the new version a copy.
+    package var isCopy = false
 
     package init(
         generation: UInt64 = 0,

@@ -81,6 +81,7 @@ package struct ChangeForwarder: Sendable {
         request.receiver = receiver
         request.closed = context.closed
         request.marksOrigin = context.origins == .marked
+        request.feed = context.feed?.encoded
         request.number = self.incarnations.nextNumber()
         request.ceiling = terms.reference?.ceiling
         switch try await self.send(request, to: node, within: left) {

@@ -159,6 +159,7 @@ package struct Listing: Sendable {
         case .upload(_, let key, let upload): UploadRowName.name(key.bytes, upload)
         case .bucket(let name): Array(name.text.utf8)
         case .part(_, let key, _, let number): number.encoded + key.bytes
+        case .deadLetter(let event): event.encoded
         case .manifest, .layout, .accessKeys, .quotas, .jobs, .signOuts, .clusterKeys:
             preconditionFailure("A listing of \(key)")
         }

@@ -10,6 +10,8 @@ struct ChangeRetries {
     private static let renamesMax = 10
     /// Retries after revisions were pruned from a full record.
     private static let prunesMax = 3
+    /// Pauses for room in a full outbox, which take 3.3 seconds together.
+    private static let outboxPausesMax = 11
 
     let location: ObjectLocation
     /// The bucket whose generation the next accept carries.
@@ -23,6 +25,7 @@ struct ChangeRetries {
     private(set) var began: MonotonicInstant
     private var fences = 0
     private var prunes = 0
+    private var outboxPauses = 0
     private(set) var renames = 0
 
     init(_ location: ObjectLocation, _ terms: WriteTerms, at now: MonotonicInstant) {
@@ -79,7 +82,16 @@ struct ChangeRetries {
         self.restart(at: now)
     }
 
-    private mutating func restart(at now: MonotonicInstant) {
+    /// The time for which the change waits after it has found its outbox full (backpressure).
+    mutating func pauseForOutbox() throws(ClusterError) -> Duration {
+        self.outboxPauses += 1
+        guard self.outboxPauses <= Self.outboxPausesMax else {
+            throw ClusterError(.busy, cause: OutboxFull())
+        }
+        return .milliseconds(50) * self.outboxPauses
+    }
+
+    mutating func restart(at now: MonotonicInstant) {
         self.terms.generation = self.bucket.generation
         self.terms.promised = nil
         self.hasYielded = false

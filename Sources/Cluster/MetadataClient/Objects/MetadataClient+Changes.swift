@@ -118,7 +118,16 @@ extension MetadataClient {
                 let change = try await make(retries.bucket)
                 var context = WriteContext(of: retries.bucket)
                 if terms.keepsOrigin { context.origins = .kept }
+                context.feed = try self.feed(
+                    at: target.key,
+                    in: retries.bucket,
+                    isCopy: terms.isCopy
+                )
                 #if INJECTED_BUGS
+                if self.settings.injects(.renameArrivesWithoutEvent), change is PrepareRenameChange
+                {
+                    context.feed = nil
+                }
                 if self.settings.injects(.deletionNotRemembered), change is DeleteChange {
                     context.origins = .removed
                 }
@@ -128,9 +137,25 @@ extension MetadataClient {
                 case .executed(let outcome): return outcome
                 case .pending(let rename): try await self.end(rename, before: &retries)
                 case .full: try await self.prune(before: &retries)
+                case .outboxFull:
+                    // Other users, and the dead letters that make room, need the places.
+                    BatchPlace.current?.giveUp()
+                    await self.environment.time.sleep(for: try retries.pauseForOutbox())
+                    retries.restart(at: self.environment.time.now)
                 }
             } catch { try await self.recover(&retries, from: error) }
         }
+    }
+
+    /// Nil unless the register is that of an object which a subscription covers.
+    private func feed(at register: RegisterKey, in bucket: BucketRecord, isCopy: Bool)
+        throws(RecordError) -> FeedContext?
+    {
+        guard case .object(_, let key) = register,
+            let rules = try bucket.settings.notificationRules()
+        else { return nil }
+        let now = HybridTime(microseconds: self.environment.time.wallMicroseconds)
+        return FeedContext(of: key, rules: rules, at: now, isCopy: isCopy)
     }
 
     /// Forwards a change to the key's affinity node if the key is contended.

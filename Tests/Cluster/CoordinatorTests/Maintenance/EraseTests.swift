@@ -83,7 +83,8 @@ struct EraseTests {
                 let left = cluster.keys(at: index).filter {
                     switch $0 {
                     case .object, .upload, .part, .manifest: true
-                    case .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts, .clusterKeys:
+                    case .deadLetter, .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts,
+                        .clusterKeys:
                         false
                     }
                 }

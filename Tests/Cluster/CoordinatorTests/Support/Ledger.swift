@@ -106,6 +106,7 @@ final class Ledger: Sendable {
                 case .accessKeys: "access keys"
                 case .quotas: "quotas"
                 case .jobs: "jobs"
+                case .deadLetter: "dead letter"
                 case .signOuts: "sign-outs"
                 case .clusterKeys: "cluster keys"
                 }

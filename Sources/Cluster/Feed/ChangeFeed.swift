@@ -1,0 +1,41 @@
+package import Logging
+package import MetadataClient
+package import Runtime
+
+/// The change feed of a node: it delivers the events that writes leave in their records.
+///
+/// Problem: an event that is queued after its write is lost in a crash, and one that is queued
+/// before it may announce nothing. Idea: the transactional outbox. The event is part of the value
+/// that the write proposes, and leaves that record only after a receiver has confirmed it.
+///
+///     write ─► outbox ─► FeedDispatcher ─► receiver ─► acknowledgement
+///                 └► OutboxSurvey ─┘   └─► DeadLetters ─┘
+///
+/// Invariant: while its subscription exists, each event of a chosen write is in the outbox, among
+/// the dead letters, or confirmed. Source: docs/protocol/events.md.
+package struct ChangeFeed: Sendable {
+    package let webhooks: WebhookDirectory
+    package let deadLetters: DeadLetters
+    package let monitor: FeedMonitor
+    private let dispatcher: FeedDispatcher
+
+    package init(metadata: MetadataClient, settings: FeedSettings, logger: Logger) {
+        self.webhooks = WebhookDirectory(metadata: metadata, settings: settings, logger: logger)
+        self.monitor = FeedMonitor(time: metadata.environment.time)
+        self.deadLetters = DeadLetters(metadata: metadata, webhooks: self.webhooks)
+        self.dispatcher = FeedDispatcher(
+            deadLetters: self.deadLetters,
+            monitor: self.monitor,
+            settings: settings
+        )
+        if settings.connect != nil { metadata.writer.dispatcher = self.dispatcher }
+    }
+
+    package var workers: [any Worker] {
+        guard self.dispatcher.settings.connect != nil else { return [] }
+        return [OutboxSurvey(self.dispatcher), DeadLetterSurvey(dispatcher: self.dispatcher)]
+    }
+
+    /// Starts no further deliveries; those in flight are still acknowledged.
+    package func stop() { self.dispatcher.stop() }
+}

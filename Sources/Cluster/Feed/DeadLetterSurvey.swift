@@ -1,0 +1,77 @@
+import MetadataClient
+import PeerProtocol
+import Runtime
+import StoreModel
+
+/// Counts the dead letters of subscriptions, and removes those of subscriptions that have ended.
+struct DeadLetterSurvey: Worker {
+    let name = "count-dead-letters"
+    let dispatcher: FeedDispatcher
+
+    private var metadata: MetadataClient { self.dispatcher.metadata }
+    private var deadLetters: DeadLetters { self.dispatcher.deadLetters }
+
+    func step() async throws -> NextStep {
+        var subscriptions: [Subscription] = []
+        var ended: [SubscriptionID] = []
+        var failure: WorkFailure?
+        for id in try await self.localSubscriptions() {
+            do {
+                if let found = try await self.metadata.subscription(id, isFresh: true) {
+                    subscriptions.append(found)
+                } else {
+                    ended.append(id)
+                }
+            } catch { failure = WorkFailure(at: "bucket \(id.bucket)", reason: "\(error)") }
+        }
+        let counts =
+            subscriptions.isEmpty
+            ? [] : try await self.deadLetters.counts(of: subscriptions.map(\.id))
+        var letters: [FeedMonitor.Letters] = []
+        for (subscription, count) in zip(subscriptions, counts) where count > 0 {
+            let webhook = try await self.deadLetters.webhooks.channel(of: subscription).record
+            letters.append(
+                .init(subscription: subscription, count: count, bound: Int(webhook.deadLettersMax))
+            )
+        }
+        self.dispatcher.monitor.letters = letters
+        for id in ended { try await self.removeLetters(of: id) }
+        // Each subscription has cost a read of its bucket.
+        return NextStep(
+            after: self.dispatcher.settings.surveyInterval * (1 + subscriptions.count / 50),
+            failure: failure
+        )
+    }
+
+    /// The subscriptions of which this node has a row.
+    private func localSubscriptions() async throws -> [SubscriptionID] {
+        var found: [SubscriptionID] = []
+        var after: [UInt8]?
+        repeat {
+            let page = try await self.metadata.local.scan(
+                ScanRequest(.deadLetters(nil), after: after, limit: 1)
+            )
+            after = page.next
+            guard case .deadLetter(let event)? = page.rows.first?.key else { continue }
+            found.append(event.subscription)
+            // No ballot begins with this byte.
+            after = event.subscription.encoded + [0xFF]
+        } while after != nil
+        return found
+    }
+
+    /// Removes the dead letters of which this node is the first replica.
+    private func removeLetters(of id: SubscriptionID) async throws {
+        var after: [UInt8]?
+        repeat {
+            let page = try await self.metadata.local.scan(
+                ScanRequest(.deadLetters(id), after: after, limit: Limit.listEntries)
+            )
+            let own = page.rows.filter {
+                $0.content != .deleted && self.metadata.turn(of: $0.key) == 0
+            }
+            try await self.deadLetters.remove(own.map(\.key))
+            after = page.next
+        } while after != nil && !Task.isCancelled
+    }
+}

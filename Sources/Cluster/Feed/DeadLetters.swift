@@ -1,0 +1,149 @@
+import Content
+import MetadataClient
+package import ObjectStore
+import PeerProtocol
+import Register
+import Runtime
+package import StoreModel
+import Synchronization
+
+/// The dead-letter queues: each event in one is a register, so it is replicated as objects are.
+///
+/// Source: docs/protocol/events.md, rule FEED-7.
+package final class DeadLetters: Sendable {
+    /// For this time a node adds its own dead letters to a count, and misses those of the others.
+    private static let countAge = Duration.seconds(1)
+
+    let metadata: MetadataClient
+    let webhooks: WebhookDirectory
+    private let recentCounts = Mutex(
+        BoundedCache<SubscriptionID, (letters: Int, at: MonotonicInstant)>(countMax: 1_024)
+    )
+    private let counting = SingleFlight<SubscriptionID>()
+
+    init(metadata: MetadataClient, webhooks: WebhookDirectory) {
+        self.metadata = metadata
+        self.webhooks = webhooks
+    }
+
+    /// The number of dead letters of each subscription.
+    ///
+    /// - Throws: `notReady` while all replicas of a partition count their rows after a crash.
+    package func counts(of subscriptions: [SubscriptionID]) async throws(ClusterError) -> [Int] {
+        try await self.metadata.usage(of: subscriptions.map(\.account)).buckets.map {
+            Int(Int32(clamping: $0.objects))
+        }
+    }
+
+    /// One page of dead letters, in the order of their sequencers; `next` is nil after the last.
+    package func list(of subscription: SubscriptionID, after: [UInt8]?, limit: Int)
+        async throws(ClusterError) -> (letters: [DeadLetter], next: [UInt8]?)
+    {
+        let listing = self.metadata.listing { [metadata] key throws(ClusterError) in
+            try await metadata.read(key).body
+        }
+        let page = try await listing.entries(.deadLetters(subscription), after: after, limit: limit)
+        var letters: [DeadLetter] = []
+        for case .row(let key, let body) in page.entries {
+            letters.append(
+                try self.metadata.records.decoding(key) { try DeadLetter(decoding: body) }
+            )
+        }
+        return (letters, page.next)
+    }
+
+    /// Sends dead letters again, those of each key in order, and removes the confirmed ones.
+    ///
+    /// A letter that the receiver refuses stays, and does not hold up the later ones.
+    ///
+    /// - Returns: the number of confirmed letters, and the reason for which another one has failed.
+    package func resend(_ letters: [DeadLetter], to subscription: Subscription)
+        async throws(ClusterError) -> (sent: Int, failure: DeliveryFailure?)
+    {
+        let channel = try await self.webhooks.channel(of: subscription)
+        let byKey = Dictionary(grouping: letters, by: \.key).sorted { $0.key < $1.key }.map(\.value)
+        let ofKeys = await self.metadata.environment.background.map(
+            byKey,
+            width: WebhookChannel.requestsMax
+        ) {
+            await Self.send($0, to: subscription, through: channel)
+        }
+        let results = ofKeys.flatMap { $0 ?? [] }
+        let sent = results.filter { $0.failure == nil }.map(\.letter)
+        try await self.remove(sent.map { $0.register(for: subscription.id) })
+        return (sent.count, results.compactMap(\.failure).first)
+    }
+
+    /// Sends letters one after the other, until the receiver does not answer.
+    private static func send(
+        _ letters: [DeadLetter],
+        to subscription: Subscription,
+        through channel: WebhookChannel
+    ) async -> [(letter: DeadLetter, failure: DeliveryFailure?)] {
+        await channel.slots.acquire()
+        defer { channel.slots.release() }
+        var results: [(letter: DeadLetter, failure: DeliveryFailure?)] = []
+        for letter in letters where results.last?.failure?.isRefusal != false {
+            results.append(
+                (letter, await channel.send(subscription.message(letter.event, of: letter.key)))
+            )
+        }
+        return results
+    }
+
+    /// Removes the dead letters in these registers; after an error some may be left.
+    package func remove(_ registers: [RegisterKey]) async throws(ClusterError) {
+        try await self.apply(registers.map { ($0, .remove) })
+    }
+
+    /// Stores the first of some events, as many as the bound and the disks have room for.
+    ///
+    /// - Returns: the number of stored events; the caller acknowledges no others.
+    func store(_ events: ArraySlice<ChangeEvent>, of name: KeyBacklog.Name, bound: UInt32)
+        async throws(ClusterError) -> Int
+    {
+        let id = name.subscription
+        let possible = events.map { DeadLetter($0, of: name.key) }.prefix {
+            (try? self.metadata.checkRoom(in: $0.register(for: id).partition)) != nil
+        }
+        let letters = possible.prefix(await self.reserve(possible.count, of: id, bound: Int(bound)))
+        try await self.apply(letters.map { ($0.register(for: id), .store($0)) })
+        #if INJECTED_BUGS
+        if self.metadata.settings.injects(.eventsDroppedAtTheBound) { return events.count }
+        #endif
+        return letters.count
+    }
+
+    /// - Returns: how many of `wanted` letters fit; 0 while the present ones cannot be counted.
+    private func reserve(_ wanted: Int, of id: SubscriptionID, bound: Int) async -> Int {
+        let time = self.metadata.environment.time
+        func take() -> Int? {
+            self.recentCounts.withLock { counts in
+                guard let known = counts.value(for: id),
+                    time.now.elapsed(since: known.at) < Self.countAge
+                else { return nil }
+                let taken = max(0, min(wanted, bound - known.letters))
+                counts.insert((known.letters + taken, known.at), for: id)
+                return taken
+            }
+        }
+        if let taken = take() { return taken }
+        await self.counting.run(id) {
+            guard let count = try? await self.counts(of: [id]).first else { return }
+            self.recentCounts.withLock { $0.insert((count, time.now), for: id) }
+        }
+        return take() ?? 0
+    }
+
+    private func apply(_ changes: [(key: RegisterKey, change: DeadLetterChange)])
+        async throws(ClusterError)
+    {
+        let results = await self.metadata.inBatches(changes) { key, change in
+            await outcome { () throws(ClusterError) in
+                _ = try await self.metadata.writer.change(key, change)
+            }
+        }
+        guard results.count == changes.count else { throw ClusterError(.cancelled) }
+        for result in results { try result.outcome.get() }
+    }
+}

@@ -1,0 +1,312 @@
+import Content
+import MetadataClient
+import ObjectStore
+import PeerProtocol
+import Register
+import Runtime
+import StoreModel
+import Synchronization
+
+/// Delivers the events of keys in order, and acknowledges them.
+///
+/// The node that writes the first waiting event of a key delivers it, and the node that
+/// acknowledges events goes on with those behind them. So each key has one dispatcher unless
+/// something fails. A dispatcher may give up at any time, since ``OutboxSurvey`` finds what is
+/// left. Source: docs/protocol/events.md, rules FEED-3, FEED-5 and FEED-7.
+final class FeedDispatcher: OutboxObserver {
+    /// What a round has done with the oldest event of a key.
+    enum Progress {
+        case removed
+        /// Another dispatcher has removed it.
+        case overtaken
+        case waiting
+    }
+
+    private typealias Route = (subscription: Subscription, channel: WebhookChannel)
+
+    /// The pauses before the retries of an event, while its receiver does not count as down.
+    private static let retryPauses: [Duration] = [
+        .milliseconds(50), .milliseconds(250), .seconds(1), .seconds(3),
+    ]
+    /// After this many failures in a row events may become dead letters.
+    private static let failuresMin = 3
+    /// After this many failures in a row only surveys retry (a circuit breaker).
+    private static let failuresMax = 100
+    /// Acknowledgements of single events wait up to this time, and then share messages and syncs.
+    private static let batchDelay = Duration.milliseconds(20)
+    private static let acknowledgementsMax = 3
+
+    let metadata: MetadataClient
+    let deadLetters: DeadLetters
+    let monitor: FeedMonitor
+    let settings: FeedSettings
+    /// The number of rounds that run for each backlog.
+    private let active = Mutex<[KeyBacklog.Name: Int]>([:])
+    /// The crowded backlogs for which ``relieve(_:)`` runs.
+    private let relieving = Mutex<Set<KeyBacklog.Name>>([])
+    private let batchTimer = SingleFlight<Bool>()
+    private let stopped = Atomic(false)
+
+    init(deadLetters: DeadLetters, monitor: FeedMonitor, settings: FeedSettings) {
+        self.metadata = deadLetters.metadata
+        self.deadLetters = deadLetters
+        self.monitor = monitor
+        self.settings = settings
+    }
+
+    var time: any TimeSource { self.metadata.environment.time }
+    var background: any Background { self.metadata.environment.background }
+    var isStopped: Bool { self.stopped.load(ordering: .relaxed) || Task.isCancelled }
+
+    func stop() { self.stopped.store(true, ordering: .relaxed) }
+
+    func recordChosen(_ body: [UInt8], at key: RegisterKey, proposedAt ballots: [Ballot]) {
+        guard let outbox = try? ObjectRecord.outbox(in: body) else { return }
+        for backlog in KeyBacklog.all(in: outbox, of: key) {
+            if ballots.contains(backlog.events[0].sequencer.ballot) {
+                self.start(backlog)
+            } else if backlog.isCrowded,
+                self.relieving.withLock({ $0.insert(backlog.name).inserted })
+            {
+                self.background.runLong {
+                    try? await self.relieve(backlog)
+                    _ = self.relieving.withLock { $0.remove(backlog.name) }
+                }
+            }
+        }
+    }
+
+    /// Runs one round for a backlog that the local row shows as abandoned.
+    func takeOver(_ local: KeyBacklog) async throws -> Progress {
+        guard !self.isActive(local.name) else { return .waiting }
+        #if INJECTED_BUGS
+        if self.metadata.settings.injects(.eventFromLocalRow) {
+            return try await self.round(local, isTakeover: true)
+        }
+        #endif
+        let (state, backlog) = try await self.read(local)
+        guard let backlog else {
+            try await self.metadata.updateOwnReplica(local.name.register, to: state)
+            return .removed
+        }
+        return try await self.round(backlog, isTakeover: true)
+    }
+
+    private func isActive(_ name: KeyBacklog.Name) -> Bool {
+        self.active.withLock { $0[name] != nil }
+    }
+
+    private func start(_ backlog: KeyBacklog) {
+        self.background.runLong { _ = try? await self.round(backlog, isTakeover: false) }
+    }
+
+    /// Reads the chosen record (rule FEED-3); the backlog is nil unless it begins as `known` does.
+    private func read(_ known: KeyBacklog) async throws(ClusterError) -> (
+        state: RegisterState, backlog: KeyBacklog?
+    ) {
+        let key = known.name.register
+        let state = try await self.metadata.completed(key)
+        let outbox = try self.metadata.records.decoding(key) {
+            try ObjectRecord.outbox(in: state.body)
+        }
+        let backlog = KeyBacklog(known.name, in: outbox)
+        return (state, backlog?.events[0] == known.events[0] ? backlog : nil)
+    }
+
+    /// Makes room in a half-full outbox, whose dispatcher may hang or be gone.
+    private func relieve(_ backlog: KeyBacklog) async throws(ClusterError) {
+        guard let route = try await self.route(of: backlog) else {
+            _ = try await self.acknowledge(backlog.events.count, of: backlog, on: nil)
+            return
+        }
+        if self.failures(of: route.subscription) >= Self.failuresMin
+            || backlog.blocksWrites && route.channel.isSilent(forAtLeast: self.settings.patience)
+        {
+            _ = try await self.giveUp(backlog.events[...], of: backlog, on: route)
+        } else if !self.isActive(backlog.name),
+            backlog.isUntouched(for: self.settings.patience, by: self.time)
+        {
+            self.start(backlog)
+        }
+    }
+
+    /// The failures in a row; old ones say nothing of the receiver, and count as none.
+    private func failures(of subscription: Subscription) -> Int {
+        guard let failures = self.monitor.failures(of: subscription.id),
+            self.time.now.elapsed(since: failures.failed) < self.settings.patience * 2
+        else { return 0 }
+        return failures.consecutive
+    }
+
+    /// Stores the first events of a backlog as dead letters, and acknowledges those that fit.
+    private func giveUp(_ events: ArraySlice<ChangeEvent>, of backlog: KeyBacklog, on route: Route)
+        async throws(ClusterError) -> Progress
+    {
+        let stored = try await self.deadLetters.store(
+            events,
+            of: backlog.name,
+            bound: route.channel.record.deadLettersMax
+        )
+        return try await self.acknowledge(stored, of: backlog, on: route, areLetters: true)
+    }
+
+    /// Nil if the subscription has ended.
+    private func route(of backlog: KeyBacklog) async throws(ClusterError) -> Route? {
+        guard let subscription = try await self.metadata.subscription(backlog.name.subscription)
+        else { return nil }
+        return (subscription, try await self.deadLetters.webhooks.channel(of: subscription))
+    }
+
+    /// Delivers the first events of a chosen backlog, or stores them as dead letters.
+    private func round(_ backlog: KeyBacklog, isTakeover: Bool) async throws(ClusterError)
+        -> Progress
+    {
+        let name = backlog.name
+        self.active.withLock { $0[name, default: 0] += 1 }
+        defer { self.active.withLock { $0[name] = $0[name].flatMap { $0 > 1 ? $0 - 1 : nil } } }
+        guard let route = try await self.route(of: backlog) else {
+            return try await self.acknowledge(backlog.events.count, of: backlog, on: nil)
+        }
+        // A survey bounds its own rounds, and must not starve behind new events.
+        let queued = isTakeover ? 0 : backlog.events.count
+        guard route.channel.queue.tryTake(queued) else { return .waiting }
+        defer { route.channel.queue.release(queued) }
+        if self.failures(of: route.subscription) >= Self.failuresMax {
+            // Otherwise each key would first wait for its own timeout.
+            let due = self.eventsToGiveUp(in: backlog, by: route.channel.record)
+            if !due.isEmpty, try await self.giveUp(due, of: backlog, on: route) != .waiting {
+                return .removed
+            }
+        }
+        return try await self.deliver(backlog, on: route, isTakeover: isTakeover)
+    }
+
+    /// Tries the oldest event a few times; a survey tries it once unless it would give it up.
+    private func deliver(_ backlog: KeyBacklog, on route: Route, isTakeover: Bool)
+        async throws(ClusterError) -> Progress
+    {
+        // After the deadline another node would soon deliver the same events.
+        let deadline =
+            isTakeover ? nil : self.time.now.advanced(by: self.settings.takeoverDelay * 0.8)
+        var backlog = backlog
+        var route = route
+        for attempt in 1... {
+            guard let sent = await self.send(backlog, on: route, before: deadline) else { break }
+            if sent > 0 { return try await self.acknowledge(sent, of: backlog, on: route) }
+            let failures = self.failures(of: route.subscription)
+            let due = self.eventsToGiveUp(in: backlog, by: route.channel.record)
+            if !due.isEmpty, max(attempt, failures) >= Self.failuresMin {
+                return try await self.giveUp(due, of: backlog, on: route)
+            }
+            guard attempt <= Self.retryPauses.count, !isTakeover || !due.isEmpty,
+                failures < Self.failuresMax
+            else { break }
+            await self.time.sleep(for: Self.retryPauses[attempt - 1])
+            // The subscription may have ended meanwhile, or its webhook may have been corrected.
+            guard let renewed = try await self.route(of: backlog) else { break }
+            route = renewed
+            guard let current = try await self.read(backlog).backlog else { return .overtaken }
+            backlog = current
+        }
+        return .waiting
+    }
+
+    /// Sends events in order, until one fails or it is time to show progress.
+    ///
+    /// - Returns: the number of confirmed events; nil if the first could not be sent in time.
+    private func send(_ backlog: KeyBacklog, on route: Route, before deadline: MonotonicInstant?)
+        async -> Int?
+    {
+        let (subscription, channel) = route
+        await channel.slots.acquire()
+        defer { channel.slots.release() }
+        let began = self.time.now
+        guard !self.isStopped, began <= deadline ?? began else { return nil }
+        for index in backlog.events.indices {
+            guard self.time.now.elapsed(since: began) < self.settings.patience / 4 || index == 0
+            else { return index }
+            let failure = await channel.send(
+                subscription.message(self.event(index, of: backlog), of: backlog.name.key)
+            )
+            self.monitor.record(failure, of: subscription.id)
+            #if INJECTED_BUGS
+            if self.metadata.settings.injects(.failedEventAcknowledged) { continue }
+            #endif
+            guard failure == nil else { return index }
+        }
+        return backlog.events.count
+    }
+
+    private func event(_ index: Int, of backlog: KeyBacklog) -> ChangeEvent {
+        #if INJECTED_BUGS
+        if self.metadata.settings.injects(.newestEventFirst) {
+            return backlog.events.reversed()[index]
+        }
+        if self.metadata.settings.injects(.sequencerWithoutPosition) {
+            var event = backlog.events[index]
+            event.sequencer = Sequencer(event.sequencer.ballot)
+            return event
+        }
+        #endif
+        return backlog.events[index]
+    }
+
+    /// The first events of a backlog, as far as they become dead letters if deliveries fail.
+    private func eventsToGiveUp(in backlog: KeyBacklog, by webhook: WebhookRecord) -> ArraySlice<
+        ChangeEvent
+    > {
+        if backlog.isCrowded { return backlog.events[...] }
+        let limit = Duration.seconds(webhook.retrySeconds)
+        // An old event may have waited for a cluster that was down, and not for its receiver.
+        guard let first = self.monitor.failures(of: backlog.name.subscription)?.first,
+            self.time.now.elapsed(since: first) >= limit
+        else { return [] }
+        let now = self.time.wallMicroseconds
+        return backlog.events.prefix {
+            now.elapsed(since: $0.time.microseconds) >= limit.wholeMicroseconds
+        }
+    }
+
+    /// Removes the first `count` events from the outbox, and starts a round for the next ones.
+    private func acknowledge(
+        _ count: Int,
+        of backlog: KeyBacklog,
+        on route: Route?,
+        areLetters: Bool = false
+    )
+        async throws(ClusterError) -> Progress
+    {
+        guard count > 0 else { return .waiting }
+        if backlog.events.count == 1 {
+            await self.batchTimer.run(true) { await self.time.sleep(for: Self.batchDelay) }
+        }
+        let name = backlog.name
+        let change = AcknowledgeChange(
+            from: areLetters ? nil : backlog.events[0].sequencer,
+            through: backlog.events[count - 1].sequencer,
+            for: name.subscription.subscriber,
+            at: HybridTime(microseconds: self.time.wallMicroseconds)
+        )
+        for attempt in 1... {
+            let result = await RequestBatcher.batching {
+                await outcome { () throws(ClusterError) in
+                    try await self.metadata.changeDespiteFence(
+                        name.register,
+                        change: change,
+                        generation: route?.subscription.generation ?? 0
+                    )
+                }
+            }
+            if case .failure = result, attempt < Self.acknowledgementsMax, !self.isStopped {
+                continue
+            }
+            switch try result.get() {
+            case .overtaken: return .overtaken
+            case .next(let outbox): KeyBacklog(name, in: outbox).map(self.start)
+            case .done: break
+            }
+            break
+        }
+        return .removed
+    }
+}

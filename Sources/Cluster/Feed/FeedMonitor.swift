@@ -1,0 +1,86 @@
+import ObjectStore
+import Runtime
+package import StoreModel
+import Synchronization
+
+/// What this node knows of the subscriptions whose events wait, or have become dead letters.
+package final class FeedMonitor: Sendable {
+    /// The events in the outboxes for which this node is the first replica that is up.
+    package struct Backlog: Sendable {
+        package let subscription: Subscription
+        package var events = 0
+        package var oldest: HybridTime?
+    }
+
+    /// The dead letters of a subscription in the whole cluster.
+    package struct Letters: Sendable {
+        package let subscription: Subscription
+        package let count: Int
+        package let bound: Int
+    }
+
+    /// The failed deliveries of this node since it last had no event of the subscription.
+    struct Failures {
+        let first: MonotonicInstant
+        var last: DeliveryFailure
+        /// Failures since the last success.
+        var consecutive = 0
+        var failed = MonotonicInstant.zero
+        var succeeded: MonotonicInstant?
+    }
+
+    private let time: any TimeSource
+    private let failuresByID = Mutex<[SubscriptionID: Failures]>([:])
+    private let backlogsByBucket = Mutex<[BucketID: [Backlog]]>([:])
+    private let counted = Mutex<[Letters]>([])
+
+    init(time: any TimeSource) { self.time = time }
+
+    /// As of the last survey of each bucket, in no order.
+    package var backlogs: [Backlog] { self.backlogsByBucket.withLock { $0.values.flatMap(\.self) } }
+
+    /// The subscriptions of which this node stores a dead letter.
+    package internal(set) var letters: [Letters] {
+        get { self.counted.withLock { $0 } }
+        set { self.counted.withLock { $0 = newValue } }
+    }
+
+    /// The reason of the last failed delivery; nil once no event is overdue.
+    package func error(of id: SubscriptionID) -> String? { self.failures(of: id)?.last.description }
+
+    func failures(of id: SubscriptionID) -> Failures? { self.failuresByID.withLock { $0[id] } }
+
+    /// Records the end of a delivery; nil stands for a success.
+    func record(_ failure: DeliveryFailure?, of id: SubscriptionID) {
+        self.failuresByID.withLock { all in
+            guard let failure else {
+                all[id]?.consecutive = 0
+                all[id]?.succeeded = self.time.now
+                return
+            }
+            all[id, default: Failures(first: self.time.now, last: failure)].consecutive += 1
+            all[id]?.last = failure
+            all[id]?.failed = self.time.now
+        }
+    }
+
+    /// Records a survey, and forgets the failures of subscriptions that have recovered or ended.
+    func record(_ backlogs: [Backlog], of bucket: BucketID, overdue: [SubscriptionID]) {
+        self.backlogsByBucket.withLock { $0[bucket] = backlogs }
+        self.failuresByID.withLock { all in
+            for (id, failures) in all where id.bucket == bucket && !overdue.contains(id) {
+                if failures.consecutive == 0
+                    || !backlogs.contains(where: { $0.subscription.id == id })
+                {
+                    all[id] = nil
+                }
+            }
+        }
+    }
+
+    /// Forgets all other buckets, of which this node has no event.
+    func keep(_ buckets: Set<BucketID>) {
+        self.backlogsByBucket.withLock { $0 = $0.filter { buckets.contains($0.key) } }
+        self.failuresByID.withLock { $0 = $0.filter { buckets.contains($0.key.bucket) } }
+    }
+}

@@ -1,0 +1,54 @@
+import Runtime
+import StoreModel
+
+/// The events of one key that wait for one subscription.
+struct KeyBacklog: Sendable {
+    struct Name: Hashable {
+        let key: ObjectKey
+        let subscription: SubscriptionID
+
+        var register: RegisterKey { .object(self.subscription.bucket, self.key) }
+    }
+
+    let name: Name
+    /// Oldest first, and never empty.
+    let events: [ChangeEvent]
+    /// Whether the outbox is half full, and these events are a large share of it.
+    let isCrowded: Bool
+    /// Whether the outbox is full.
+    let blocksWrites: Bool
+    private let touched: HybridTime
+
+    /// Nil if no event waits.
+    init?(_ name: Name, in outbox: KeyOutbox) {
+        let entries = outbox.entries.filter {
+            $0.subscribers.contains(name.subscription.subscriber)
+        }
+        guard let first = entries.first else { return nil }
+        self.name = name
+        self.events = entries.map { $0.event }
+        self.isCrowded =
+            outbox.isHalfFull
+            && 2 * entries.count * outbox.subscribers.count >= outbox.entries.count
+        self.blocksWrites = outbox.isFull
+        self.touched = first.touched
+    }
+
+    /// The backlogs of all subscriptions in the outbox of a register.
+    static func all(in outbox: KeyOutbox, of register: RegisterKey) -> [KeyBacklog] {
+        guard case .object(let bucket, let key) = register else { return [] }
+        return outbox.subscribers.compactMap {
+            KeyBacklog(
+                Name(key: key, subscription: SubscriptionID(of: bucket, subscriber: $0)),
+                in: outbox
+            )
+        }
+    }
+
+    /// Whether no node has taken on these events for so long; a time in the future counts alike.
+    func isUntouched(for duration: Duration, by time: any TimeSource) -> Bool {
+        let now = time.wallMicroseconds
+        let touched = self.touched.microseconds
+        return max(now, touched) - min(now, touched) >= duration.wholeMicroseconds
+    }
+}

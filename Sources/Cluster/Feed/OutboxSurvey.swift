@@ -1,0 +1,216 @@
+import Content
+import MetadataClient
+import ObjectStore
+import PeerProtocol
+import Placement
+import Register
+import Runtime
+import StoreModel
+import Synchronization
+
+/// Counts the events in the local outboxes, and takes over those that no dispatcher works on.
+///
+/// Each bucket is counted in a task of its own, and each subscription is swept in one. So neither
+/// a long backlog nor a dead receiver holds up the others.
+final class OutboxSurvey: Worker {
+    private static let pageRows = RequestBatcher.requestsMax
+    /// The pause before a page, so that all backlogs together take a small share of a core.
+    private static let pagePause = Duration.milliseconds(10)
+
+    /// What one task works on.
+    private enum Work: Hashable {
+        case count(BucketID)
+        case sweep(SubscriptionID)
+    }
+
+    let name = "deliver-events"
+    private let dispatcher: FeedDispatcher
+    /// All tasks read their pages in turn.
+    private let scanner = AsyncMutex()
+    private let running = Mutex<Set<Work>>([])
+    /// The last error of a task since the previous step.
+    private let failure = Mutex<WorkFailure?>(nil)
+
+    init(_ dispatcher: FeedDispatcher) { self.dispatcher = dispatcher }
+
+    private var metadata: MetadataClient { self.dispatcher.metadata }
+    private var settings: FeedSettings { self.dispatcher.settings }
+    private var time: any TimeSource { self.dispatcher.time }
+
+    func step() async throws -> NextStep {
+        var buckets: [BucketID] = []
+        var after: [UInt8]?
+        repeat {
+            let page = try await self.metadata.local.scan(
+                ScanRequest(.outboxes(nil), after: after, limit: 1)
+            )
+            let bucket = page.rows.first?.key.bucket
+            if let bucket { buckets.append(bucket) }
+            after = bucket.map(RegisterKey.endOfObjects) ?? page.next
+        } while after != nil
+        self.dispatcher.monitor.keep(Set(buckets))
+        let up = buckets.isEmpty ? [] : await self.metadata.nodesUp()
+        for bucket in buckets {
+            self.start(.count(bucket)) { try await self.count(bucket, up: up) }
+        }
+        return NextStep(
+            after: self.settings.surveyInterval,
+            failure: self.failure.withLock { $0.take() }
+        )
+    }
+
+    /// Runs `body` in the background, unless that work is still running.
+    private func start(_ work: Work, body: @escaping @Sendable () async throws -> Void) {
+        guard self.running.withLock({ $0.insert(work).inserted }) else { return }
+        self.dispatcher.background.runLong {
+            do { try await body() } catch {
+                self.failure.withLock { $0 = WorkFailure(at: "outboxes", reason: "\(error)") }
+            }
+            _ = self.running.withLock { $0.remove(work) }
+        }
+    }
+
+    private func count(_ bucket: BucketID, up: Set<NodeID>) async throws {
+        guard try await self.metadata.subscribingBucket(bucket, atLeast: .max) != nil else {
+            return try await self.purge(bucket, up: up)
+        }
+        var backlogs: [FeedMonitor.Backlog] = []
+        var seen: Set<SubscriptionID> = []
+        var overdue: [SubscriptionID] = []
+        try await self.forEachPage(of: bucket) { page in
+            for backlog in page {
+                let id = backlog.name.subscription
+                if seen.insert(id).inserted,
+                    let found = try await self.metadata.subscription(id)
+                {
+                    backlogs.append(FeedMonitor.Backlog(subscription: found))
+                }
+                let turn = self.turn(at: backlog, up: up)
+                if !overdue.contains(id), self.isDue(backlog, turn: turn) {
+                    overdue.append(id)
+                    self.start(.sweep(id)) {
+                        try await self.sweep(id, up: up, ownRows: true)
+                        try await self.sweep(id, up: up, ownRows: false)
+                    }
+                }
+                guard turn == 0,
+                    let index = backlogs.firstIndex(where: { $0.subscription.id == id })
+                else { continue }
+                let time = backlog.events[0].time
+                backlogs[index].events += backlog.events.count
+                backlogs[index].oldest = min(backlogs[index].oldest ?? time, time)
+            }
+            return true
+        }
+        self.dispatcher.monitor.record(backlogs, of: bucket, overdue: overdue)
+    }
+
+    /// Tries each abandoned key once, with exponential back-off while none makes progress.
+    ///
+    /// The rows of other replicas are swept, too: those may lack a row, or the way to the receiver.
+    private func sweep(_ id: SubscriptionID, up: Set<NodeID>, ownRows: Bool) async throws {
+        var width = WebhookChannel.requestsMax
+        var pause = self.settings.surveyInterval / 16
+        try await self.forEachPage(of: id.bucket) { page in
+            var due = page.filter { backlog in
+                let turn = self.turn(at: backlog, up: up)
+                return backlog.name.subscription == id && (turn == 0) == ownRows
+                    && self.isDue(backlog, turn: turn)
+            }[...]
+            while !due.isEmpty, !self.dispatcher.isStopped {
+                let results = await self.takeOver(Array(due.prefix(width)))
+                due = due.dropFirst(width)
+                if !ownRows, results.contains(.overtaken) { return false }
+                if results.allSatisfy({ $0 == .waiting }) {
+                    await self.time.sleep(for: pause)
+                    width = WebhookChannel.requestsMax
+                    if !self.hasConfirmedLately(id) {
+                        pause = min(pause * 2, self.settings.surveyInterval)
+                    }
+                } else {
+                    width = Self.pageRows
+                    pause = self.settings.surveyInterval / 16
+                }
+            }
+            return true
+        }
+    }
+
+    /// Whether the receiver works, so that events which it refuses must not slow the sweep down.
+    private func hasConfirmedLately(_ id: SubscriptionID) -> Bool {
+        guard let last = self.dispatcher.monitor.failures(of: id)?.succeeded else { return false }
+        return self.time.now.elapsed(since: last) < self.settings.takeoverDelay * 4
+    }
+
+    /// Empties the outboxes of a deleted bucket, without a search for that bucket at each key.
+    private func purge(_ bucket: BucketID, up: Set<NodeID>) async throws {
+        self.dispatcher.monitor.record([], of: bucket, overdue: [])
+        try await self.forEachPage(of: bucket) { page in
+            let keys = Set(
+                page.filter { self.isDue($0, turn: self.turn(at: $0, up: up)) }.map(\.name.register)
+            )
+            _ = await self.metadata.inBatches(keys.sorted()) { key in
+                await self.attempt(at: key) {
+                    let purged = try await self.metadata.writer.change(
+                        key,
+                        generation: .max,
+                        PurgeKeyChange()
+                    )
+                    try await self.metadata.updateOwnReplica(key, to: purged.state)
+                }
+            }
+            return true
+        }
+    }
+
+    /// Nil if the work fails; the next step then reports that.
+    private func attempt<Value>(at key: RegisterKey, work: () async throws -> Value) async -> Value?
+    {
+        do { return try await work() } catch {
+            let failure = self.metadata.records.failure(at: key, error)
+            self.failure.withLock { $0 = failure }
+            return nil
+        }
+    }
+
+    private func takeOver(_ backlogs: [KeyBacklog]) async -> [FeedDispatcher.Progress?] {
+        await RequestBatcher.batching {
+            await self.dispatcher.background.map(backlogs, width: Self.pageRows) { backlog in
+                await self.attempt(at: backlog.name.register) {
+                    try await self.dispatcher.takeOver(backlog)
+                } ?? .waiting
+            }
+        }
+    }
+
+    /// This node's place among the key's replicas that are up.
+    private func turn(at backlog: KeyBacklog, up: Set<NodeID>) -> Int {
+        let replicas =
+            self.metadata.layouts.layout?.replicaSet(of: backlog.name.register.partition) ?? []
+        return replicas.prefix { $0 != self.metadata.caller.own }.count(where: up.contains)
+    }
+
+    private func isDue(_ backlog: KeyBacklog, turn: Int) -> Bool {
+        backlog.isUntouched(for: self.settings.takeoverDelay * (turn + 1), by: self.time)
+    }
+
+    /// Visits the backlogs in the local rows of a bucket, until `visit` returns false.
+    private func forEachPage(of bucket: BucketID, visit: ([KeyBacklog]) async throws -> Bool)
+        async throws
+    {
+        var after: [UInt8]?
+        while !self.dispatcher.isStopped {
+            let scan = ScanRequest(.outboxes(bucket), after: after, limit: Self.pageRows)
+            let page = try await self.scanner.run {
+                await self.time.sleep(for: Self.pagePause)
+                return try await self.metadata.local.scan(scan)
+            }
+            let backlogs = try page.rows.flatMap { row -> [KeyBacklog] in
+                guard case .live(let bytes) = row.content else { return [] }
+                return KeyBacklog.all(in: try KeyOutbox(decoding: bytes), of: row.key)
+            }
+            guard try await visit(backlogs), let next = page.next else { return }
+            after = next
+        }
+    }
+}

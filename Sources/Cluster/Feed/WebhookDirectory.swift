@@ -1,0 +1,99 @@
+import Encryption
+import Logging
+import MetadataClient
+package import ObjectStore
+import Register
+import Runtime
+package import StoreModel
+import Synchronization
+
+/// The webhooks of the cluster, and a cache of the channels to their receivers.
+package final class WebhookDirectory: Sendable {
+    /// A node that has missed the notice of a change learns of it after this time.
+    private static let ageMax = Duration.seconds(5)
+
+    private struct Cache {
+        var channels: [String: WebhookChannel] = [:]
+        var read: MonotonicInstant?
+        var changed = MonotonicInstant.zero
+    }
+
+    private let metadata: MetadataClient
+    private let settings: FeedSettings
+    private let logger: Logger
+    private let cache = Mutex(Cache())
+    private let refreshes = SingleFlight<Bool>()
+    /// Stands for each webhook that was deleted; all its deliveries fail.
+    private let closed: WebhookChannel
+
+    init(metadata: MetadataClient, settings: FeedSettings, logger: Logger) {
+        self.metadata = metadata
+        self.settings = settings
+        self.logger = logger
+        self.closed = WebhookChannel(
+            "",
+            record: WebhookRecord(url: "", buckets: []),
+            sink: nil,
+            time: metadata.environment.time,
+            logger: logger
+        )
+    }
+
+    private var now: MonotonicInstant { self.metadata.environment.time.now }
+
+    /// All webhooks with plain secrets, as they were at some instant during the call.
+    package func read() async throws(ClusterError) -> [String: WebhookRecord] {
+        let body = try await self.metadata.read(.accessKeys).body
+        let stored = try self.metadata.records.decoding(.accessKeys) {
+            try AccessKeysRecord(body: body)
+        }.webhooks
+        let plain = stored.compactMapValues { $0.decrypted(with: self.metadata.keyring.keys) }
+        guard plain.count == stored.count else { throw ClusterError(.keyUnavailable) }
+        return plain.merging(self.settings.fixedWebhooks) { _, fixed in fixed }
+    }
+
+    /// Makes the next delivery read the webhooks again.
+    package func invalidate() { self.cache.withLock { $0.changed = self.now } }
+
+    /// - Throws: `quorumUnavailable` if the webhooks cannot be read.
+    func channel(of subscription: Subscription) async throws(ClusterError) -> WebhookChannel {
+        // The first refresh that this waits for may have begun before a change.
+        for _ in 0..<2 where !self.isValid {
+            await self.refreshes.run(true) { await self.refresh() }
+        }
+        guard self.isValid else {
+            throw ClusterError(.quorumUnavailable, "the webhooks cannot be read")
+        }
+        return self.cache.withLock { $0.channels[subscription.webhook] } ?? self.closed
+    }
+
+    private var isValid: Bool {
+        self.cache.withLock { cache in
+            cache.read.map { $0 >= cache.changed && self.now.elapsed(since: $0) < Self.ageMax }
+                ?? false
+        }
+    }
+
+    private func refresh() async {
+        let began = self.now
+        guard let records = try? await self.read() else { return }
+        var channels = self.cache.withLock { $0.channels }.filter {
+            records[$0.key] == $0.value.record
+        }
+        for (name, record) in records.sortedByName where channels[name] == nil {
+            // The same call has validated the webhook before it was stored.
+            let sink = try? self.settings.connect?(record)
+            channels[name] = WebhookChannel(
+                name,
+                record: record,
+                sink: sink,
+                time: self.metadata.environment.time,
+                logger: self.logger
+            )
+        }
+        self.cache.withLock { cache in
+            cache.channels = channels
+            cache.read = began
+        }
+    }
+}

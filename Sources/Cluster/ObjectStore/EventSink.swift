@@ -1,0 +1,54 @@
+package import StoreModel
+
+/// An event, with all that its receiver is told.
+package struct EventMessage: Sendable {
+    /// Each repetition has the same id.
+    package let id: EventID
+    package let bucket: BucketSummary
+    package let key: ObjectKey
+    package let event: ChangeEvent
+    /// The id of the bucket's rule that asks for the event.
+    package let rule: String
+
+    package init(
+        _ event: ChangeEvent,
+        of key: ObjectKey,
+        in bucket: BucketSummary,
+        for subscription: SubscriptionID,
+        rule: String
+    ) {
+        self.id = EventID(event.sequencer, of: key, for: subscription)
+        self.bucket = bucket
+        self.key = key
+        self.event = event
+        self.rule = rule
+    }
+}
+
+/// A receiver has not confirmed an event, which it may have got all the same.
+package struct DeliveryFailure: Error, Hashable, CustomStringConvertible {
+    package static let notAllowed = Self("the webhook was deleted, or no longer allows the bucket")
+
+    /// The reason for operators, without secrets and without any text of the receiver.
+    package let description: String
+    /// Whether the receiver has answered, and so may accept other events.
+    package let isRefusal: Bool
+
+    package init(_ description: String, isRefusal: Bool = false) {
+        self.description = description
+        self.isRefusal = isRefusal
+    }
+}
+
+/// The receiver of one webhook.
+package protocol EventSink: Sendable {
+    /// Returns once the receiver has confirmed the event, or throws within ten seconds.
+    func deliver(_ message: EventMessage) async throws(DeliveryFailure)
+}
+
+/// The cause of `busy` if too many events of the key wait (rule FEED-7).
+package struct OutboxFull: Error, CustomStringConvertible {
+    package let description = "Too many events of this key wait for a webhook of its bucket."
+
+    package init() {}
+}
