@@ -26,6 +26,7 @@ PAGES = {
     "overview": ({}, "nodes up"),
     "buckets": ({}, "rclone|Created"),
     "keys": ({}, "all rights"),
+    "events": ({}, "Webhooks"),
     "imports": ({}, "Remotes"),
     "access": ({}, "built in"),
     "nodes": ({}, "Members"),

@@ -61,6 +61,9 @@ static const struct {
     {"access.js", (const unsigned char[]){
 #embed "../../API/Console/Web/access.js"
     , 0}},
+    {"events.js", (const unsigned char[]){
+#embed "../../API/Console/Web/events.js"
+    , 0}},
     {"imports.js", (const unsigned char[]){
 #embed "../../API/Console/Web/imports.js"
     , 0}},

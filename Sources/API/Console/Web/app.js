@@ -5,6 +5,7 @@ import { call, session, TOKEN } from "./api.js";
 import { browse } from "./browse.js";
 import { buckets } from "./buckets.js";
 import { button, failure, h, heading, href, name, notice, show, stack } from "./dom.js";
+import { events } from "./events.js";
 import { imports } from "./imports.js";
 import { jobs } from "./jobs.js";
 import { keys } from "./keys.js";
@@ -28,6 +29,7 @@ const PAGES = {
     access: { title: "Access", render: access, needsAdmin: true },
     nodes: { title: "Nodes", render: nodes, needsAdmin: true },
     imports: { title: "Import", render: imports, needsAdmin: true },
+    events: { title: "Events", render: events, needsAdmin: true },
     jobs: { title: "Jobs", render: jobs },
 };
 

@@ -1,6 +1,6 @@
-// The settings of a bucket: versioning, snapshots, object lock, encryption, quota, lifecycle rules, CORS rules and policy.
+// The settings of a bucket: versioning, snapshots, object lock, encryption, quota, lifecycle, CORS, events and policy.
 
-import { call, children, findBucket, s3, s3Document, session, text, xml } from "./api.js";
+import { call, findBucket, s3, s3Document, session, text, xml } from "./api.js";
 import { setVersioning, usedBytes } from "./buckets.js";
 import {
     badge,
@@ -228,13 +228,60 @@ const CORS = {
     ],
 };
 
+const EVENT_GROUPS = {
+    ObjectCreated: "Writes and copies",
+    ObjectRemoved: "Deletions",
+    LifecycleExpiration: "Expiry",
+    ObjectTagging: "Tags",
+};
+
+const EVENTS = {
+    kind: "notification",
+    title: "Events",
+    root: "NotificationConfiguration",
+    element: "QueueConfiguration",
+    // S3 has no request that deletes this document.
+    empty: "<NotificationConfiguration/>",
+    none: "No rules. A rule tells a webhook of changes in this bucket.",
+    columns: ["Webhook|name", "Events|name", "Keys|name wide"],
+    cells: (rule) => [
+        name(rule.querySelector("Queue, Topic, CloudFunction").textContent),
+        all(rule, "Event").join(", "),
+        name(all(rule, "Name").map((end, index) => `${end} “${all(rule, "Value")[index]}”`).join(", ") || "all"),
+    ],
+    fields: () => [
+        field("Webhook", {
+            name: "webhook",
+            required: true,
+            hint: "A name that an administrator has allowed for this bucket.",
+        }),
+        h(
+            "div.row",
+            null,
+            Object.entries(EVENT_GROUPS).map(([group, label]) => checkbox(label, { name: group, checked: true })),
+        ),
+        field("Prefix", { name: "prefix", hint: "Optional, for example uploads/." }),
+        field("Suffix", { name: "suffix", hint: "Optional, for example .jpg." }),
+    ],
+    rule: (values) => [
+        ["Queue", `arn:aws:sqs:::${values.webhook}`],
+        ...Object.keys(EVENT_GROUPS).filter((group) => values[group]).map((group) => ["Event", `s3:${group}:*`]),
+        ["Filter", [[
+            "S3Key",
+            ["prefix", "suffix"].filter((end) => values[end]).map((
+                end,
+            ) => ["FilterRule", [["Name", end], ["Value", values[end]]]]),
+        ]]],
+    ],
+};
+
 /** A document that is a list of rules. Adding or removing one leaves the others as they are. */
 async function rules(page, bucket, type) {
     const shown = await read(bucket, type.kind);
-    const elements = shown ? children(shown.responseXML.documentElement, type.element) : [];
+    const elements = shown ? [...shown.responseXML.documentElement.children] : [];
     const sources = elements.map((element) => new XMLSerializer().serializeToString(element));
     const save = (list) =>
-        write(bucket, type.kind, shown, list.length ? `<${type.root}>${list.join("")}</${type.root}>` : null);
+        write(bucket, type.kind, shown, list.length ? `<${type.root}>${list.join("")}</${type.root}>` : type.empty);
     async function add() {
         const submit = (values) => save([...sources, xml([[type.element, type.rule(values)]])]);
         if (await dialog(`${type.title}: add a rule`, type.fields(), { action: "Add", submit })) page.reload();
@@ -331,6 +378,7 @@ export async function settings(page) {
         section("Encryption", encryption(page, bucket)),
         section("Lifecycle", rules(page, bucket, LIFECYCLE)),
         section("CORS", rules(page, bucket, CORS)),
+        section("Events", rules(page, bucket, EVENTS)),
         section("Policy", policy(page, bucket)),
     ]);
     show(

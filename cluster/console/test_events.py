@@ -1,0 +1,39 @@
+"""The page Events, and the subscriptions in the settings of a bucket."""
+
+from lib.cluster import wait_until
+from lib.receiver import Receiver
+
+
+def test_a_bucket_subscribes_and_its_dead_letters_are_sent_again(admin, cluster, tmp_path):
+    s3 = cluster.s3(1)
+    s3.create_bucket(Bucket="watched")
+    with Receiver(tmp_path) as receiver:
+        admin.open("events")
+        admin.click("Add webhook")
+        admin.fill(Name="app", URL=receiver.url, Buckets="watch*", **{"Bearer token": "token"})
+        admin.click("Save")
+        admin.sees("whsec_")
+        admin.open("settings", bucket="watched")
+        admin.click("Add Events rule")
+        admin.fill(Webhook="app", Suffix=".jpg")
+        admin.click("Add")
+        admin.sees("suffix “.jpg”")
+
+        receiver.kill()
+        cluster.command("webhook", "set", "app", "--retry-for", "1s")
+        s3.put_object(Bucket="watched", Key="<b>a b.jpg")
+        wait_until(lambda: cluster.command("events", "list", "watched", "app").stdout, "there is no dead letter")
+        admin.open("events")
+        admin.click("Show: watched for app")
+        admin.sees("<b>a b.jpg")
+        admin.click("Send all again")
+        admin.sees("The others are kept: connection refused")
+        receiver.start()
+        admin.click("Send all again")
+        assert wait_until(receiver.events, "it is not sent")[0].headers["authorization"] == "Bearer token"
+
+    admin.open("settings", bucket="watched")
+    admin.click("Remove Events rule 1")
+    admin.click("Remove")
+    admin.sees("A rule tells a webhook")
+    cluster.wait_until_healthy()
