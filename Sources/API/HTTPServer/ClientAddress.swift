@@ -8,6 +8,8 @@ package final class ClientAddress: Sendable {
 
     /// The port is 0 if a proxy has named none.
     package let socket: SocketAddress?
+    /// The address without its port; empty if it is unknown.
+    package let host: String
     /// Address and port, for logs.
     package let text: String
     /// The client as ``ConnectionLimiter`` and other limits count it.
@@ -15,6 +17,7 @@ package final class ClientAddress: Sendable {
 
     init(_ socket: SocketAddress?) {
         self.socket = socket
+        self.host = socket?.ipAddress ?? ""
         self.limitKey = ConnectionLimiter.client(socket)
         guard let host = socket?.ipAddress, let port = socket?.port else {
             self.text = "unknown"

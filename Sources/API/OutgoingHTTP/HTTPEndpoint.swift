@@ -76,9 +76,7 @@ package struct HTTPEndpoint: Sendable {
     )
         async throws -> (head: HTTPResponseHead, body: HTTPResponseBody)
     {
-        precondition(target.utf8.first == UInt8(ascii: "/"), "A target cannot change the host.")
-        let scheme = self.tls == nil ? "http" : "https"
-        var request = HTTPClientRequest(url: "\(scheme)://\(self.origin)\(target)")
+        var request = HTTPClientRequest(url: self.url(of: target))
         request.method = method
         request.headers = headers
         request.tlsConfiguration = self.tls
@@ -118,6 +116,40 @@ package struct HTTPEndpoint: Sendable {
         }
     }
 
+    /// Posts a body, and returns the status; the rest of the response cannot change the result.
+    ///
+    /// - Throws: ``HTTPFailure`` if no status has arrived within `timeout`.
+    package func post(
+        _ body: ByteBuffer,
+        to target: String,
+        headers: HTTPHeaders,
+        within timeout: TimeAmount
+    ) async throws -> UInt {
+        let reader = StatusReader()
+        do {
+            let request = try HTTPClient.Request(
+                url: self.url(of: target),
+                method: .POST,
+                headers: headers,
+                body: .byteBuffer(body),
+                tlsConfiguration: self.tls
+            )
+            try await self.client.execute(
+                request: request,
+                delegate: reader,
+                deadline: .now() + timeout
+            ).get()
+        } catch {
+            if reader.status == 0 { throw self.origin.failure(of: error) ?? error }
+        }
+        return reader.status
+    }
+
+    private func url(of target: String) -> String {
+        precondition(target.utf8.first == UInt8(ascii: "/"), "A target cannot change the host.")
+        return (self.tls == nil ? "http://" : "https://") + self.origin.description + target
+    }
+
     private var client: HTTPClient {
         Self.clients.withLock { clients in
             let key = ClientSettings(
@@ -142,6 +174,38 @@ package struct HTTPEndpoint: Sendable {
             return client
         }
     }
+}
+
+/// Keeps the status of a response, and skips a short body so that the connection can be reused.
+private final class StatusReader: HTTPClientResponseDelegate {
+    private static let bodyBytesMax = 64 << 10
+
+    private let code = Atomic<UInt>(0)
+    private let bodyBytes = Atomic(0)
+
+    /// 0 until the head has arrived.
+    var status: UInt { self.code.load(ordering: .acquiring) }
+
+    func didReceiveHead(task: HTTPClient.Task<Void>, _ head: HTTPResponseHead) -> EventLoopFuture<
+        Void
+    > {
+        self.code.store(head.status.code, ordering: .releasing)
+        return task.eventLoop.makeSucceededVoidFuture()
+    }
+
+    func didReceiveBodyPart(task: HTTPClient.Task<Void>, _ buffer: ByteBuffer) -> EventLoopFuture<
+        Void
+    > {
+        guard
+            self.bodyBytes.add(buffer.readableBytes, ordering: .relaxed).newValue
+                <= Self.bodyBytesMax
+        else {
+            return task.eventLoop.makeFailedFuture(HTTPFailure.tooLong(limit: Self.bodyBytesMax))
+        }
+        return task.eventLoop.makeSucceededVoidFuture()
+    }
+
+    func didFinishRequest(task: HTTPClient.Task<Void>) {}
 }
 
 extension HTTPOrigin {

@@ -87,7 +87,9 @@ extension S3Service {
         let condition = try TargetCondition(headers)
         let checks = try BodyChecks.ofObject(headers)
         let body = CheckedBody(file: reader, checks, sender: request.sender, record: request.record)
-        return try await self.objects.put(body, condition, request)
+        return try await request.eventSender.acting { () throws(S3Error) in
+            try await self.objects.put(body, condition, request)
+        }
     }
 
     private func response(

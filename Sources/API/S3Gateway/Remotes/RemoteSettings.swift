@@ -4,7 +4,7 @@ package import StoreModel
 
 /// The settings of another store's bucket, as far as a bucket here can have them.
 package struct RemoteSettings: Sendable {
-    /// The documents that no bucket here has.
+    /// The documents that are not taken over.
     private static let unsupported: [(subresource: String, root: String)] = [
         ("notification", "NotificationConfiguration"), ("replication", "ReplicationConfiguration"),
         ("website", "WebsiteConfiguration"), ("logging", "BucketLoggingStatus"),
@@ -57,7 +57,10 @@ package struct RemoteSettings: Sendable {
                 query: [(subresource, "")]
             )
             if (try? await source.client.document(named: root, in: response))?.isBlank == false {
-                self.note("The setting \(subresource): buckets here have none.")
+                let reason =
+                    subresource == "notification"
+                    ? "subscribe to a webhook here" : "buckets here have none"
+                self.note("The setting \(subresource): \(reason).")
             }
         }
     }

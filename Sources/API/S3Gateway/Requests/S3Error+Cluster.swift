@@ -40,6 +40,7 @@ extension S3Error {
             // The store's own words may name its address, so only the log gets them.
             self = S3Error(code, "\(message) \(cause.problem.text.code).")
         }
+        if let cause = error.cause as? OutboxFull { self = S3Error(code, cause.description) }
         if error.undecodable != nil {
             self = S3Error(
                 code,

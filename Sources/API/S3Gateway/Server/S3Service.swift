@@ -320,7 +320,15 @@ package final class S3Service: HTTPResponder {
         try RefusedHeaders.check(request.headers, of: operation)
         if !request.target.query.isEmpty { try RefusedHeaders.checkQuery(of: request) }
         let result: GatewayResponse
-        do throws(S3Error) { result = try await operation.handler(self, request, identity) } catch {
+        do throws(S3Error) {
+            func handle() async throws(S3Error) -> GatewayResponse {
+                try await operation.handler(self, request, identity)
+            }
+            switch request.method {
+            case .GET, .HEAD: result = try await handle()
+            default: result = try await request.eventSender.acting(handle)
+            }
+        } catch {
             guard error.code == .noSuchKey, operation.traits.contains(.refusesMarker) else {
                 throw error
             }

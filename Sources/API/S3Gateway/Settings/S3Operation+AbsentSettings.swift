@@ -16,11 +16,6 @@ extension S3Operation {
         ),
         .switchingOff("logging", action: "s3:PutBucketLogging", root: "BucketLoggingStatus"),
         .switchingOff(
-            "notification",
-            action: "s3:PutBucketNotification",
-            root: "NotificationConfiguration"
-        ),
-        .switchingOff(
             "requestPayment",
             action: "s3:PutBucketRequestPayment",
             root: "RequestPaymentConfiguration",

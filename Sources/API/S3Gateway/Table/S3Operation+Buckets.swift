@@ -12,6 +12,7 @@ extension S3Operation {
             .headBucket, .deleteBucket, .getBucketLocation, .getBucketVersioning,
             .putBucketVersioning, .getBucketAcl, .putBucketAcl,
         ] + S3Operation.ofFixedSettings + S3Operation.ofAbsentSettings + S3Operation.ofEncryption
+        + S3Operation.ofEvents
 
     static let listObjectsV2 = S3Operation(
         "ListObjectsV2", route: .bucket(.GET, as: .listV2),
@@ -121,9 +122,6 @@ extension S3Operation {
         },
         .reading("logging", as: "BucketLogging") { _, _ in
             .xml(XMLWriter.document("BucketLoggingStatus") { _ in })
-        },
-        .reading("notification", as: "BucketNotification") { _, _ in
-            .xml(XMLWriter.document("NotificationConfiguration") { _ in })
         },
         .reading("requestPayment", as: "BucketRequestPayment") { _, _ in
             .xml(

@@ -52,7 +52,8 @@ package struct JSONLine: Sendable {
         self.bytes.append(UInt8(ascii: ":"))
     }
 
-    private static func quote(_ text: String, into bytes: inout [UInt8]) {
+    /// Appends a string in JSON.
+    package static func quote(_ text: String, into bytes: inout [UInt8]) {
         bytes.append(UInt8(ascii: "\""))
         text.withBytes { text in
             guard text.contains(where: Self.needsEscape) else { return bytes.append(text: text) }

@@ -17,7 +17,7 @@ struct OperationTableTests {
     func documents() {
         #expect(
             (BucketDocumentType.all.map(\.kind) + [
-                .objectLock, .encryption, .snapshotSchedule, .code, .upstream,
+                .objectLock, .encryption, .snapshotSchedule, .code, .upstream, .notification,
             ])
             .map(\.rawValue).sorted()
                 == BucketDocument.Kind.allCases.map(\.rawValue).sorted()

@@ -489,3 +489,7 @@ extension MemoryStore {
 
     nonisolated func keyName(of key: WrappedKey) -> String? { nil }
 }
+
+extension MemoryStore {
+    func webhooks(allowedFor bucket: BucketName) -> [String] { ["first", "second"] }
+}

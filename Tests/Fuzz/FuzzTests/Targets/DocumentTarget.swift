@@ -56,6 +56,11 @@ enum DocumentTarget {
             )
         case "CORSConfiguration":
             try Self.checkAgain(bytes, read: CORSRules.init(parsing:), write: \.document)
+        case "NotificationConfiguration":
+            try Self.checkAgain(bytes, read: NotificationRules.init(document:), write: \.document)
+            if let rules = try? NotificationRules(document: bytes) {
+                _ = try NotificationRules(decoding: rules.encoded)
+            }
         case "LifecycleConfiguration":
             try Self.checkLifecycle(bytes)
         case "PublicAccessBlockConfiguration":

@@ -68,6 +68,9 @@ enum RowTarget {
         Sort(Version.self, Self.checkVersion),
         Sort(DiskMark.self),
         Sort(DiskRow.self),
+        Sort(KeyOutbox.self),
+        Sort(DeadLetter.self),
+        Sort(NotificationRules.self) { _ = $0.document },
     ]
 
     static func check(_ bytes: [UInt8]) throws {

@@ -1,0 +1,113 @@
+import Cryptography
+package import ObjectStore
+package import S3Protocol
+package import StoreModel
+
+/// The requests that deliver events to one webhook.
+///
+/// Source: S3, "Event message structure"; the signature is that of Standard Webhooks 1.0.
+package struct WebhookFormat: Sendable {
+    private static let secretPrefix = "whsec_"
+    /// Amazon names this as principal and address of events without a client.
+    private static let service = "s3.amazonaws.com"
+
+    private let region: String
+    private let authorization: SecretText?
+    private let key: AuthenticationKey?
+
+    package init(of webhook: WebhookRecord, region: String) {
+        let token = webhook.token
+        self.region = region
+        // As in MinIO, a token of two words brings its own scheme.
+        self.authorization =
+            token.isEmpty ? nil : SecretText(token.contains(" ") ? token : "Bearer " + token)
+        self.key = Self.key(in: webhook.signingSecret).map(AuthenticationKey.init)
+    }
+
+    package static func signingSecret(ofKey key: [UInt8]) -> String {
+        Self.secretPrefix + Base64.text(key)
+    }
+
+    /// Nil unless the text is `whsec_` and Base64.
+    package static func key(in signingSecret: String) -> [UInt8]? {
+        signingSecret.hasPrefix(Self.secretPrefix)
+            ? Base64.bytes(String(signingSecret.dropFirst(Self.secretPrefix.count))) : nil
+    }
+
+    /// The headers and the JSON of a POST; `seconds` is the time of this attempt, since 1970.
+    package func request(for message: EventMessage, at seconds: UInt64) -> (
+        headers: [HeaderField], body: [UInt8]
+    ) {
+        let body = self.body(of: message)
+        let id = message.id.description
+        var headers = [
+            HeaderField("content-type", "application/json"), HeaderField("webhook-id", id),
+            HeaderField("webhook-timestamp", String(seconds)),
+        ]
+        if let key = self.key {
+            let code = key.code(for: Array("\(id).\(seconds).".utf8) + body)
+            headers.append(HeaderField("webhook-signature", "v1," + Base64.text(code)))
+        }
+        if let value = self.authorization {
+            headers.append(HeaderField("authorization", value.revealed))
+        }
+        return (headers, body)
+    }
+
+    /// Amazon's record, beside the two fields that MinIO adds.
+    private func body(of message: EventMessage) -> [UInt8] {
+        let event = message.event
+        let sender = event.sender
+        let bucket = message.bucket
+        let owner = bucket.settings.access.owner
+        let request = Hexadecimal.text(sender.request).uppercased()
+        var json: [UInt8] = []
+        json.reserveCapacity(1_024)
+        func add(_ markup: StaticString, _ text: String) {
+            json.append(literal: markup)
+            JSONLine.quote(text, into: &json)
+        }
+        add(#"{"EventName":"#, "s3:" + event.effect.type.name)
+        add(#","Key":"#, bucket.name.text + "/" + message.key.description)
+        add(#","Records":[{"eventVersion":"2.3","eventSource":"aws:s3","awsRegion":"#, self.region)
+        add(#","eventTime":"#, Self.text(of: event.time))
+        add(#","eventName":"#, event.effect.type.name)
+        add(
+            #","userIdentity":{"principalId":"#,
+            sender.principal.isEmpty ? Self.service : sender.principal
+        )
+        add(
+            #"},"requestParameters":{"sourceIPAddress":"#,
+            sender.address.isEmpty ? Self.service : sender.address
+        )
+        add(#"},"responseElements":{"x-amz-request-id":"#, request)
+        add(#","x-amz-id-2":"#, request)
+        add(#"},"s3":{"s3SchemaVersion":"1.0","configurationId":"#, message.rule)
+        add(#","bucket":{"name":"#, bucket.name.text)
+        add(#","ownerIdentity":{"principalId":"#, owner.isEmpty ? KeyUser.root.name : owner)
+        add(#"},"arn":"#, bucket.name.arn)
+        add(#"},"object":{"key":"#, Self.formEncoded(message.key))
+        add(#","eTag":"#, event.effect.etag)
+        if bucket.settings.versioning != .never || event.effect.version != .null {
+            add(#","versionId":"#, event.effect.version.description)
+        }
+        add(#","sequencer":"#, event.sequencer.description)
+        json.append(literal: #","size":"#)
+        json.append(number: event.effect.size)
+        json.append(literal: "}}}]}")
+        return json
+    }
+
+    /// A time in RFC 3339, with milliseconds.
+    package static func text(of time: HybridTime) -> String {
+        var bytes: [UInt8] = []
+        CalendarTime.writeISO8601(sinceEpoch: Int64(time.milliseconds), into: &bytes)
+        return String(decoding: bytes, as: UTF8.self)
+    }
+
+    /// A key as events have it: percent-encoded apart from slashes, with `+` for a space.
+    package static func formEncoded(_ key: ObjectKey) -> String {
+        key.bytes.split(separator: 0x20, omittingEmptySubsequences: false)
+            .map { PercentEncoding.encode($0, escapingSlash: false) }.joined(separator: "+")
+    }
+}
