@@ -37,6 +37,7 @@ package struct SettingsDocument: Sendable, Codable, AuditedBody, CustomStringCon
     package var keys: [Key] = []
     package var identities: IdentityDocument?
     package var remotes: [RemoteDocument]?
+    package var webhooks: [WebhookDocument]?
     package var buckets: [Bucket] = []
     /// Users by canonical id.
     package var quotas: [QuotaReport] = []
@@ -48,6 +49,7 @@ package struct SettingsDocument: Sendable, Codable, AuditedBody, CustomStringCon
         for index in self.keys.indices { document.keys[index].secret = "" }
         document.identities = self.identities?.withoutSecrets
         document.remotes = self.remotes?.map(\.withoutSecrets)
+        document.webhooks = self.webhooks?.map(\.withoutSecrets)
         return document
     }
 
@@ -59,6 +61,7 @@ package struct SettingsDocument: Sendable, Codable, AuditedBody, CustomStringCon
             (self.identities?.issuers?.count, "issuers"),
             (self.identities?.roles?.count, "roles"),
             (self.remotes?.count, "remotes"),
+            (self.webhooks?.count, "webhooks"),
         ]
         return "\(self.keys.count) keys, \(self.buckets.count) buckets, \(self.quotas.count) quotas"
             + counts.map { count, name in count ?? 0 > 0 ? ", \(count ?? 0) \(name)" : "" }.joined()

@@ -148,6 +148,8 @@ package struct NodeStatus: Hashable, Sendable, Codable {
     package var undecodableRecords: [String]?
     /// Null from a node of an older release.
     package var failingWorkers: [FailingWorker]?
+    /// The 200 subscriptions that are furthest behind; null if no event is undelivered.
+    package var subscriptions: [SubscriptionReport]?
     /// The stripes of that share; null if there are none, or while they are being checked.
     package var stripes: StripeReport?
     /// Null unless the node has further disks.

@@ -54,7 +54,7 @@ struct ClusterOperations: Sendable {
     }
 
     /// The status of each member that responds; nil if this release cannot read its report.
-    private func statuses() async -> [NodeID: NodeStatus?] {
+    func statuses() async -> [NodeID: NodeStatus?] {
         await self.relay.gather(.status, from: self.members)
     }
 

@@ -1,5 +1,6 @@
 import AdminAPI
 import Coordinator
+import Feed
 import FoundationEssentials
 import Membership
 import PeerProtocol
@@ -140,6 +141,7 @@ struct NodeRelay: Sendable {
                 return Self.encode(Reply(value: true))
             case .accessChanged?:
                 self.keys.invalidate()
+                admin.coordinator.feed.webhooks.invalidate()
                 return Self.encode(Reply(value: true))
             case .copies?: return Self.encode(Reply(value: await admin.copies()))
             case .traffic?: return Self.encode(Reply(value: self.monitor.traffic.intervals))

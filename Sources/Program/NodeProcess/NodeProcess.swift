@@ -2,6 +2,7 @@ import AdminAPI
 package import Administration
 import ChunkStore
 import Coordinator
+import Feed
 import FoundationEssentials
 import Logging
 import MetadataClient
@@ -76,6 +77,9 @@ package enum NodeProcess {
         let otherStores = S3Connector(time: environment.time, dial: RemoteConnection.init)
         var settings = configuration.coordinator
         settings.jobs.remotes = otherStores
+        settings.feed.connect = { [region = configuration.s3.region] in
+            try WebhookConnection(to: $0, region: region, time: environment.time)
+        }
         let clusterNode = ClusterNode(
             storage: node,
             remote: remote,

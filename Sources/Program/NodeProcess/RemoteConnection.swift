@@ -17,16 +17,15 @@ struct RemoteConnection: RemoteTransport {
         init(_ parts: HTTPResponseBody) { self.parts = parts }
     }
 
-    private var endpoint: HTTPEndpoint
+    private let endpoint: HTTPEndpoint
 
     /// - Throws: if `authorities` is neither empty nor PEM.
     init(to url: ServerURL, authorities: String) throws {
-        self.endpoint = HTTPEndpoint(HTTPOrigin(host: url.host, port: url.port))
-        self.endpoint.idleTimeout = Self.timeout
-        self.endpoint.reusesConnections = true
-        if url.isSecure {
-            try self.endpoint.useTLS(trusting: authorities.isEmpty ? nil : Array(authorities.utf8))
-        }
+        self.endpoint = try HTTPEndpoint(
+            pooledTo: url,
+            authorities: authorities,
+            idleTimeout: Self.timeout
+        )
     }
 
     func send(_ request: RemoteRequest) async throws -> RemoteResponse {
@@ -46,6 +45,18 @@ struct RemoteConnection: RemoteTransport {
             headers: head.headers.map { HeaderField($0.name, $0.value) }
         ) {
             request.method == .head ? nil : try await body.parts.next()
+        }
+    }
+}
+
+extension HTTPEndpoint {
+    /// A server that an administrator has named; empty `authorities` stand for those of the system.
+    init(pooledTo url: ServerURL, authorities: String, idleTimeout: TimeAmount) throws {
+        self.init(HTTPOrigin(host: url.host, port: url.port))
+        self.idleTimeout = idleTimeout
+        self.reusesConnections = true
+        if url.isSecure {
+            try self.useTLS(trusting: authorities.isEmpty ? nil : Array(authorities.utf8))
         }
     }
 }

@@ -23,6 +23,8 @@ package struct MinIOOptions: Hashable, Sendable {
     package private(set) var aliases: [Alias] = []
     package private(set) var ignored: [String] = []
     package private(set) var errors: [String] = []
+    /// The variables of each webhook by its name: `ENABLE`, `ENDPOINT` and `AUTH_TOKEN`.
+    private var webhookVariables: [String: [String: String]] = [:]
     private var directories: [String] = []
 
     package init(arguments: [String], environment: [String: String]) {
@@ -181,6 +183,15 @@ package struct MinIOOptions: Hashable, Sendable {
         }
     }
 
+    // MARK: Webhooks
+
+    /// The enabled webhooks, sorted by name; as in MinIO, one without a name is called `_`.
+    package var webhooks: [(name: String, url: String?, token: String?)] {
+        self.webhookVariables.sortedByName
+            .filter { ["on", "true", "1", "enabled"].contains($0.value["ENABLE"]?.lowercased()) }
+            .map { ($0.key, $0.value["ENDPOINT"], $0.value["AUTH_TOKEN"]) }
+    }
+
     // MARK: Variables
 
     private static let variables = [
@@ -236,6 +247,10 @@ package struct MinIOOptions: Hashable, Sendable {
             }
             self.environment.merge([Setting.variable(of: setting): text]) { own, _ in own }
             self.aliases.append(Alias(name: name, setting: setting))
+        } else if let match = name.wholeMatch(
+            of: /MINIO_NOTIFY_WEBHOOK_(ENABLE|ENDPOINT|AUTH_TOKEN)(?:_(.+))?/
+        ) {
+            self.webhookVariables[String(match.2 ?? "_"), default: [:]][String(match.1)] = value
         } else if Self.dataVariables.contains(where: name.hasPrefix),
             !["off", "false", "ec:0"].contains(value.lowercased())
         {

@@ -45,7 +45,7 @@ struct Triolet: AsyncParsableCommand {
                 name: "Bucket",
                 subcommands: [
                     BucketCommand.self, SnapshotCommand.self, ForkCommand.self, QuotaCommand.self,
-                    RemoteCommand.self, ImportCommand.self,
+                    RemoteCommand.self, ImportCommand.self, WebhookCommand.self, EventsCommand.self,
                 ]
             ),
             CommandGroup(

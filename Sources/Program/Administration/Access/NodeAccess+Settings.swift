@@ -37,6 +37,7 @@ extension NodeAccess {
             settings[.upstream] = nil
             return (try Self.bucketName(bucket.name, kind: .invalid), settings)
         }
+        for webhook in document.webhooks ?? [] { _ = try await self.set(webhook) }
         if !keys.isEmpty || document.identities != nil {
             try await self.set(
                 document.identities ?? IdentityDocument(),
@@ -120,6 +121,11 @@ extension SettingsDocument {
         if !record.remotes.isEmpty {
             self.remotes = record.remotes.sortedByName.map {
                 RemoteDocument(name: $0.key, $0.value)
+            }
+        }
+        if !record.webhooks.isEmpty {
+            self.webhooks = record.webhooks.sortedByName.map {
+                WebhookDocument(name: $0.key, $0.value)
             }
         }
         self.buckets = buckets.map {

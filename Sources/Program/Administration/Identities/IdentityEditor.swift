@@ -9,6 +9,7 @@ struct IdentityEditor {
     var keys: [AccessKey]
     var identities: Identities
     var remotes: [String: RemoteRecord]
+    var webhooks: [String: WebhookRecord]
     private let settings: KeyRoster.Settings
     /// The keys and users before the edit.
     let roster: KeyRoster
@@ -17,6 +18,7 @@ struct IdentityEditor {
         self.keys = record.keys
         self.identities = record.identities
         self.remotes = record.remotes
+        self.webhooks = record.webhooks
         self.settings = settings
         self.roster = KeyRoster(settings, record)
     }

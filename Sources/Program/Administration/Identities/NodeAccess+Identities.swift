@@ -27,6 +27,7 @@ extension NodeAccess {
                 record.keys = editor.keys
                 record.identities = editor.identities
                 record.remotes = editor.remotes
+                record.webhooks = editor.webhooks
             }
         } catch let refusal as AccessKeysChange.Refusal { throw AdminError(refusal) }
         self.tokens.keys.invalidate()

@@ -85,8 +85,8 @@ extension Endpoints {
 }
 
 extension AnyEndpoint {
-    /// Whether the answer may have to wait for another store, and so take minutes.
-    package var asksOtherStore: Bool {
-        Endpoints.ofImports.contains { $0.path == self.path }
+    /// Whether the answer may have to wait for another server, and so take minutes.
+    package var asksOtherServer: Bool {
+        (Endpoints.ofImports + [Endpoints.resendDeadLetters]).contains { $0.path == self.path }
     }
 }

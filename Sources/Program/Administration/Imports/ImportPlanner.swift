@@ -187,7 +187,9 @@ struct ImportPlanner: Sendable {
             plan.settings.append("versioning (\(settings.versioning))")
         }
         for kind in BucketDocument.Kind.restored
-        where theirs[kind] ?? settings[kind] != nil && kind != .code && kind != .snapshotSchedule {
+        where theirs[kind] ?? settings[kind] != nil
+            && ![.code, .snapshotSchedule, .notification].contains(kind)
+        {
             if !hasBegun, settings[kind] == nil { settings[kind] = theirs[kind] }
             if settings[kind] == theirs[kind] {
                 plan.settings.append("\(kind)")

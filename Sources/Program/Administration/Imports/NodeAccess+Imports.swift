@@ -235,12 +235,8 @@ extension RemoteDocument {
 }
 
 extension RemoteRecord {
-    private static let authoritiesBytesMax = 32 << 10
 
     init(checking document: RemoteDocument) throws(AdminError) {
-        func require(_ isValid: Bool, _ message: String) throws(AdminError) {
-            if !isValid { throw AdminError(.invalid, "invalid \(message)") }
-        }
         func fitsHeader(_ text: String) -> Bool {
             (1...Limit.accessKeyBytes).contains(text.utf8.count)
                 && text.utf8.allSatisfy { (0x21...0x7E).contains($0) }
@@ -252,31 +248,36 @@ extension RemoteRecord {
             secret: SecretText(document.secretKey ?? "")
         )
         self.authorities = document.authorities ?? ""
-        try require(
-            KeyRoster.isNewName(document.name),
-            "name (valid: 1 to 64 letters, digits and +=,.@_-)"
-        )
-        try require(
+        try AdminError.checkServer(named: document.name, authorities: self.authorities)
+        try AdminError.require(
             ServerURL(self.url, allowsPlain: true)?.target == "/",
             "URL (valid: https://HOST:PORT or http://HOST:PORT, without a bucket)"
         )
-        try require(
+        try AdminError.require(
             fitsHeader(self.accessKey) && fitsHeader(self.region),
             "access key or region (valid: 1 to 128 printable characters)"
         )
-        try require(
+        try AdminError.require(
             AccessKey.isSecret(self.secret.revealed),
             "secret key (valid: 8 to 128 printable characters)"
-        )
-        try require(
-            self.authorities.utf8.count <= Self.authoritiesBytesMax
-                && !self.authorities.contains("PRIVATE KEY"),
-            "authorities (valid: 32 KiB of certificates as PEM, and no private key)"
         )
     }
 }
 
 extension AdminError {
+    static func require(_ isValid: Bool, _ field: String) throws(AdminError) {
+        if !isValid { throw AdminError(.invalid, "invalid \(field)") }
+    }
+
+    /// Checks the fields that remotes and webhooks have in common.
+    static func checkServer(named name: String, authorities: String) throws(AdminError) {
+        try require(KeyRoster.isNewName(name), "name (valid: 1 to 64 letters, digits and +=,.@_-)")
+        try require(
+            authorities.utf8.count <= 32 << 10 && !authorities.contains("PRIVATE KEY"),
+            "authorities (valid: 32 KiB of certificates as PEM, and no private key)"
+        )
+    }
+
     init(_ error: RemoteError) {
         self.init(
             error.problem == .sourceUnavailable ? .unavailable : .conflict,

@@ -70,6 +70,7 @@ final class NodeMonitor: Sendable {
         if let skew = coordinator.membership.clocks.skew, skew.level >= .skewed {
             status.clockSkew = skew.seconds
         }
+        status.subscriptions = coordinator.subscriptionReports
         status.certificateExpires = self.certificateExpiry()?.timeIntervalSince1970
         status.differences = self.configuration.differences(
             from: coordinator.layout,

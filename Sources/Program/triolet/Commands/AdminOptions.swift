@@ -97,7 +97,7 @@ extension AdminOptions {
         at target: String
     ) async throws -> (response: Response, isComplete: Bool) {
         var client = try AdminClient(self.admin, tokenFile: self.tokenFile)
-        if endpoint.asksOtherStore { client.idleTimeout = .minutes(5) }
+        if endpoint.asksOtherServer { client.idleTimeout = .minutes(5) }
         let (status, text) = try await client.send(
             endpoint.method,
             target,

@@ -1,8 +1,13 @@
+import AdminAPI
+import Administration
 import ArgumentParser
+import Coordinator
+import Feed
 import FoundationEssentials
 import Logging
 import NodeSettings
 import S3Gateway
+import StoreModel
 
 /// Runs one node with the arguments and environment variables of `minio server`.
 ///
@@ -46,6 +51,20 @@ extension MinIOOptions {
             )
         } catch { throw ConfigurationError(errors: self.errors + error.errors.map(self.named)) }
         guard self.errors.isEmpty else { throw ConfigurationError(errors: self.errors) }
+        for (name, url, token) in self.webhooks {
+            var webhook = WebhookDocument(name: name, url: url)
+            webhook.buckets = ["*"]
+            webhook.token = token
+            do throws(AdminError) {
+                configuration.coordinator.feed.fixedWebhooks[name] = try WebhookRecord(
+                    checking: webhook
+                )
+            } catch {
+                throw ConfigurationError(errors: [
+                    "MINIO_NOTIFY_WEBHOOK_* of \(name): \(error.message)"
+                ])
+            }
+        }
         configuration.printsNewRootKey = true
 
         configuration.startupLog += self.log()

@@ -66,6 +66,7 @@ struct SettingsCommand: AsyncParsableCommand {
             try await self.port.send(part, to: Endpoints.importSettings)
             part.keys = []
             part.identities = nil
+            part.webhooks = nil
             part.quotas = []
             for start in stride(from: 0, to: document.buckets.count, by: Self.bucketsMax) {
                 progress.show(ProgressLine.bar(Double(start) / Double(document.buckets.count)))

@@ -1,0 +1,51 @@
+package import AdminAPI
+import S3Gateway
+import StoreModel
+
+package struct WebhookList: Codable, Sendable {
+    package let webhooks: [WebhookDocument]
+}
+
+package struct SubscriptionList: Codable, Sendable {
+    package let subscriptions: [SubscriptionReport]
+}
+
+/// One page of the dead letters of a subscription, roughly oldest first.
+package struct DeadLetterList: Codable, Sendable {
+    /// The fields are those of the event's record, so the key is form-encoded.
+    package struct Letter: Codable, Sendable {
+        package let time: String
+        package let event: String
+        package let key: String
+        package let version: String
+        package let size: UInt64
+        package let etag: String
+        package let sequencer: String
+
+        init(_ letter: DeadLetter) {
+            self.time = WebhookFormat.text(of: letter.event.time)
+            self.event = letter.event.effect.type.name
+            self.key = WebhookFormat.formEncoded(letter.key)
+            self.version = letter.event.effect.version.description
+            self.size = letter.event.effect.size
+            self.etag = letter.event.effect.etag
+            self.sequencer = letter.event.sequencer.description
+        }
+    }
+
+    package let letters: [Letter]
+    /// The parameter `after` of the next request; null after the last page.
+    package let next: String?
+}
+
+/// What one request has done with a page of dead letters.
+package struct DeadLetterProgress: Codable, Sendable {
+    /// The letters that are gone: confirmed by the receiver, or discarded.
+    package var removed = 0
+    /// Why other letters have stayed.
+    package var error: String?
+    /// The parameter `after` of the next request; null at the end, or if the receiver is down.
+    package var next: String?
+
+    package init() {}
+}
