@@ -31,6 +31,7 @@ package struct World: Sendable {
     private let expiry: ExpiryClient?
     private let jobs: JobClient?
     private let imports: ImportClient?
+    private let events: EventClient?
     private let locks: LockClient?
     private let snapshots: SnapshotClient?
     private let drill: Drill
@@ -39,6 +40,8 @@ package struct World: Sendable {
         let remote = SimulatedRemote(simulator)
         var settings = Self.settings(scenario)
         settings.jobs.remotes = remote
+        let receivers = SimulatedReceivers(simulator)
+        if scenario.hasEvents { settings.feed = receivers.settings(seed: scenario.seed) }
         let cluster = Cluster(
             simulator,
             scenario,
@@ -67,6 +70,10 @@ package struct World: Sendable {
         self.imports =
             scenario.hasImports
             ? ImportClient(cluster, history: history, scenario: scenario, remote: remote) : nil
+        self.events =
+            scenario.hasEvents
+            ? EventClient(cluster, history: history, seed: scenario.seed, receivers: receivers)
+            : nil
         self.locks =
             scenario.hasLocks ? LockClient(cluster, history: history, scenario: scenario) : nil
         self.snapshots =
@@ -276,6 +283,7 @@ package struct World: Sendable {
         await self.imports?.check()
         await self.locks?.check()
         await self.snapshots?.check()
+        await self.events?.check(self.inspection)
         guard self.scenario.checksCleanup else { return await self.finishLayoutChanges() }
         // A member that is lost for good keeps the old key active, and allows no further failure.
         if !self.cluster.all.contains(where: \.isRetired) {
@@ -289,6 +297,7 @@ package struct World: Sendable {
         await self.expiry?.check(self.inspection)
         await self.locks?.check()
         await self.snapshots?.check()
+        await self.events?.check(self.inspection)
         let inspection = self.inspection
         await inspection.checkReferences(keys: self.scenario.workload.allKeys)
         await inspection.checkContent(keys: self.scenario.workload.allKeys)
@@ -359,6 +368,7 @@ package struct World: Sendable {
                 if await self.expiry?.createBucket() == false { continue }
                 if await self.jobs?.createBuckets() == false { continue }
                 if await self.imports?.begin() == false { continue }
+                if await self.events?.createBucket() == false { continue }
                 if await self.locks?.createBucket() == false { continue }
                 if await self.snapshots?.createBucket() == false { continue }
                 if await self.finalClient.createBucket(at: member) { return true }
@@ -376,11 +386,20 @@ package struct World: Sendable {
         let environment = self.simulator.environment()
         let finished = CompletionCount(
             self.workload.clients + self.workload.versions.clients
-                + [self.jobs != nil, self.imports != nil, self.snapshots != nil].count { $0 }
+                + [
+                    self.jobs != nil, self.imports != nil, self.snapshots != nil,
+                    self.events != nil,
+                ].count { $0 }
         )
         if let imports = self.imports {
             environment.background.run {
                 await imports.run(until: start + 3 * phase)
+                finished.add()
+            }
+        }
+        if let events = self.events {
+            environment.background.run {
+                await events.run(until: start + 3 * phase)
                 finished.add()
             }
         }

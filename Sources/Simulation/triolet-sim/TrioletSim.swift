@@ -60,6 +60,9 @@ struct TrioletSim: AsyncParsableCommand {
     @Flag(help: "A move from another store in every run.")
     var imports = false
 
+    @Flag(help: "Subscriptions to webhooks in every run.")
+    var events = false
+
     @Flag(help: "Attacks on object lock in every run.")
     var locks = false
 
@@ -165,6 +168,7 @@ struct TrioletSim: AsyncParsableCommand {
         if self.retries { scenario.retryWrites() }
         if self.folderJobs { scenario.hasJobs = true }
         if self.imports { scenario.hasImports = true }
+        if self.events { scenario.hasEvents = true }
         if self.locks { scenario.lockVersions() }
         if self.encryption { scenario.encrypts = true }
         if self.snapshots { scenario.takeSnapshots() }

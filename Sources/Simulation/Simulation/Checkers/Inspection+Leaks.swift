@@ -63,7 +63,7 @@ extension Inspection {
             await self.bucket(ExpiryClient.name("-").bucket),
         ]
         for name in JobClient.buckets + SnapshotClient.buckets + [
-            LockClient.bucket, DrillClient.bucket, ImportClient.bucket,
+            LockClient.bucket, DrillClient.bucket, ImportClient.bucket, EventClient.bucket,
         ] {
             existing.append(await self.bucket(name))
         }

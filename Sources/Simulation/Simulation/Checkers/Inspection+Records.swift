@@ -28,6 +28,12 @@ extension Inspection {
             let first = keys + registers.count
             registers += SnapshotClient.keys.enumerated().map { (first + $0, .object(bucket, $1)) }
         }
+        if let bucket = await self.bucket(EventClient.bucket) {
+            let first = keys + registers.count
+            registers += EventClient.names.enumerated().map {
+                (first + $0, .object(bucket, $1.key))
+            }
+        }
         return registers
     }
 

@@ -57,7 +57,9 @@ extension Inspection {
                 usage.ownedBytes += Int64(
                     record.segments.filter { $0.manifest == manifest }.bytes ?? 0
                 )
-            case .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts, .clusterKeys: break
+            case .deadLetter, .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts,
+                .clusterKeys:
+                break
             }
         }
         usage.uploads = Int64(open.count)

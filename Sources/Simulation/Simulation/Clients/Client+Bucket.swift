@@ -44,7 +44,7 @@ extension Client {
         let call = Call(number, "create the bucket", member, self.simulator.nanoseconds)
         let bucket = self.cluster.bucket
         let result = await self.execute(call) { coordinator throws(ClusterError) in
-            try await coordinator.createBucket(bucket)
+            try await coordinator.createBucket(bucket, settings: self.cluster.subscribing())
         }
         switch result {
         case .success?:

@@ -52,7 +52,10 @@ final class ExpiryClient: Sendable {
             coordinator throws(ClusterError) in
             var settings = BucketSettings()
             settings.set(.document(.lifecycle, LifecycleRules([rule]).encoded))
-            try await coordinator.createBucket(Self.name("-").bucket, settings: settings)
+            try await coordinator.createBucket(
+                Self.name("-").bucket,
+                settings: self.cluster.subscribing(settings)
+            )
         }
         if case .failure(let error)? = result { return error.code == .bucketAlreadyOwned }
         return result != nil

@@ -77,7 +77,10 @@ final class JobClient: Sendable {
             )
             let result = await self.cluster.execute("create \(bucket)") {
                 coordinator throws(ClusterError) in
-                try await coordinator.createBucket(bucket, settings: settings)
+                try await coordinator.createBucket(
+                    bucket,
+                    settings: self.cluster.subscribing(settings)
+                )
             }
             if case .failure(let error)? = result, error.code != .bucketAlreadyOwned {
                 return false

@@ -59,7 +59,10 @@ final class LockClient: Sendable {
             settings.enableObjectLock()
             let rule = LifecycleRule(id: "old", noncurrent: .init(days: 1))
             settings[.lifecycle] = LifecycleRules([rule]).encoded
-            try await coordinator.createBucket(Self.bucket, settings: settings)
+            try await coordinator.createBucket(
+                Self.bucket,
+                settings: self.cluster.subscribing(settings)
+            )
         }
         if case .failure(let error)? = result { return error.code == .bucketAlreadyOwned }
         return result != nil

@@ -67,7 +67,10 @@ final class SnapshotClient: Sendable {
         let settings = BucketSettings(versioning: self.renames ? .never : .enabled)
         let result = await self.cluster.execute("create \(self.bucket)") {
             coordinator throws(ClusterError) in
-            try await coordinator.createBucket(self.bucket, settings: settings)
+            try await coordinator.createBucket(
+                self.bucket,
+                settings: self.cluster.subscribing(settings)
+            )
         }
         if case .failure(let error)? = result, error.code != .bucketAlreadyOwned { return false }
         guard result != nil else { return false }

@@ -20,7 +20,10 @@ struct VersionClient: Sendable {
             coordinator throws(ClusterError) in
             var settings = BucketSettings()
             settings.set(.versioning(.enabled))
-            try await coordinator.createBucket(VersionWorkload.keys[0].bucket, settings: settings)
+            try await coordinator.createBucket(
+                VersionWorkload.keys[0].bucket,
+                settings: self.client.cluster.subscribing(settings)
+            )
         }
         if case .failure(let error)? = result { return error.code == .bucketAlreadyOwned }
         return result != nil

@@ -87,7 +87,8 @@ final class DrillClient: Sendable {
     /// - Returns: whether the bucket exists afterwards.
     func createBucket() async -> Bool {
         let result = await self.execute(finalErrors: [.bucketAlreadyOwned]) {
-            coordinator throws(ClusterError) in try await coordinator.createBucket(Self.bucket)
+            coordinator throws(ClusterError) in
+            try await coordinator.createBucket(Self.bucket, settings: self.cluster.subscribing())
         }
         guard case .failure(let error) = result else { return true }
         return error.code == .bucketAlreadyOwned

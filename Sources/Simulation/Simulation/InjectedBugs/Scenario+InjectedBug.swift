@@ -18,6 +18,7 @@ extension Scenario {
         self.expiresObjects = false
         self.hasJobs = false
         self.hasImports = false
+        self.hasEvents = false
         self.hasSnapshots = false
         self.codesContent = false
         self.workload.hasStripes = false
@@ -38,7 +39,7 @@ extension Scenario {
             || self.exposeRetryBug(bug) || self.exposeArchiveBug(bug)
             || self.exposeRegisterRangeBug(bug) || self.exposeExpiryBug(bug)
             || self.exposeImportBug(bug) || self.exposeJobBug(bug) || self.exposeLockBug(bug)
-            || self.exposeEncryptionBug(bug)
+            || self.exposeEncryptionBug(bug) || self.exposeEventBug(bug)
             || self.exposeSnapshotBug(bug) || self.exposeStripeBug(bug) || self.exposeDrillBug(bug)
         precondition(isExposed, "\(bug) has no scenario.")
     }

@@ -5,7 +5,7 @@ import SimulatedRuntime
 package enum Feature: String, Hashable, Sendable, CaseIterable {
     case codes, disks, zones, encryption, snapshots, locks, jobs, lifecycle
     case longTransfers = "long"
-    case imports
+    case imports, events
 }
 
 extension Scenario {
@@ -24,6 +24,7 @@ extension Scenario {
             case .locks: self.hasLocks
             case .jobs: self.hasJobs
             case .imports: self.hasImports
+            case .events: self.hasEvents
             case .lifecycle: self.expiresObjects
             case .longTransfers: self.hasLongTransfers
             }
@@ -34,19 +35,20 @@ extension Scenario {
     mutating func drawFeatures() {
         var random = SplitMix64(seed: self.seed ^ 0x6665_6174_7572_6573)
         let drawn = Feature.allCases.filter {
-            $0 != .imports && random.chance(permille: Self.featurePermille)
+            $0 != .imports && $0 != .events && random.chance(permille: Self.featurePermille)
         }
         for feature in drawn
         where self.nodes >= 3 || ![.codes, .zones, .longTransfers].contains(feature) {
             self.add(feature)
         }
         if random.chance(permille: 500) || self.hasLongTransfers { self.drawDrills() }
-        // This comes last, so that the seeds of earlier findings keep their other draws.
+        // These come last, so that the seeds of earlier findings keep their other draws.
         if random.chance(permille: Self.featurePermille) { self.add(.imports) }
         self.movesLive = random.chance(permille: 500)
         if self.hasImports, self.movesLive, random.chance(permille: 300) {
             self.injectedDelays[.readThrough] = InjectedDelay(100, 100_000...900_000)
         }
+        if random.chance(permille: Self.featurePermille) { self.add(.events) }
     }
 
     /// Adds a feature to any seed.
@@ -62,6 +64,7 @@ extension Scenario {
         case .locks: self.lockVersions()
         case .jobs: self.hasJobs = true
         case .imports: self.hasImports = true
+        case .events: self.hasEvents = true
         case .lifecycle: self.expiresObjects = true
         case .longTransfers: self.hasLongTransfers = true
         }

@@ -58,6 +58,8 @@ package struct Scenario: Sendable {
     package var hasImports = false
     /// Whether that move is live: see ``LiveClient``.
     package var movesLive = false
+    /// Whether the buckets subscribe to webhooks: see ``EventClient``.
+    package var hasEvents = false
     /// Whether a further bucket has object lock: see ``LockClient``.
     package var hasLocks = false
     /// Whether nodes encrypt objects, and their key is rotated: see ``KeyOperator``.

@@ -202,6 +202,7 @@ extension Scenario {
             "scenario.workload.versions.clients = \(workload.versions.clients)",
             "scenario.expiresObjects = \(self.expiresObjects)",
             "scenario.hasJobs = \(self.hasJobs)",
+            "scenario.hasEvents = \(self.hasEvents)",
             "scenario.hasImports = \(self.hasImports)",
             "scenario.movesLive = \(self.movesLive)",
             "scenario.hasLocks = \(self.hasLocks)",
