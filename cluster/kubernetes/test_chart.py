@@ -229,7 +229,8 @@ def test_the_token_of_a_service_account_reads_a_bucket(empty):
     assert s3(session) == "hello" and "AccessDenied" in s3(f"{session} -X DELETE")
 
     # An upgrade keeps the sessions, and does not undo what an administrator has disabled.
-    empty.upgrade()
+    empty.upgrade("webhooks[0].name=app,webhooks[0].url=http://app/events,webhooks[0].buckets={data}")
+    assert "http://app/events" in empty.triolet("webhook", "list")
     assert s3(session) == "hello"
     empty.triolet("role", "disable", "web")
     empty.upgrade()

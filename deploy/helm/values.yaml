@@ -65,6 +65,10 @@ identities:
   #   - { name: web, issuer: k8s, audience: triolet, claims: ["sub=system:serviceaccount:shop:web"], policies: [read-data] }
   roles: []
 
+# Receivers of events (docs/reference/events.md). Each installation and upgrade sets the given fields; it deletes no webhook.
+#   - { name: thumbnails, url: "http://thumbs.shop:8080/", buckets: [photos], token: "...", signing_secret: "whsec_..." }
+webhooks: []
+
 # Further settings of all nodes (docs/reference/settings.md). A change restarts the pods one by one.
 #   s3: { region: eu-home-1 }
 #   log: { level: warning }

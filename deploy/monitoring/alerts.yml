@@ -90,6 +90,21 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations: { summary: A quota is used by more than 90 % }
+      - alert: TrioletEventsDelayed
+        expr: max by (bucket, webhook) (triolet_event_lag_seconds) > 60
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: A webhook does not confirm its events }
+      - alert: TrioletDeadLetters
+        expr: max by (bucket, webhook) (triolet_dead_letters) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: Events wait to be sent again }
+      - alert: TrioletDeadLettersNearBound
+        expr: max by (bucket, webhook) (triolet_dead_letters_used_ratio) > 0.5
+        for: 5m
+        labels: { severity: critical }
+        annotations: { summary: Dead letters take more than half of their bound }
       - alert: TrioletRequestsFailing
         expr: >-
           sum by (instance) (rate(triolet_s3_requests_total{code=~"5.."}[5m]))

@@ -1,5 +1,5 @@
 {{- $identities := deepCopy (.Values.identities | default dict) }}
-{{- if compact (values $identities) }}
+{{- if or (compact (values $identities)) .Values.webhooks }}
 {{- $name := include "triolet.name" . }}
 {{- range $identities.policies }}
 {{- if not (kindIs "string" .document) }}{{ $_ := set . "document" (toJson .document) }}{{ end }}
@@ -9,7 +9,7 @@
 {{- range $identities.issuers }}
 {{- if .kubernetes }}{{ $_ := merge . (dict "ca_file" (print $account "/ca.crt") "token_file" (print $account "/token")) }}{{ end }}
 {{- end }}
-# An issuer may have a client secret.
+# Issuers and webhooks may have secrets.
 apiVersion: v1
 kind: Secret
 metadata:
@@ -17,7 +17,7 @@ metadata:
   namespace: {{ .Release.Namespace }}
   labels: {{- include "triolet.labels" . | nindent 4 }}
 data:
-  identities.json: {{ dict "format" 2 "keys" list "buckets" list "quotas" list "identities" $identities | toJson | b64enc }}
+  identities.json: {{ dict "format" 2 "keys" list "buckets" list "quotas" list "identities" $identities "webhooks" .Values.webhooks | toJson | b64enc }}
 ---
 {{- $import := printf "triolet settings import /secrets/identities.json --token-file /secrets/admin-token --admin %s-admin:7331" $name }}
 # The exit code 3 means that the cluster does not answer yet.
