@@ -342,6 +342,12 @@ class MinIO(Peer):
     # Drives of each server; with two the code is 4+2.
     drives = 1
     ports = [0, 1, 2]
+    # The URL of the webhook BENCH, for which each server gets a queue directory.
+    webhook = None
+
+    def webhook_variables(self, port):
+        values = {"ENABLE": "on", "ENDPOINT": self.webhook, "QUEUE_DIR": f"{self.directory}/{port}-queue"}
+        return {f"MINIO_NOTIFY_WEBHOOK_{name}_BENCH": value for name, value in values.items() if self.webhook}
 
     def start(self):
         minio = from_conda(f"minio-server={MINIO_VERSION}", "minio")
@@ -368,6 +374,7 @@ class MinIO(Peer):
                 *drives,
                 **minio_variables(*self.keys()),
                 MINIO_STORAGE_CLASS_STANDARD=f"EC:{self.drives}",
+                **self.webhook_variables(port),
             )
         subprocess.run(
             [

@@ -306,6 +306,7 @@ def test_a_rotation_covers_archived_versions_uploads_and_secrets(own_cluster):
     upload = names | {"UploadId": s3.create_multipart_upload(**names)["UploadId"]}
     part = {"PartNumber": 1, "ETag": s3.upload_part(**upload, PartNumber=1, Body=b"part")["ETag"]}
     user, _ = cluster.user("rotated")
+    cluster.command("webhook", "add", "rotated", "http://127.0.0.1:1", "--bucket", "secret")
     listed = s3.list_object_versions(Bucket="secret")["Versions"]
     first = cluster.key_file.read_text()
 
@@ -321,6 +322,7 @@ def test_a_rotation_covers_archived_versions_uploads_and_secrets(own_cluster):
     assert read(s3, "secret", "o") == b"part"
     assert reported(s3.head_object(Bucket="plain", Key="named")) == "alias/default"
     user.list_buckets()
+    assert "rotated" in cluster.command("webhook", "list").stdout
 
     cluster.key_file.write_text(first)
     wait_until(

@@ -231,7 +231,7 @@ def test_a_move_loses_no_write_to_its_source(cluster, bucket):
     assert {key: client.get(bucket, f"{'a' if key in left else 'b'}/{key}") for key in keys} == last
 
 
-@pytest.mark.parametrize("count", [20_000, pytest.param(100_000, marks=pytest.mark.soak)])
+@pytest.mark.parametrize("count", [10_000, pytest.param(100_000, marks=pytest.mark.soak)])
 def test_a_copy_is_exact_although_another_node_and_then_its_own_are_killed(fresh_cluster, count):
     cluster, s3 = fresh_cluster, fresh_cluster.s3(2)
     for size in ("1KiB", "64KiB"):

@@ -15,6 +15,7 @@ import urllib3
 from lib.cluster import REPOSITORY, code, new_key, started, wait_until
 from lib.identities import Key
 from lib.moves import add_remote
+from lib.receiver import Receiver, subscribe
 from ways import BODY, CUSTOMER, READS, WRITES, Scene, begin_upload, refusal
 
 SSE = "s3:x-amz-server-side-encryption"
@@ -102,6 +103,10 @@ def take_snapshot(scene):
     scene.snapshot("before")
 
 
+def subscribe_to_all(scene):
+    subscribe(scene.alice.s3, scene.bucket, scene.node.receiver.rule())
+
+
 def use_up_quota(node):
     node.command("quota", "set", "--user", "alice", "--bytes", "1", "--objects", "1")
     node.undo = lambda: (node.command("quota", "remove", "--user", "alice"), node.wait_for_steps("measure-quotas", 2))
@@ -146,6 +151,18 @@ def listing(scene, bucket):
 
 def snapshot_state(scene):
     return "unchanged" if listing(scene, f"{scene.bucket}--before") == scene.before else "changed"
+
+
+def event_of_the_write(scene):
+    """The events of a key are in order, so a deletion after the write shows if that had none."""
+    bucket, receiver = scene.result["Bucket"], scene.node.receiver
+    subscribe(scene.root, bucket, receiver.rule())
+    scene.root.delete_object(**scene.result)
+    names = wait_until(
+        lambda: [event.name for event in receiver.events() if (event.bucket, event.key) == (bucket, "object")],
+        "no event",
+    )
+    return "none" if names[0] == "ObjectRemoved:Delete" else names[0].removeprefix("ObjectCreated:")
 
 
 def state_after_a_run(scene):
@@ -311,6 +328,19 @@ WRITE_RULES = [
         observe=snapshot_state,
     ),
     Rule(
+        "events",
+        [subscribe_to_all],
+        {
+            "Put": "put",
+            "Post": "form",
+            "Copy": "copy rename job rollback",
+            "CompleteMultipartUpload": "upload part-copy completion",
+        },
+        [("fork", "none", "a new bucket has no subscription"), ("import", "none", "the other store has announced it")],
+        observe=event_of_the_write,
+        documents=("notification",),
+    ),
+    Rule(
         "open move: a run keeps what was written here",
         [],
         {"kept": f"{REQUESTS} completion rename job fork", "MoveIsOpen": "rollback"},
@@ -433,6 +463,13 @@ READ_RULES = [
         settle=fill_disk,
     ),
     Rule(
+        "events",
+        [subscribe_to_all],
+        {},
+        [NO_FORK, (f"{BUCKET} {SNAPSHOT}", OK, "a read raises no event")],
+        documents=("notification",),
+    ),
+    Rule(
         "open move",
         [],
         {},
@@ -530,7 +567,9 @@ def shared_node(tmp_path_factory):
         root = Key.root(node)
         node.remote = add_remote(node, node.endpoint(1), (root.access_key, root.secret_key))
         wait_until(lambda: not code(node.root.put_object, Bucket="bobs", Key="probe", **BILLING), "no key is current")
-        yield node
+        with Receiver(directory) as node.receiver:
+            node.receiver.add_to(node)
+            yield node
 
 
 @pytest.fixture

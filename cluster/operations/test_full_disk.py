@@ -9,6 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from lib.cluster import QUICK, Cluster, code, small_disks, wait_until
+from lib.receiver import Receiver, subscribe
 
 MIB = 1 << 20
 SETTINGS = QUICK | {"TRIOLET_TUNING_DISK_RESERVE": "16MiB"}
@@ -141,3 +142,20 @@ def test_a_full_disk_refuses_a_rollback_and_has_room_again_without_its_snapshot(
         assert s3.get_object(Bucket="fill--all", Key="0")["Body"].read() == stored["0"]
         cluster.command("snapshot", "delete", "fill", "all", "--yes")
         wait_for_room(s3)
+
+
+@pytest.mark.system
+def test_a_full_node_is_emptied_while_its_receiver_is_down_and_loses_no_event(tmp_path):
+    with small_disks(Cluster(tmp_path / "cluster", 1, SETTINGS), "64m") as cluster, Receiver(tmp_path) as receiver:
+        s3 = cluster.s3(1, attempts=1)
+        s3.create_bucket(Bucket="fill")
+        receiver.add_to(cluster)
+        subscribe(s3, "fill", receiver.rule(prefix="large"))
+        receiver.kill()
+        stored = fill(s3, "large", MIB)
+        (cluster.data(1) / "filler").write_bytes(bytes(6 * MIB))
+        delete(s3, list(stored))
+        wait_for_room(s3)
+        receiver.start()
+        wait_until(lambda: len(receiver.events()) >= 2 * len(stored), "events are lost")
+        assert sorted(event.key for event in receiver.events()) == sorted(2 * list(stored))

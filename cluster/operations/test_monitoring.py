@@ -13,6 +13,9 @@ FOLDER = REPOSITORY / "deploy/monitoring"
 PROMTOOL = REPOSITORY / ".build-clients/promtool"
 # Series that a healthy node without TLS does not have in its first minutes.
 CONDITIONAL = {
+    "triolet_dead_letters",
+    "triolet_dead_letters_used_ratio",
+    "triolet_event_lag_seconds",
     "triolet_disk_full_in_seconds",
     "triolet_task_blocked",
     "triolet_task_progress_ratio",

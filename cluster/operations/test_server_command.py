@@ -12,8 +12,10 @@ import urllib3
 from botocore.config import Config
 from lib.cluster import BINARY, code, wait_until
 from lib.ports import PortBlock
+from lib.receiver import Receiver, subscribe
 from minio import MinioAdmin
 from minio.credentials import AssumeRoleProvider, StaticProvider
+from standardwebhooks import Webhook
 
 OBJECT = {"Bucket": "files", "Key": "a b+/ü"}
 send = urllib3.PoolManager(retries=False).request
@@ -82,6 +84,24 @@ def allows(endpoint, origin):
 def test_it_starts_as_charts_and_compose_files_start_minio(tmp_path, line, variables):
     with server(tmp_path, line, **variables) as endpoint:
         assert allows(endpoint, "http://localhost:3000")
+
+
+def test_minios_variables_name_webhooks_for_all_buckets(tmp_path):
+    with Receiver(tmp_path) as receiver:
+        values = {"ENABLE": "on", "ENDPOINT": receiver.url, "AUTH_TOKEN": "token", "QUEUE_DIR": "/queue"}
+        variables = {
+            f"MINIO_NOTIFY_WEBHOOK_{name}{end}": value for name, value in values.items() for end in ("", "_A_B")
+        }
+        with server(tmp_path, **variables, MINIO_NOTIFY_WEBHOOK_ENDPOINT_OFF=receiver.url) as endpoint:
+            s3 = client(endpoint)
+            rules = [receiver.rule() | {"QueueArn": f"arn:minio:sqs::{name}:webhook"} for name in ("_", "A_B", "OFF")]
+            assert code(lambda: subscribe(s3, "files", *rules)) == "InvalidArgument"
+            subscribe(s3, "files", *rules[:2])
+            s3.put_object(**OBJECT)
+            wait_until(lambda: len({event.headers["webhook-id"] for event in receiver.deliveries()}) == 2, "no events")
+        (event,) = receiver.events()
+        assert event.headers["authorization"] == "Bearer token"
+        assert Webhook(b"token").verify(event.body, event.headers)["EventName"] == "s3:ObjectCreated:Put"
 
 
 def test_users_of_mc_admin_and_their_sessions_outlive_a_restart(tmp_path):

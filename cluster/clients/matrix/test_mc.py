@@ -4,6 +4,8 @@ import json
 import shutil
 
 import pytest
+from lib.cluster import wait_until
+from lib.receiver import Receiver
 from store import Program, make_tree, read_tree
 
 
@@ -72,3 +74,22 @@ def test_mc(store, program, tmp_path):
         mc("rb", bucket)
     own = {store.bucket("one"), store.bucket("two")}
     assert own.isdisjoint(entry["Name"] for entry in store.s3().list_buckets()["Buckets"])
+
+
+def test_mc_events(store, program, tmp_path):
+    """`event add` with its default events and with filters, `event ls`, `event rm`"""
+    mc = Mc(store, tmp_path / "home", program("minio-client"), "--json")
+    store.note("mc (Debian 13)", "2025-04-03")
+    bucket = store.bucket("one")
+    mc("mb", f"t/{bucket}")
+    with Receiver(tmp_path) as receiver:
+        receiver.add_to(store.cluster)
+        mc("event", "add", f"t/{bucket}", f"arn:minio:sqs::{receiver.name}:webhook", "--prefix", "in/")
+        mc("event", "add", f"t/{bucket}", f"arn:aws:sqs:::{receiver.name}", "--event", "put", "--suffix", ".jpg")
+        listed = [json.loads(line) for line in mc("event", "ls", f"t/{bucket}").splitlines()]
+        assert [(rule["prefix"], rule["suffix"]) for rule in listed] == [("in/", ""), ("", ".jpg")]
+        for key in "other", "in/a", "b.jpg":
+            store.s3().put_object(Bucket=bucket, Key=key)
+        wait_until(lambda: {event.key for event in receiver.events()} == {"in/a", "b.jpg"}, "events do not arrive")
+        mc("event", "rm", f"t/{bucket}", "--force")
+        assert not mc("event", "ls", f"t/{bucket}").strip()

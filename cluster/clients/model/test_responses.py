@@ -57,6 +57,11 @@ def encryption(blocked=None, **default):
 
 
 # The documents of each setting; the last one stays for the rest of the tour.
+SUBSCRIPTION = {
+    "Id": "s",
+    "Events": ["s3:ObjectCreated:*"],
+    "Filter": {"Key": {"FilterRules": [{"Name": "prefix", "Value": "p"}]}},
+}
 SETTINGS = {
     "BucketVersioning": [{"Status": "Suspended"}, {"Status": "Enabled"}],
     "ObjectLockConfiguration": [lock(Days=1), lock(Years=1), {"ObjectLockEnabled": "Enabled"}],
@@ -93,7 +98,13 @@ SETTINGS = {
         rules({"Filter": {}, "Expiration": {"Days": 9}, "AbortIncompleteMultipartUpload": {"DaysAfterInitiation": 7}}),
     ],
     "BucketLogging": [{}],
-    "BucketNotificationConfiguration": [{}],
+    "BucketNotificationConfiguration": [
+        *(
+            {f"{kind}Configurations": [SUBSCRIPTION | {f"{kind}Arn": "arn:aws:sqs:::app"}]}
+            for kind in ("Queue", "Topic", "LambdaFunction")
+        ),
+        {},
+    ],
     "BucketOwnershipControls": [{"Rules": [{"ObjectOwnership": "BucketOwnerPreferred"}]}],
     "BucketPolicy": [
         json.dumps({"Statement": [{"Effect": "Deny", "Principal": "*", "Action": "s3:*", "Resource": "*"}]})
@@ -225,6 +236,7 @@ def sent(tmp_path_factory):
 
     for node in started(directory / "node", nodes=1, environment=settings):
         wait_until(lambda: "current" in str(node.status().get("encryption_keys")), "the key becomes active")
+        node.command("webhook", "add", "app", "http://127.0.0.1:1", "--bucket", "*")
         s3 = node.s3(1)
         s3.meta.events.register("after-call.s3", record)
         visit_buckets(s3)
