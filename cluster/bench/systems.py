@@ -345,8 +345,9 @@ class MinIO(Peer):
     # The URL of the webhook BENCH, for which each server gets a queue directory.
     webhook = None
 
-    def webhook_variables(self, port):
-        values = {"ENABLE": "on", "ENDPOINT": self.webhook, "QUEUE_DIR": f"{self.directory}/{port}-queue"}
+    def webhook_variables(self):
+        """MinIO wants the same path on all servers, so the path leads through the working directory of each."""
+        values = {"ENABLE": "on", "ENDPOINT": self.webhook, "QUEUE_DIR": "/proc/self/cwd/queue"}
         return {f"MINIO_NOTIFY_WEBHOOK_{name}_BENCH": value for name, value in values.items() if self.webhook}
 
     def start(self):
@@ -360,6 +361,7 @@ class MinIO(Peer):
         ports = [self.base_port + offset for offset in self.ports]
         drives = [f"{self.url(port)}{self.directory}/{port}-{drive}" for port in ports for drive in range(self.drives)]
         for port in ports:
+            (self.directory / str(port)).mkdir()
             for drive in range(self.drives):
                 (self.directory / f"{port}-{drive}").mkdir()
             self.launch(
@@ -372,9 +374,10 @@ class MinIO(Peer):
                 "--address",
                 f"127.0.0.1:{port}",
                 *drives,
+                directory=self.directory / str(port),
                 **minio_variables(*self.keys()),
                 MINIO_STORAGE_CLASS_STANDARD=f"EC:{self.drives}",
-                **self.webhook_variables(port),
+                **self.webhook_variables(),
             )
         subprocess.run(
             [
@@ -397,7 +400,7 @@ class MinIO(Peer):
             return [minio]
         script = (
             'for d in /etc /proc /dev /sys /usr /lib /lib64 "$1" "${2%/*}"; do mkdir -p "$0$d"; mount --rbind "$d" "$0$d"; done;'
-            ' shift; exec chroot "$0" "$@"'
+            ' shift; exec chroot "$0" env -C "$PWD" "$@"'
         )
         return ["unshare", "--mount", "sh", "-c", script, f"{self.directory}-root", self.directory, minio]
 
