@@ -188,6 +188,36 @@ tests:
             exp_annotations: { summary: A quota is used by more than 90 % }
   - interval: 1m
     input_series:
+      - { series: 'triolet_event_lag_seconds{instance="n1",bucket="photos",webhook="app"}', values: 20x9 90x20 }
+    alert_rule_test:
+      - { alertname: TrioletEventsDelayed, eval_time: 9m }
+      - alertname: TrioletEventsDelayed
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { bucket: photos, webhook: app, severity: warning }
+            exp_annotations: { summary: A webhook does not confirm its events }
+  - interval: 1m
+    input_series:
+      - { series: 'triolet_dead_letters{instance="n1",bucket="photos",webhook="app"}', values: 0x9 1x20 }
+    alert_rule_test:
+      - { alertname: TrioletDeadLetters, eval_time: 9m }
+      - alertname: TrioletDeadLetters
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { bucket: photos, webhook: app, severity: warning }
+            exp_annotations: { summary: Events wait to be sent again }
+  - interval: 1m
+    input_series:
+      - { series: 'triolet_dead_letters_used_ratio{instance="n1",bucket="photos",webhook="app"}', values: 0.4x9 0.6x20 }
+    alert_rule_test:
+      - { alertname: TrioletDeadLettersNearBound, eval_time: 9m }
+      - alertname: TrioletDeadLettersNearBound
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { bucket: photos, webhook: app, severity: critical }
+            exp_annotations: { summary: Dead letters take more than half of their bound }
+  - interval: 1m
+    input_series:
       - { series: 'triolet_s3_requests_total{instance="n1",code="200"}', values: 0+600x32 }
       - { series: 'triolet_s3_requests_total{instance="n1",code="503"}', values: 0 0 0+300x30 }
     alert_rule_test:
@@ -247,33 +277,3 @@ tests:
         exp_alerts:
           - exp_labels: { instance: n1, severity: warning }
             exp_annotations: { summary: A scheduled snapshot keeps failing }
-  - interval: 1m
-    input_series:
-      - { series: 'triolet_event_lag_seconds{instance="n1",bucket="photos",webhook="app"}', values: 20x9 90x20 }
-    alert_rule_test:
-      - { alertname: TrioletEventsDelayed, eval_time: 9m }
-      - alertname: TrioletEventsDelayed
-        eval_time: 20m
-        exp_alerts:
-          - exp_labels: { bucket: photos, webhook: app, severity: warning }
-            exp_annotations: { summary: A webhook does not confirm its events }
-  - interval: 1m
-    input_series:
-      - { series: 'triolet_dead_letters{instance="n1",bucket="photos",webhook="app"}', values: 0x9 1x20 }
-    alert_rule_test:
-      - { alertname: TrioletDeadLetters, eval_time: 9m }
-      - alertname: TrioletDeadLetters
-        eval_time: 20m
-        exp_alerts:
-          - exp_labels: { bucket: photos, webhook: app, severity: warning }
-            exp_annotations: { summary: Events wait to be sent again }
-  - interval: 1m
-    input_series:
-      - { series: 'triolet_dead_letters_used_ratio{instance="n1",bucket="photos",webhook="app"}', values: 0.4x9 0.6x20 }
-    alert_rule_test:
-      - { alertname: TrioletDeadLettersNearBound, eval_time: 9m }
-      - alertname: TrioletDeadLettersNearBound
-        eval_time: 20m
-        exp_alerts:
-          - exp_labels: { bucket: photos, webhook: app, severity: critical }
-            exp_annotations: { summary: Dead letters take more than half of their bound }
