@@ -13,7 +13,7 @@ struct TierTests {
         return files
     }
 
-    @Test("Slow tests are in targets of the optimized build, which the tier full runs")
+    @Test("Slow tests are in targets of the optimized build, which the step slow runs")
     func slow() throws {
         let manifest = try SourceFile("cluster/builds/simulation.swift").text
         for file in try self.files(with: [".slow", "Thoroughness"]) {
