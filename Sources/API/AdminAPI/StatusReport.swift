@@ -150,6 +150,8 @@ package struct NodeStatus: Hashable, Sendable, Codable {
     package var failingWorkers: [FailingWorker]?
     /// The 200 subscriptions that are furthest behind; null if no event is undelivered.
     package var subscriptions: [SubscriptionReport]?
+    /// The 1,000 buckets furthest behind among those that it replicates; null if there is none.
+    package var replications: [ReplicationReport]?
     /// The stripes of that share; null if there are none, or while they are being checked.
     package var stripes: StripeReport?
     /// Null unless the node has further disks.

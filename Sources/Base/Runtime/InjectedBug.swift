@@ -246,6 +246,16 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
     case staleBucketDiscardsEvents =
         "events are discarded because a cached bucket lacks their subscriber"
     case eventsDroppedAtTheBound = "events are acknowledged although the dead letters have no room"
+    case unsentVersionExpires = "a lifecycle rule removes a version that waits for its target"
+    case acknowledgementIgnoresChange = "a sender removes a note although its key has changed"
+    case replicaSentUnconditionally = "a replica replaces whatever its target has by then"
+    case firstCopyWithoutBarrier = "the first copy begins while writes without a note are in flight"
+    case replicaSentOn = "a replica is stored without its mark, and so is replicated again"
+    case unmarkedObjectReplaced = "replication takes a client's object at the target for a replica"
+    case destructionPassedOn = "the destruction of a version counts as a deletion"
+    case comparisonRestoresOldVersion = "a comparison replaces a version that was destroyed here"
+    case deletionOvertakesWrites = "a deletion is sent before the earlier writes of other keys"
+    case copyTrustsName = "a copy is sent as a copy although the target has other content"
 }
 
 /// The settings of a part of a node into which bugs can be injected.

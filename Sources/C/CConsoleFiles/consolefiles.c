@@ -64,6 +64,9 @@ static const struct {
     {"events.js", (const unsigned char[]){
 #embed "../../API/Console/Web/events.js"
     , 0}},
+    {"replication.js", (const unsigned char[]){
+#embed "../../API/Console/Web/replication.js"
+    , 0}},
     {"imports.js", (const unsigned char[]){
 #embed "../../API/Console/Web/imports.js"
     , 0}},

@@ -31,6 +31,7 @@ package final class Coordinator: Sendable {
     package let jobs: JobRegistry
     package let snapshots: SnapshotRegistry
     package let feed: ChangeFeed
+    package let replicator: Replicator
     let operations: ClientOperations
 
     /// Composes a coordinator for the local node of `network`.
@@ -119,6 +120,11 @@ package final class Coordinator: Sendable {
             metadata: self.metadata,
             settings: settings.feed,
             logger: makeLogger("triolet.events")
+        )
+        self.replicator = Replicator(
+            operations: self.operations,
+            settings: settings.replicator,
+            logger: makeLogger("triolet.replication")
         )
         // After a restart requests may arrive before the node has joined the cluster again.
         if let index = layouts.layout?.index(of: network.own) { ballots.become(node: index) }

@@ -19,6 +19,7 @@ package struct CoordinatorSettings: Sendable {
     package var membership = MembershipSettings()
     package var jobs = JobSettings()
     package var feed = FeedSettings()
+    package var replicator = ReplicatorSettings()
     /// Hedge delay of requests for chunks: how long one may take before another node gets it too.
     ///
     /// Longer than a sync on a busy disk, and short enough for clients not to notice a node that

@@ -40,6 +40,8 @@ package struct CopyRequest: Sendable {
     package var keptTime: HybridTime?
     package var condition: WriteCondition
     package var token: ClientToken?
+    /// Set if replication sends the request; ``condition`` is then its condition.
+    package var replica: ReplicaAttributes?
     /// Largest source that is copied, in bytes.
     package var sizeMax: UInt64
     /// Checks the source version before anything is written; its errors fail the copy.

@@ -12,6 +12,8 @@ package struct DeleteRequest: Hashable, Sendable {
     /// The canonical id of the user that owns a new delete marker; empty for the root user.
     package var owner: String
     package var token: ClientToken?
+    /// Set if replication sends the request; ``condition`` is then its condition.
+    package var replica: ReplicaAttributes?
     /// Whether the sender wants to, and may, delete a version under a GOVERNANCE retention.
     package var bypassesGovernance = false
 

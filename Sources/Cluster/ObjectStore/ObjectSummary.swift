@@ -59,6 +59,9 @@ package struct ObjectSummary: Hashable, Sendable {
     package let modified: HybridTime
     /// See `Version.listedMilliseconds`.
     package var listedMilliseconds: UInt16 = 0
+    /// Nil in listings, and if replication does not concern the version.
+    package var replicationStatus: ReplicationStatus?
+    package var replica: ReplicaMark?
     package let metadata: ObjectMetadata
     package let checksums: [Checksum]
     /// The parts that it was uploaded in; empty if they are not known.

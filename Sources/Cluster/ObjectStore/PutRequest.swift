@@ -13,6 +13,8 @@ package struct PutRequest: Sendable {
     package var checksums: [Checksum]
 
     package var token: ClientToken?
+    /// Set if replication sends the request; ``condition`` is then its condition.
+    package var replica: ReplicaAttributes?
     /// Nil takes the default of the bucket, or that of the cluster.
     package var encryption: EncryptionRequest?
 

@@ -23,7 +23,9 @@ package final class ClusterRecovery: SalvageTarget {
     ]
 
     /// Settings that act on a bucket, and so wait until it is complete.
-    private static let lastDocuments: [BucketDocument.Kind] = [.lifecycle, .snapshotSchedule]
+    private static let lastDocuments: [BucketDocument.Kind] = [
+        .lifecycle, .snapshotSchedule, .replication,
+    ]
 
     /// Equal for versions with the same chunks.
     private struct ContentName: Hashable {
@@ -137,11 +139,13 @@ package final class ClusterRecovery: SalvageTarget {
 
     private func restoreDocuments(_ kinds: [BucketDocument.Kind], salvage: Salvage) async throws {
         for (name, record) in salvage.buckets {
+            var settings = record.settings
+            settings.pauseReplication(at: self.coordinator.metadata.ballots.now())
             for kind in kinds where record.settings[kind] != nil {
                 // The move has ended with its cluster, so the bucket may be incomplete.
                 if kind == .lifecycle, record.settings.isMovingIn { continue }
                 try await self.retrying {
-                    try await self.coordinator.set(.document(kind, record.settings[kind]), of: name)
+                    try await self.coordinator.set(.document(kind, settings[kind]), of: name)
                 }
             }
         }

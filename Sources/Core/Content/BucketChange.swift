@@ -53,6 +53,7 @@ package enum BucketChange: RegisterChange {
         switch (self, current) {
         case (.create(var record), nil):
             try record.settings.assignSubscribers(after: nil, in: record.generation)
+            record.settings.startReplication(in: record.generation)
             return try Self.write(record, after: current, outcome: .created)
         case (.beginDelete(let generation), var record?)
         where record.state == .active && record.generation == generation
@@ -73,6 +74,7 @@ package enum BucketChange: RegisterChange {
             let before = record.settings
             record.settings.set(setting)
             try record.settings.assignSubscribers(after: before, in: record.generation + 1)
+            record.settings.startReplication(in: record.generation + 1)
             guard record.settings != before else { return .keep(.set(record)) }
             guard record.settings.keepsObjectLock(of: before) else { return .keep(.refused) }
             guard record.settings.versioning == .never || !record.settings.readsThrough else {

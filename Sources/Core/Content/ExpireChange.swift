@@ -36,6 +36,8 @@ package struct ExpireChange: PagedChange {
     package let marker: Version?
     /// The least sequence number that is evaluated, if the key has archive pages.
     package var start: UInt64 = 0
+    /// Whether the bucket replicates, so that versions stay until they are sent (rule REPL-1).
+    package var sparesUnsent = false
 
     package init(
         _ key: ObjectKey,
@@ -86,13 +88,17 @@ package struct ExpireChange: PagedChange {
         var removal = Removal(record: record, ballot: ballot)
         removal.outcome.refusal = refusal
         for id in due.versions {
-            guard let version = record.versions.first(where: { $0.id == id }) else { continue }
+            guard let version = record.versions.first(where: { $0.id == id }),
+                !self.spares(version, of: record)
+            else { continue }
             removal.remove(\.versions, as: ObjectEffect(.expiry, version: version.name)) {
                 $0.drop(version, at: $1, by: self.clock.authority)
             }
         }
         if due.needsPages { self.removeArchived(&removal, pages: &pages) }
-        if let id = due.current, let current = record.current, current.id == id {
+        if let id = due.current, let current = record.current, current.id == id,
+            !self.spares(current, of: record)
+        {
             let effect = ObjectEffect(
                 self.marker == nil ? .expiry : .expiryMarker,
                 version: (self.marker ?? current).name
@@ -122,6 +128,10 @@ package struct ExpireChange: PagedChange {
         )
     }
 
+    private func spares(_ version: Version, of record: ObjectRecord) -> Bool {
+        self.sparesUnsent && record.isAwaitedByTarget(version)
+    }
+
     private func removeArchived(_ removal: inout Removal, pages: inout PageSet) {
         assert(removal.record.archive != nil, "The key has pages.")
         let (due, next) = self.rules.dueVersions(
@@ -132,7 +142,7 @@ package struct ExpireChange: PagedChange {
             at: self.clock,
             &pages
         )
-        for version in due {
+        for version in due where !self.spares(version, of: removal.record) {
             removal.remove(\.versions, as: ObjectEffect(.expiry, version: version.name)) {
                 $0.delete(version, at: $1, by: self.clock.authority, &pages)
             }

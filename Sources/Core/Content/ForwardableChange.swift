@@ -19,6 +19,7 @@ extension WriteCondition: BinaryRecord {
         case 4: self = .unchanged(try reader.readOptional(Version.init(from:)))
         case 5: self = .changed(in: try reader.readGenerations())
         case 6: self = .newest(try reader.readOptional(VersionID.init(from:)))
+        case 7: self = .replica(of: try VersionID(from: &reader))
         case let tag: throw .unknownTag(tag)
         }
     }
@@ -60,6 +61,9 @@ extension WriteCondition: BinaryRecord {
         case .changed(let generations):
             writer.write(UInt8(5))
             writer.write(generations: generations)
+        case .replica(let id):
+            writer.write(UInt8(7))
+            id.encode(into: &writer)
         case .newest(let id):
             writer.write(UInt8(6))
             writer.writeOptional(id) { $1.encode(into: &$0) }

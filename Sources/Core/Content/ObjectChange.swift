@@ -73,7 +73,10 @@ package struct PutChange: RegisterChange {
         }
         var added = self.version
         // A cache would take an earlier time for proof that the key is unchanged (rule JOB-5).
-        if let kept = added.keptTime, let shown = record.newest?.lastModified, kept < shown {
+        // Replicas that follow each other show the times that their source shows.
+        if let kept = added.keptTime, let shown = record.newest?.lastModified, kept < shown,
+            added.replica == nil || record.newest?.replica == nil
+        {
             added.keptTime = nil
         }
         switch record.makeRoom(for: added, at: ballot) {
@@ -248,7 +251,7 @@ extension ObjectRecord {
         let isEmpty =
             self.versions.isEmpty && self.garbage.isEmpty
             && self.pending == nil && self.archive == nil && self.revisions.isEmpty
-            && self.origin == nil && self.outbox.isEmpty
+            && self.origin == nil && self.outbox.isEmpty && self.replication == nil
         return isEmpty ? nil : self.encoded
     }
 }

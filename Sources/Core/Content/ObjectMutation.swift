@@ -8,7 +8,7 @@ package struct WriteContext: Sendable {
     /// The generation that the newest snapshot closes; 0 if there is none.
     package let closed: UInt64
     package var origins = Origins.removed
-    /// Nil if no subscription covers the key.
+    /// Nil if neither a subscription nor replication covers the key.
     package var feed: FeedContext?
 
     package init(generation: UInt64 = 0, closed: UInt64 = 0) {
@@ -74,7 +74,7 @@ package struct ObjectMutation<Base: RegisterChange>: RegisterChange {
         if self.context.concernsOrigin(value) {
             decision = try self.context.mark(decision, of: self.base, after: value)
         }
-        // 5. Append the events of the change, so that they are chosen with it or not at all.
+        // 5. Add its events and its note for replication, so that they are chosen with it.
         if let feed = self.context.feed {
             guard let announced = try feed.announce(decision, of: self.base, at: ballot) else {
                 return .keep(.outboxFull)

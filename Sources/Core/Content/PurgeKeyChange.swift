@@ -17,6 +17,7 @@ package struct PurgeKeyChange: RegisterChange {
         var record = before
         record.origin = nil
         record.outbox = KeyOutbox()
+        record.replication = nil
         if let ceiling = record.prune(at: ballot, { _ in true }) { return .retry(above: ceiling) }
         var isComplete = record.revisions.isEmpty
         switch record.replacePages(by: [], at: ballot) {

@@ -48,7 +48,7 @@ package struct PrepareRenameChange: RegisterChange {
         guard record.garbage.count < Limit.garbage else { return .keep(.refused(.garbageFull)) }
         var incoming = self.incoming
         incoming.version.content = incoming.version.content.withCeiling(for: ballot)
-        record.advance(to: self.now)
+        record.advance(to: max(self.now, incoming.version.modified))
         record.pending = .incoming(incoming)
         assert(
             record.versions == (try? ObjectRecord(value))?.versions,
@@ -85,7 +85,7 @@ package struct CommitRenameChange: RegisterChange {
     package let now: HybridTime
     /// Whether the bucket was never versioned, in the generation that the change carries.
     package var isAllowed = true
-    /// Whether a snapshot has closed the generation of the offer (rule S5 of snapshots.md).
+    /// Whether a snapshot (rule S5 of snapshots.md) or a replication has begun since the offer.
     package var isOfferClosed = false
     /// Names the request, with a hash of its target and conditions.
     package var request: (attempt: RequestTry, parameters: UInt64)?
@@ -201,6 +201,9 @@ package struct ApplyRenameChange: RegisterChange {
         record.pending = nil
         if self.isCommitted { record.insertNewest(incoming.version) }
         if self.isCommitted, record.origin != nil { record.origin = .local }
+        // A sender that has read the key before the arrival must not acknowledge the offer's note.
+        record.replication?.changes &+= 1
+        if self.isCommitted { record.replication?.deleted = nil }
         if let entry = record.outbox.offered.take(), self.isCommitted {
             record.outbox.append(entry, at: ballot)
         }

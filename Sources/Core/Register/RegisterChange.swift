@@ -19,10 +19,15 @@ package protocol RegisterChange: Sendable {
 
     /// What a write with this outcome has done to an object, in order (rule FEED-2).
     func effects(of outcome: Outcome) -> [ObjectEffect]
+
+    /// What a write with this outcome has done for replication; nil if the target never follows it.
+    func replicationEffect(of outcome: Outcome) -> ReplicationEffect?
 }
 
 extension RegisterChange {
     package func effects(of outcome: Outcome) -> [ObjectEffect] { [] }
+
+    package func replicationEffect(of outcome: Outcome) -> ReplicationEffect? { nil }
 }
 
 /// The decision of a change on the value that it was evaluated on.

@@ -5,7 +5,7 @@ package import StoreModel
 ///     what u8 (1 objects, 2 buckets, 3 garbage, 4 tombstones, 5 damaged, 6 unconfirmed,
 ///     7 contents, 8 chunk manifests, 10 parts, 11 part rows, 12 manifests, 13 versions, 14 judged,
 ///     15 snapshot, 16 changed, 17 revised, 19 uploads, 20 origins, 21 touched, 22 outboxes,
-///     23 dead letters)
+///     23 dead letters, 24 unreplicated, 25 replicating)
 ///     | parameters of the subject | after? | limit u32
 ///
 /// Byte strings have a u32 length; optional ones a u8 for presence first.
@@ -37,6 +37,10 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
         case outboxes(BucketID?)
         /// The dead letters of one subscription or of all; their names are encoded `EventID`s.
         case deadLetters(SubscriptionID?)
+        /// Keys of a bucket whose `PendingReplication` has a problem, or has none; it is reported.
+        case unreplicated(BucketID, failed: Bool)
+        /// The same for all buckets; the names are the keys of rows.
+        case replicating(failed: Bool)
         /// Keys of a bucket that have an origin, also those without versions: ``ListedOrigin``.
         case origins(BucketID)
         /// Keys for which the source of a live move does not answer, selected as objects are.
@@ -175,6 +179,9 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
         case 17: self.subject = .revised(try reader.readOptional(BucketID.init(from:)))
         case 22: self.subject = .outboxes(try reader.readOptional(BucketID.init(from:)))
         case 23: self.subject = .deadLetters(try reader.readOptional(SubscriptionID.init(from:)))
+        case 24:
+            self.subject = .unreplicated(try BucketID(from: &reader), failed: try reader.readBool())
+        case 25: self.subject = .replicating(failed: try reader.readBool())
         case 20: self.subject = .origins(try BucketID(from: &reader))
         case 11: self.subject = .partRows
         case 10: self.subject = .parts(try BucketID(from: &reader), try UploadID(from: &reader))
@@ -227,6 +234,13 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
         case .deadLetters(let subscription):
             writer.write(UInt8(23))
             writer.writeOptional(subscription) { $1.encode(into: &$0) }
+        case .unreplicated(let bucket, let failed):
+            writer.write(UInt8(24))
+            bucket.encode(into: &writer)
+            writer.write(failed)
+        case .replicating(let failed):
+            writer.write(UInt8(25))
+            writer.write(failed)
         case .origins(let bucket):
             writer.write(UInt8(20))
             bucket.encode(into: &writer)

@@ -82,7 +82,7 @@ package struct ClusterNode: Sendable {
     package var workers: [any Worker] {
         self.coordinator.membership.workers + self.coordinator.maintenance.workers + [
             QuotaWorker(self.coordinator.metadata), self.coordinator.snapshotScheduler,
-        ] + self.coordinator.feed.workers
+        ] + self.coordinator.feed.workers + self.coordinator.replicator.workers
     }
 
     /// Forms or joins the cluster, and then runs all ``workers`` until the task is cancelled.
@@ -102,7 +102,10 @@ package struct ClusterNode: Sendable {
         plan: @escaping @Sendable ([LayoutNode]) throws -> LayoutRecord,
         didJoin: @escaping @Sendable () async -> Void
     ) async throws {
-        defer { self.coordinator.feed.stop() }
+        defer {
+            self.coordinator.feed.stop()
+            self.coordinator.replicator.stop()
+        }
         try await withThrowingDiscardingTaskGroup { group in
             group.addTask { await self.runner.run(self.storage.heartbeats.worker) }
             let disks = self.storage.disks.workers

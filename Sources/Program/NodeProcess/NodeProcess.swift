@@ -77,6 +77,7 @@ package enum NodeProcess {
         let otherStores = S3Connector(time: environment.time, dial: RemoteConnection.init)
         var settings = configuration.coordinator
         settings.jobs.remotes = otherStores
+        settings.replicator.connector = otherStores
         settings.feed.connect = { [region = configuration.s3.region] in
             try WebhookConnection(to: $0, region: region, time: environment.time)
         }

@@ -1,14 +1,18 @@
 import NIOCore
 import NIOHTTP1
 import NodeSettings
+import ObjectStore
 import OutgoingHTTP
 import S3Gateway
 import S3Protocol
 
-/// Sends the requests of imports to another store, over a pool of connections.
+/// Sends the requests of imports and of replication to another store, over a pool of connections.
 struct RemoteConnection: RemoteTransport {
     /// The longest time for the head of a response, and without a byte of its body.
     private static let timeout = TimeAmount.seconds(60)
+
+    /// A body extends the time for the head by one second for this many bytes.
+    private static let bytesPerSecondMin: UInt64 = 4 << 10
 
     // The class is unchecked because `RemoteResponse.next` has one caller at a time.
     private final class Body: @unchecked Sendable {
@@ -31,11 +35,21 @@ struct RemoteConnection: RemoteTransport {
     func send(_ request: RemoteRequest) async throws -> RemoteResponse {
         var headers = HTTPHeaders(request.headers.map { ($0.name, $0.value) })
         headers.add(name: "User-Agent", value: "triolet/\(ProductVersion.text)")
+        var timeout = Self.timeout
+        var sent: HTTPEndpoint.Body?
+        switch request.body {
+        case nil, .content(_, bytes: 0): break
+        case .document(let bytes): sent = .whole(ByteBuffer(bytes: bytes))
+        case .content(let reader, let bytes):
+            sent = .stream(bytes: bytes) { try await reader.next() }
+            timeout += .seconds(Int64(bytes / Self.bytesPerSecondMin))
+        }
         let (head, parts) = try await self.endpoint.open(
-            request.method == .head ? .HEAD : .GET,
+            HTTPMethod(rawValue: request.method.rawValue),
             request.target.text,
             headers: headers,
-            deadline: .now() + Self.timeout
+            body: sent,
+            deadline: .now() + timeout
         )
         let body = Body(parts)
         // The connection returns to the pool only at the end of the response.

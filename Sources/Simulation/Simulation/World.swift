@@ -32,6 +32,7 @@ package struct World: Sendable {
     private let jobs: JobClient?
     private let imports: ImportClient?
     private let events: EventClient?
+    private let replication: ReplicationClient?
     private let locks: LockClient?
     private let snapshots: SnapshotClient?
     private let drill: Drill
@@ -42,6 +43,16 @@ package struct World: Sendable {
         settings.jobs.remotes = remote
         let receivers = SimulatedReceivers(simulator)
         if scenario.hasEvents { settings.feed = receivers.settings(seed: scenario.seed) }
+        let target = SimulatedTarget(
+            simulator,
+            isTriolet: !scenario.seed.isMultiple(of: 3),
+            keepsVersions: scenario.seed % 5 < 3
+        )
+        if scenario.replicates {
+            settings.replicator.connector = target
+            settings.replicator.retryPauseMax = .seconds(10)
+            settings.replicator.pageEntries = 10
+        }
         let cluster = Cluster(
             simulator,
             scenario,
@@ -74,6 +85,9 @@ package struct World: Sendable {
             scenario.hasEvents
             ? EventClient(cluster, history: history, seed: scenario.seed, receivers: receivers)
             : nil
+        self.replication =
+            scenario.replicates
+            ? ReplicationClient(cluster, history: history, scenario: scenario, target: target) : nil
         self.locks =
             scenario.hasLocks ? LockClient(cluster, history: history, scenario: scenario) : nil
         self.snapshots =
@@ -284,6 +298,7 @@ package struct World: Sendable {
         await self.locks?.check()
         await self.snapshots?.check()
         await self.events?.check(self.inspection)
+        await self.replication?.check()
         guard self.scenario.checksCleanup else { return await self.finishLayoutChanges() }
         // A member that is lost for good keeps the old key active, and allows no further failure.
         if !self.cluster.all.contains(where: \.isRetired) {
@@ -369,6 +384,7 @@ package struct World: Sendable {
                 if await self.jobs?.createBuckets() == false { continue }
                 if await self.imports?.begin() == false { continue }
                 if await self.events?.createBucket() == false { continue }
+                if await self.replication?.createBucket() == false { continue }
                 if await self.locks?.createBucket() == false { continue }
                 if await self.snapshots?.createBucket() == false { continue }
                 if await self.finalClient.createBucket(at: member) { return true }
@@ -388,12 +404,18 @@ package struct World: Sendable {
             self.workload.clients + self.workload.versions.clients
                 + [
                     self.jobs != nil, self.imports != nil, self.snapshots != nil,
-                    self.events != nil,
+                    self.events != nil, self.replication != nil,
                 ].count { $0 }
         )
         if let imports = self.imports {
             environment.background.run {
                 await imports.run(until: start + 3 * phase)
+                finished.add()
+            }
+        }
+        if let replication = self.replication {
+            environment.background.run {
+                await replication.run(until: start + 3 * phase)
                 finished.add()
             }
         }

@@ -63,6 +63,9 @@ struct TrioletSim: AsyncParsableCommand {
     @Flag(help: "Subscriptions to webhooks in every run.")
     var events = false
 
+    @Flag(help: "Replication to a second site in every run.")
+    var replication = false
+
     @Flag(help: "Attacks on object lock in every run.")
     var locks = false
 
@@ -169,6 +172,7 @@ struct TrioletSim: AsyncParsableCommand {
         if self.folderJobs { scenario.hasJobs = true }
         if self.imports { scenario.hasImports = true }
         if self.events { scenario.hasEvents = true }
+        if self.replication { scenario.replicates = true }
         if self.locks { scenario.lockVersions() }
         if self.encryption { scenario.encrypts = true }
         if self.snapshots { scenario.takeSnapshots() }

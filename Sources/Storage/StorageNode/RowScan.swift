@@ -70,6 +70,10 @@ struct RowScan: Sendable {
         case .garbage: return try await self.indexed(by: self.rows.garbage)
         case .revised(let bucket): return try await self.objects(in: .revisions, of: bucket)
         case .outboxes(let bucket): return try await self.objects(in: .outboxes, of: bucket)
+        case .unreplicated(let bucket, let failed):
+            return try await self.keys(in: failed ? .unreplicable : .unreplicated, of: bucket)
+        case .replicating(let failed):
+            return try await self.objects(in: failed ? .unreplicable : .unreplicated, of: nil)
         case .deadLetters(let subscription):
             return try await self.names(in: RowRange.deadLetters, subscription?.encoded ?? [])
         case .tombstones(let round): return try await self.tombstones(before: round)
@@ -90,6 +94,21 @@ struct RowScan: Sendable {
         return try await self.indexed { [rows] after, limit throws(MetadataError) in
             try await index.rows(in: rows, withPrefix: prefix, after: after, limit: limit)
         }
+    }
+
+    /// The same for a listing, whose names are the keys of objects and not those of rows.
+    private func keys(in index: ObjectIndex, of bucket: BucketID) async throws(MetadataError)
+        -> ScanPage
+    {
+        let prefix = RowRange.objects(of: bucket)
+        let request = ScanRequest(
+            self.request.subject,
+            after: self.request.after.map { prefix + $0 },
+            limit: self.request.limit
+        )
+        var scan = RowScan(self.rows, local: self.local, request)
+        let page = try await scan.objects(in: index, of: bucket)
+        return ScanPage(rows: page.rows, next: page.next.map { Array($0.dropFirst(prefix.count)) })
     }
 
     /// The rows with `rowPrefix` whose names begin with `prefix`.
@@ -231,6 +250,8 @@ struct RowScan: Sendable {
                     }.encoded
                 )
             case .outboxes: return .live(record.outbox.encoded)
+            case .unreplicated, .replicating:
+                return record.replication.map { .live($0.encoded) } ?? .deleted
             case .versions: return VersionList(record).map { .live($0.encoded) } ?? .deleted
             case .origins: return ListedOrigin(of: record).map { .live($0.encoded) } ?? .deleted
             case .touched: return record.listedDuringMove.map { .live($0) } ?? .deleted

@@ -91,7 +91,7 @@ struct ForwardableChangeTests {
 
     @Test("Unknown tags are refused")
     func unknownTags() {
-        #expect(throws: RecordError.unknownTag(7)) { try WriteCondition(decoding: [7]) }
+        #expect(throws: RecordError.unknownTag(8)) { try WriteCondition(decoding: [8]) }
         #expect(throws: RecordError.unknownTag(7)) { try WriteRefusal(decoding: [7]) }
         #expect(throws: RecordError.unknownTag(3)) { try Deletion(decoding: [3]) }
         #expect(throws: RecordError.unknownTag(8)) { try DeleteChange.Outcome(decoding: [8]) }

@@ -61,11 +61,13 @@ struct BucketSettingsTests {
         #expect(settings.access.owner == "o")
     }
 
-    @Test("Only versioning, lifecycle, object lock, encryption, moves and events fence writes")
+    @Test("Only the settings that writes depend on fence them")
     func fencing() {
         for kind in BucketDocument.Kind.allCases {
-            let isFenced = [.lifecycle, .objectLock, .encryption, .upstream, .notification]
-                .contains(kind)
+            let isFenced = [
+                .lifecycle, .objectLock, .encryption, .upstream, .notification, .replication,
+            ]
+            .contains(kind)
             #expect(BucketSetting.document(kind, nil).bindsWrites == isFenced)
             #expect(BucketSetting.replacement(kind, of: nil, by: []).bindsWrites == isFenced)
         }

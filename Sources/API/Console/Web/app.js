@@ -12,6 +12,7 @@ import { keys } from "./keys.js";
 import { nodes } from "./nodes.js";
 import { object } from "./object.js";
 import { overview } from "./overview.js";
+import { replication } from "./replication.js";
 import { settings } from "./settings.js";
 import { finishSignIn, signIn } from "./signin.js";
 import { snapshot } from "./snapshots.js";
@@ -30,6 +31,7 @@ const PAGES = {
     nodes: { title: "Nodes", render: nodes, needsAdmin: true },
     imports: { title: "Import", render: imports, needsAdmin: true },
     events: { title: "Events", render: events, needsAdmin: true },
+    replication: { title: "Replication", render: replication, needsAdmin: true },
     jobs: { title: "Jobs", render: jobs },
 };
 

@@ -146,7 +146,7 @@ enum Authorizer {
             isGranted =
                 authorization.isGranted(permission, by: access.bucket.settings.access)
                 && (isOwner || action.name != Self.destruction)
-        case .bucketOwner: isGranted = isOwner
+        case .bucketOwner: isGranted = isOwner && action.name != ReplicaHeader.action
         case .authenticatedUsers, .allUsers: isGranted = true
         }
         guard authorization.verdict == .allowed || isGranted else { throw S3Error(.accessDenied) }

@@ -205,6 +205,7 @@ extension JobProblem {
         case .lockNotEnabled: ("LockNotEnabled", "It is locked, and the bucket has no object lock.")
         case .versionsLeftBehind:
             ("VersionsLeftBehind", "It was changed here early, or its versions are not listed.")
+        case .unsupportedKey: ("UnsupportedKey", "The other store cannot have this key.")
         case .outdated: ("Outdated", "A client has edited it here, but the source's is newer.")
         case .keysFailed: ("KeysFailed", "Keys have failed, so the move is not finished.")
         }

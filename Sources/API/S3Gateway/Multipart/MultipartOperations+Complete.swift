@@ -25,6 +25,10 @@ extension MultipartOperations {
             key: key
         )
         complete.token = request.invocationID
+        if let replica = try request.replica() {
+            complete.replica = replica
+            complete.condition = replica.condition
+        }
         complete.accessCheck = AccessControl.checkInherited
         var subject = request.uploadSubject
         subject.condition = condition.header

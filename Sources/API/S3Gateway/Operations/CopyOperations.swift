@@ -107,6 +107,10 @@ final class CopyOperations: StoreClient {
         copy.encryption = try request.newEncryption(self.settings)
         copy.sourceKey = sourceKey
         copy.token = request.invocationID
+        if let replica = try request.replica() {
+            copy.replica = replica
+            copy.condition = replica.condition
+        }
         copy.sourceVersion = directives.source.versionName
         if let algorithm = directives.algorithm {
             copy.checksums = CopyChecksums(requiring: algorithm)

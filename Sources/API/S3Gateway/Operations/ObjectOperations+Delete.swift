@@ -18,6 +18,10 @@ extension ObjectOperations {
             owner: request.sender.recordID
         )
         deletion.token = request.invocationID
+        if let replica = try request.replica(isDeletion: true) {
+            deletion.replica = replica
+            deletion.condition = replica.condition
+        }
         deletion.bypassesGovernance = request.bypassesGovernance(at: request.object.key) {
             () throws(S3Error) in try request.policyContext(setting: ObjectLock())
         }

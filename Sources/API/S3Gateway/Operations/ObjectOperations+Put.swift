@@ -34,6 +34,10 @@ extension ObjectOperations {
             checksums: body.checks.checksum.map { [$0] } ?? []
         )
         put.token = request.invocationID
+        if let replica = try request.replica() {
+            put.replica = replica
+            put.condition = replica.condition
+        }
         put.encryption = try request.newEncryption(self.settings)
         var subject = request.subject
         subject.condition = condition.header

@@ -70,6 +70,7 @@ struct ObjectResponse {
             }
         }
         headers.addDescription(of: summary)
+        headers.addReplication(of: summary)
         try headers.override(by: target)
         // `Content-Range` cannot describe an empty part: the response is then a complete one
         // without content.

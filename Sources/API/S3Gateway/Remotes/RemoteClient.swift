@@ -1,3 +1,4 @@
+import Cryptography
 import NIOCore
 package import ObjectStore
 import Runtime
@@ -6,7 +7,7 @@ import StoreModel
 
 /// Signs the requests to another store, and reads its answers as hostile input.
 ///
-/// It sends only GET and HEAD, with the bucket in the path. What stores really answer:
+/// The bucket is in the path, and only replication writes. What stores really answer:
 /// docs/reference/import.md, "Sources".
 package final class RemoteClient: Sendable {
     /// Longest document, in bytes: a list of 1,000 keys in which every byte is escaped has half.
@@ -116,7 +117,8 @@ package final class RemoteClient: Sendable {
         _ method: RemoteRequest.Method,
         _ path: String,
         query: [(String, String?)] = [],
-        headers: [HeaderField] = []
+        headers: [HeaderField] = [],
+        body: RemoteRequest.Body? = nil
     )
         async throws(RemoteError) -> RemoteResponse
     {
@@ -124,16 +126,22 @@ package final class RemoteClient: Sendable {
             path: Array(path.utf8),
             query: query.compactMap { name, value in value.map { .init(name: name, value: $0) } }
         )
+        var payload = body == nil ? PayloadHash.empty : .unsigned
+        var headers = headers
+        if case .document(let bytes) = body {
+            payload = .sha256(Digest.sha256(of: bytes))
+            headers.append(HeaderField("content-md5", Base64.text(Digest.md5(of: bytes))))
+        }
         let signed = self.signer.signed(
             method: method.rawValue,
             target: target,
             headers: headers + [self.host],
-            payload: .empty,
+            payload: payload,
             at: self.time.calendarTime
         )
         do {
             return try await self.transport.send(
-                RemoteRequest(method: method, target: target, headers: signed)
+                RemoteRequest(method: method, target: target, headers: signed, body: body)
             )
         } catch { throw RemoteError(.sourceUnavailable, "\(error)") }
     }
@@ -171,7 +179,7 @@ package final class RemoteClient: Sendable {
         return root
     }
 
-    private func body(of response: RemoteResponse, bytesMax: Int) async throws(RemoteError)
+    func body(of response: RemoteResponse, bytesMax: Int) async throws(RemoteError)
         -> [UInt8]
     {
         var bytes: [UInt8] = []

@@ -4,16 +4,26 @@ package import Runtime
 package import S3Protocol
 package import StoreModel
 
-/// A request to another store; it cannot express a write.
+/// A request to another store.
 package struct RemoteRequest: Sendable {
     package enum Method: String, Sendable {
         case get = "GET"
         case head = "HEAD"
+        case put = "PUT"
+        case post = "POST"
+        case delete = "DELETE"
+    }
+
+    package enum Body: Sendable {
+        case document([UInt8])
+        /// The reader returns exactly so many bytes, or throws.
+        case content(any BodyReader, bytes: UInt64)
     }
 
     package let method: Method
     package let target: RequestTarget
     package let headers: [HeaderField]
+    package let body: Body?
 }
 
 /// The head of a response; dropping it ends the download of its body.

@@ -6,7 +6,6 @@ import S3Protocol
 /// Tools such as Terraform send them when they apply or remove a configuration.
 extension S3Operation {
     static let ofAbsentSettings: [S3Operation] = [
-        .deleting("replication", action: "s3:PutReplicationConfiguration"),
         .deleting("website", action: "s3:DeleteBucketWebsite"),
         .switchingOff(
             "accelerate",

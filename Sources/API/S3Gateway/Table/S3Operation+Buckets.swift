@@ -12,7 +12,7 @@ extension S3Operation {
             .headBucket, .deleteBucket, .getBucketLocation, .getBucketVersioning,
             .putBucketVersioning, .getBucketAcl, .putBucketAcl,
         ] + S3Operation.ofFixedSettings + S3Operation.ofAbsentSettings + S3Operation.ofEncryption
-        + S3Operation.ofEvents
+        + S3Operation.ofEvents + S3Operation.ofReplication
 
     static let listObjectsV2 = S3Operation(
         "ListObjectsV2", route: .bucket(.GET, as: .listV2),
@@ -133,11 +133,6 @@ extension S3Operation {
         .reading("policyStatus", as: "BucketPolicyStatus") { gateway, bucket in
             gateway.buckets.policyStatus(bucket)
         },
-        .reading(
-            "replication",
-            as: "ReplicationConfiguration",
-            missing: .replicationConfigurationNotFound
-        ),
         .reading("website", as: "BucketWebsite", missing: .noSuchWebsiteConfiguration),
     ]
 

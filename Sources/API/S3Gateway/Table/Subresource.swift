@@ -84,7 +84,7 @@ enum Subresource {
         "metadataJournalTable": "BucketMetadataJournalTableConfiguration",
         "metadataTable": "BucketMetadataTableConfiguration",
         "metrics": "BucketMetricsConfiguration", "notification": "BucketNotificationConfiguration",
-        "object-lock": "ObjectLockConfiguration", "replication": "BucketReplication",
+        "object-lock": "ObjectLockConfiguration",
         "requestPayment": "BucketRequestPayment", "website": "BucketWebsite",
     ]
 }

@@ -26,6 +26,12 @@ extension BucketRegistry {
                     "\(name) moves in from another store: finish or abandon that import first"
                 )
             }
+            guard active.settings.replication?.isDelegated != false else {
+                throw ClusterError(
+                    .bucketNotEmpty,
+                    "\(name) is replicated: an administrator has to stop that first"
+                )
+            }
             return .beginDelete(generation: active.generation)
         }
         guard case .deleting(let deleting) = begun else { throw ClusterError(.busy) }

@@ -141,6 +141,11 @@ final class BucketRegistry: Sendable {
         {
             return
         }
+        if self.metadata.settings.injects(.firstCopyWithoutBarrier),
+            case .document(.replication, _) = setting
+        {
+            return
+        }
         #endif
         do throws(ClusterError) {
             _ = try await self.withStableLayout { layout throws(ClusterError) in

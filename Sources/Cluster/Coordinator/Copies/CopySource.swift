@@ -71,3 +71,10 @@ struct ObjectBody: BodySource {
         return try await self.reader.next()
     }
 }
+
+extension ObjectLocation {
+    /// Describes a version of this key as the source of a copy.
+    func origin(of version: Version) -> CopyOrigin? {
+        CopyOrigin(version, at: self.name.key, in: self.name.bucket)
+    }
+}

@@ -269,9 +269,17 @@ final class ObjectCopier: Sendable {
             lock: request.lock
         )
         let modified = max(plan.began, self.metadata.ballots.now())
-        var version = draft.version(of: content, attributes: attributes, modified: modified)
-        version.keptTime = request.keptTime
-        version.listsMilliseconds = request.keptTime != nil && plan.version.listsMilliseconds
+        var version = try draft.version(
+            of: content,
+            attributes: attributes,
+            modified: modified,
+            replica: request.replica
+        )
+        if let time = request.keptTime {
+            version.keptTime = time
+            version.listsMilliseconds = plan.version.listsMilliseconds
+        }
+        draft.recordOrigin(plan.source.origin(of: plan.version))
         return try await draft.commit(
             version,
             if: request.condition,

@@ -188,6 +188,12 @@ final class PartCopier: Sendable {
             range: part.range
         )
         record.extents = part.extents
+        if plan.target.bucket.settings[.replication] != nil,
+            let origin = plan.source.origin(of: plan.version)
+        {
+            record.origin = origin
+            record.originOffset = plan.range.lowerBound
+        }
         let stored = try await self.writer.commit(
             record,
             at: place,

@@ -228,17 +228,23 @@ extension MetadataClient {
     func source(of upstream: Upstream, through connector: (any RemoteConnector)?) async throws
         -> any RemoteStore
     {
+        guard let connector else { throw RemoteError(.sourceDenied, "this node has no remotes") }
+        return try connector.store(upstream.bucket, at: try await self.remote(upstream.remote))
+    }
+
+    /// A remote with its plain secret.
+    ///
+    /// - Throws: `RemoteError`, or a `ClusterError`.
+    func remote(_ name: String) async throws -> RemoteRecord {
         let body = try await self.read(.accessKeys).body
-        let record = try self.records.decoding(.accessKeys) {
-            try AccessKeysRecord(body: body)
-        }
-        guard let stored = record.remotes[upstream.remote], let connector else {
-            throw RemoteError(.sourceDenied, "the remote \(upstream.remote) is deleted")
+        let record = try self.records.decoding(.accessKeys) { try AccessKeysRecord(body: body) }
+        guard let stored = record.remotes[name] else {
+            throw RemoteError(.sourceDenied, "the remote \(name) is deleted")
         }
         guard let remote = stored.decrypted(with: self.keyring.keys) else {
             throw ClusterError(.keyUnavailable)
         }
-        return try connector.store(upstream.bucket, at: remote)
+        return remote
     }
 
     func changeOrigin(of target: ObjectLocation, by change: OriginChange) async throws(ClusterError)

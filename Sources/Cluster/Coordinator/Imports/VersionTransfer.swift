@@ -8,9 +8,6 @@ import StoreModel
 
 /// Downloads, verifies and commits one version (rule UP-5).
 struct VersionTransfer: Sendable {
-    /// How far a kept time may be ahead, in seconds: signatures allow clocks to differ so much.
-    private static let skewSecondsMax: UInt64 = 900
-
     let source: any RemoteStore
     let target: ObjectLocation
     /// The origin that the key had before the source was asked.
@@ -93,11 +90,7 @@ struct VersionTransfer: Sendable {
         async throws(ClusterError) -> ImportChange.Outcome
     {
         var version = version
-        if time.seconds <= version.modified.seconds + Self.skewSecondsMax {
-            version.keptTime = time
-            version.listsMilliseconds = true
-            version.modified = max(version.modified, time)
-        }
+        version.keep(time, listingMilliseconds: true)
         await self.metadata.environment.failpoint(.job)
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.importIgnoresOrigin),
@@ -143,7 +136,7 @@ struct VersionTransfer: Sendable {
 
         var attributes = object.attributes
         attributes.access = self.access
-        let version = draft.version(
+        let version = try draft.version(
             of: content,
             attributes: attributes,
             modified: self.metadata.ballots.now()

@@ -36,12 +36,16 @@ final class ObjectDeleter: Sendable {
     func delete(_ request: DeleteRequest, at target: ObjectLocation, promised: SharedBallot?)
         async throws(ClusterError) -> DeleteResult
     {
-        let marker = Version(
+        var marker = Version(
             marker: self.metadata.newVersion(),
             isNull: false,
             modified: self.metadata.ballots.now(),
             access: AccessList(owner: request.owner)
         )
+        if let replica = request.replica {
+            guard self.metadata.clusterFormat >= .second else { throw ClusterError(.olderRelease) }
+            _ = replica.apply(to: &marker)
+        }
         let attempt = self.idempotency.attempt(
             request.token,
             operation: .delete,

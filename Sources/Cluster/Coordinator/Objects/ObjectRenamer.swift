@@ -180,8 +180,12 @@ final class ObjectRenamer: Sendable {
             guard let shared = try await draft.share(source, as: content) else { return nil }
             content = shared
         }
+        var version = draft.version(of: content, like: plan.version)
+        // At its new key a replica is the write of a client.
+        version.replica = nil
+        draft.recordOrigin(plan.source.origin(of: plan.version))
         let incoming = IncomingVersion(
-            draft.version(of: content, like: plan.version),
+            version,
             from: plan.request.source,
             plan.version.id,
             fence: plan.record.fence
@@ -245,7 +249,9 @@ final class ObjectRenamer: Sendable {
                 )
                 change.isAllowed = bucket.settings.versioning == .never
                 // A snapshot since the plan may have followed the offer, and voids the admission.
-                change.isOfferClosed = bucket.closedGeneration >= plan.source.bucket.generation
+                change.isOfferClosed =
+                    bucket.closedGeneration >= plan.source.bucket.generation
+                    || bucket.settings.replication?.generation ?? 0 > plan.source.bucket.generation
                 #if INJECTED_BUGS
                 if self.metadata.settings.injects(.moveInNewerGeneration) {
                     change.isOfferClosed = false

@@ -99,7 +99,12 @@ final class ObjectWriter: Sendable {
         in draft: VersionDraft
     ) async throws(ClusterError) -> ObjectSummary {
         let now = self.metadata.ballots.now()
-        let version = draft.version(of: content, attributes: request.attributes, modified: now)
+        let version = try draft.version(
+            of: content,
+            attributes: request.attributes,
+            modified: now,
+            replica: request.replica
+        )
         let committed: CommittedVersion
         do throws(ClusterError) {
             committed = try await draft.commit(version, if: request.condition, request: repeatable)

@@ -25,12 +25,18 @@ extension VersionArchive {
             guard !record.versions.isEmpty else {
                 throw ClusterError(target.isAtSource(record) ? .needsUpstream : .objectNotFound)
             }
+            if target.bucket.settings[.replication] != nil {
+                record.versions[0] = target.addingStatus(to: record.versions[0], of: record)
+            }
             let newest = record.versions.remove(at: 0)
             try newest.checkReadable(isNamed: false)
             return newest
         }
         let (found, isAtSource) = try await self.read(target) { record, pages in
-            (pages.version(name, of: record), name == .null && target.isAtSource(record))
+            (
+                pages.version(name, of: record).map { target.addingStatus(to: $0, of: record) },
+                name == .null && target.isAtSource(record)
+            )
         }
         guard let found else { throw ClusterError(isAtSource ? .needsUpstream : .versionNotFound) }
         try found.checkReadable(isNamed: true)
@@ -108,6 +114,17 @@ extension VersionArchive {
 }
 
 extension ObjectLocation {
+    /// A version of this key with its `replicationStatus`.
+    fileprivate func addingStatus(to version: Version, of record: ObjectRecord) -> Version {
+        var version = version
+        version.replicationStatus = record.replicationStatus(
+            of: version,
+            at: self.name.key,
+            by: self.bucket.settings
+        )
+        return version
+    }
+
     /// Whether the source of a live move answers for the key that has this record.
     fileprivate func isAtSource(_ record: ObjectRecord) -> Bool {
         record.effectiveOrigin == .untouched && self.bucket.settings.readsThrough
@@ -145,6 +162,8 @@ extension Version {
             encryption: self.encryption.flatMap { $0.isPartial ? nil : $0.key }
         )
         summary.listedMilliseconds = self.listedMilliseconds
+        summary.replica = self.replica
+        summary.replicationStatus = self.replica == nil ? self.replicationStatus : .replica
         return summary
     }
 

@@ -37,6 +37,7 @@ final class UploadCompleter: Sendable {
         var stableEpoch: UInt64?
         /// Identifies the tries of the request; nil if it has no token.
         var attempt: RequestTry?
+        var replica: ReplicaAttributes?
         /// The change number that the upload's manifest had before the parts were read.
         var manifestChange: UInt64 = 1
         /// The present settings of the bucket, if ``target`` has a cached record.
@@ -133,6 +134,7 @@ final class UploadCompleter: Sendable {
             plan = try await self.plan(request)
         }
         plan.attempt = attempt
+        plan.replica = request.replica
         plan.manifestChange = manifestChange
         if let layout, !layout.isJoint { plan.stableEpoch = layout.epoch }
         guard let upload = plan.upload else {
@@ -370,7 +372,13 @@ final class UploadCompleter: Sendable {
         }
         try await self.ensureReplacedPartsAreReplicated(assembly, of: upload, plan: plan)
 
-        let version = draft.version(of: content, attributes: upload.attributes, modified: now)
+        let version = try draft.version(
+            of: content,
+            attributes: upload.attributes,
+            modified: now,
+            replica: plan.replica
+        )
+        draft.recordOrigin(CopyOrigin(ofParts: assembly.parts.compactMap { plan.parts[$0.number] }))
         let result = try await draft.complete(
             upload,
             with: version,

@@ -6,6 +6,10 @@ import PeerProtocol
 import Register
 import StoreModel
 
+#if INJECTED_BUGS
+import Runtime
+#endif
+
 /// The version that a draft has committed.
 struct CommittedVersion {
     let version: Version
@@ -20,9 +24,14 @@ struct CommittedVersion {
 /// error nothing was written.
 extension VersionDraft {
     /// The version that consists of this content.
-    func version(of content: DraftContent, attributes: ObjectAttributes, modified: HybridTime)
-        -> Version
-    {
+    ///
+    /// - Throws: `preconditionFailed` if it is to be the replica of other content.
+    func version(
+        of content: DraftContent,
+        attributes: ObjectAttributes,
+        modified: HybridTime,
+        replica: ReplicaAttributes? = nil
+    ) throws(ClusterError) -> Version {
         var version = Version(
             id: self.id,
             etag: content.etag,
@@ -35,6 +44,14 @@ extension VersionDraft {
         )
         version.encryption = content.encryption
         version.hasOpaqueETag = content.hasOpaqueETag
+        guard let replica else { return version }
+        guard self.metadata.clusterFormat >= .second else { throw ClusterError(.olderRelease) }
+        guard replica.apply(to: &version) else {
+            throw ClusterError(.preconditionFailed, "the replica has another checksum")
+        }
+        #if INJECTED_BUGS
+        if self.metadata.settings.injects(.replicaSentOn) { version.replica = nil }
+        #endif
         return version
     }
 
@@ -199,6 +216,7 @@ extension VersionDraft {
         // The guard raises the reference's ceiling to cover each ballot of the change (rule R2).
         let own = self.reference.map { self.manifests.referenceGuard($0) }
         var terms = WriteTerms(promised: self.promised, reference: own)
+        if let origin = self.origin { terms.origin = { origin } }
         if let entry { terms.reference = ReferenceGuard(all: [entry, own].compactMap { $0 }) }
         do throws(ClusterError) {
             let outcome = try await self.metadata.makingRoom(at: self.target) {

@@ -38,6 +38,7 @@ final class VersionDraft {
 
     let id: VersionID
     let target: ObjectLocation
+    private(set) var origin: CopyOrigin?
     let room: Room
     let manifests: ManifestStore
     var state = State.unproposed
@@ -129,6 +130,11 @@ final class VersionDraft {
     /// Delays the deletion of the draft's chunks until `stragglers` has returned.
     func beforeDiscarding(waitFor stragglers: @escaping @Sendable () async -> Void) {
         self.stragglers = stragglers
+    }
+
+    /// Names the source of a copy, so that replication can send it as a copy.
+    func recordOrigin(_ origin: @autoclosure () -> CopyOrigin?) {
+        if self.target.bucket.settings[.replication] != nil { self.origin = origin() }
     }
 
     /// Takes over the reference that keeps the version's content; nil if that has stayed inline.

@@ -362,6 +362,10 @@ extension LifecycleExpiration {
                 behind: bucket.settings.versioning == .never ? nil : marker
             )
             change.start = start
+            change.sparesUnsent = bucket.settings.replication?.rule(for: target.name.key) != nil
+            #if INJECTED_BUGS
+            if self.metadata.settings.injects(.unsentVersionExpires) { change.sparesUnsent = false }
+            #endif
             return change
         }
     }

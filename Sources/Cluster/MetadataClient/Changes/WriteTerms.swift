@@ -20,6 +20,8 @@ package struct WriteTerms: Sendable {
     package var keepsOrigin: Bool
     /// Whether events call the new version a copy.
     package var isCopy = false
+    /// The source of that copy, if the bucket replicates; a closure keeps the terms small.
+    package var origin: (@Sendable () -> CopyOrigin?)?
 
     package init(
         generation: UInt64 = 0,

@@ -121,7 +121,7 @@ extension MetadataClient {
                 context.feed = try self.feed(
                     at: target.key,
                     in: retries.bucket,
-                    isCopy: terms.isCopy
+                    terms: terms
                 )
                 #if INJECTED_BUGS
                 if self.settings.injects(.renameArrivesWithoutEvent), change is PrepareRenameChange
@@ -147,15 +147,34 @@ extension MetadataClient {
         }
     }
 
-    /// Nil unless the register is that of an object which a subscription covers.
-    private func feed(at register: RegisterKey, in bucket: BucketRecord, isCopy: Bool)
+    /// Nil unless the register is that of an object which a subscription or replication covers.
+    private func feed(at register: RegisterKey, in bucket: BucketRecord, terms: WriteTerms)
         throws(RecordError) -> FeedContext?
     {
         guard case .object(_, let key) = register,
-            let rules = try bucket.settings.notificationRules()
+            bucket.settings[.notification] ?? bucket.settings[.replication] != nil
         else { return nil }
         let now = HybridTime(microseconds: self.environment.time.wallMicroseconds)
-        return FeedContext(of: key, rules: rules, at: now, isCopy: isCopy)
+        return FeedContext(
+            of: key,
+            rules: try bucket.settings.notificationRules(),
+            replication: self.replication(of: key, in: bucket, origin: terms.origin?()),
+            at: now,
+            isCopy: terms.isCopy
+        )
+    }
+
+    private func replication(of key: ObjectKey, in bucket: BucketRecord, origin: CopyOrigin?)
+        -> ReplicationContext?
+    {
+        #if INJECTED_BUGS
+        if self.settings.injects(.destructionPassedOn) {
+            var context = ReplicationContext(of: key, in: bucket, origin: origin)
+            context?.hasVersions = false
+            return context
+        }
+        #endif
+        return ReplicationContext(of: key, in: bucket, origin: origin)
     }
 
     /// Forwards a change to the key's affinity node if the key is contended.

@@ -89,6 +89,37 @@ package struct PageSet: Sendable {
         return self.versions(of: record, in: 0..<end, .newestFirst, limit: limit)
     }
 
+    /// The newest or the oldest selected version whose `modified` is not before a time.
+    mutating func firstVersion(
+        of record: ObjectRecord,
+        since time: HybridTime,
+        _ order: Order,
+        where selects: (Version) -> Bool
+    ) -> Version? {
+        func isWanted(_ version: Version) -> Bool { version.modified >= time && selects(version) }
+        let recent =
+            order == .newestFirst
+            ? record.versions.first(where: isWanted) : record.versions.last(where: isWanted)
+        guard let root = record.archive,
+            order == .oldestFirst || recent?.sequence ?? 0 <= root.highestArchived
+        else { return recent }
+        let start = self.position(of: time, in: record, root)
+        guard self.missing.isEmpty else { return nil }
+        let archived = self.search(
+            root,
+            order: order,
+            limit: 1,
+            entering: { $0.sequences.upperBound >= start },
+            selecting: isWanted
+        )
+        // The record has the edited form of an archived version.
+        guard let found = archived.first, let recent else { return recent ?? archived.first }
+        let isArchivedFirst =
+            order == .newestFirst
+            ? found.sequence > recent.sequence : found.sequence < recent.sequence
+        return isArchivedFirst ? found : recent
+    }
+
     /// A number above those of all versions that are older than this one.
     private mutating func position(
         of marker: VersionMarker,
@@ -100,8 +131,17 @@ package struct PageSet: Sendable {
         if let version = self.version(marker.name, of: unmasked), marker.names(version) {
             return version.sequence
         }
-        let latest = marker.time.milliseconds
-        func isOlder(_ version: Version) -> Bool { version.modified < marker.time }
+        return self.position(of: marker.time, in: record, root)
+    }
+
+    /// A number above those of all versions from before a time.
+    private mutating func position(
+        of time: HybridTime,
+        in record: ObjectRecord,
+        _ root: ArchiveRoot
+    ) -> UInt64 {
+        let latest = time.milliseconds
+        func isOlder(_ version: Version) -> Bool { version.modified < time }
         let archived = self.search(
             root,
             limit: 1,

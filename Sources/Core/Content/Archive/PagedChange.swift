@@ -11,6 +11,9 @@ package protocol PagedChange: Sendable {
 
     /// See ``RegisterChange/effects(of:)``.
     func effects(of outcome: Outcome) -> [ObjectEffect]
+
+    /// See ``RegisterChange/replicationEffect(of:)``.
+    func replicationEffect(of outcome: Outcome) -> ReplicationEffect?
 }
 
 /// Executes a ``PagedChange`` if the pages that were read for it are those that it needs (rule V7).
@@ -40,5 +43,10 @@ package struct ChangeWithPages<Base: PagedChange>: RegisterChange {
 
     package func effects(of outcome: Outcome) -> [ObjectEffect] {
         if case .executed(let outcome) = outcome { self.base.effects(of: outcome) } else { [] }
+    }
+
+    package func replicationEffect(of outcome: Outcome) -> ReplicationEffect? {
+        guard case .executed(let outcome) = outcome else { return nil }
+        return self.base.replicationEffect(of: outcome)
     }
 }

@@ -1,9 +1,10 @@
 import Register
 package import StoreModel
 
-/// What a change needs in order to append its events to the outbox of its key.
+/// What a change needs in order to leave its events, and its note for replication, in its record.
 ///
 ///     recipients: u32 count, each a subscriber and its types u16 | sender | time u64 | copy u8
+///     | context of replication?
 ///
 /// Source: docs/protocol/events.md, rule FEED-1.
 package final class FeedContext: Sendable, BinaryRecord {
@@ -13,24 +14,27 @@ package final class FeedContext: Sendable, BinaryRecord {
     private let sender: EventSender
     private let time: HybridTime
     private let isCopy: Bool
+    private let replication: ReplicationContext?
 
     /// The context of a change by ``EventSender/current``; nil if no rule covers the key.
     package init?(
         of key: ObjectKey,
-        rules: NotificationRules,
+        rules: NotificationRules?,
+        replication: ReplicationContext? = nil,
         at time: HybridTime,
         isCopy: Bool = false
     ) {
         var recipients: [Recipient] = []
-        for rule in rules.rules where rule.covers(key) {
-            guard let id = rules.subscribers[rule.webhook] else { continue }
+        for rule in rules?.rules ?? [] where rule.covers(key) {
+            guard let id = rules?.subscribers[rule.webhook] else { continue }
             if let index = recipients.firstIndex(where: { $0.id == id }) {
                 recipients[index].types.formUnion(rule.types)
             } else {
                 recipients.append((id, rule.types))
             }
         }
-        guard !recipients.isEmpty else { return nil }
+        guard !recipients.isEmpty || replication != nil else { return nil }
+        self.replication = replication
         self.recipients = recipients
         self.sender = .current
         self.time = time
@@ -50,18 +54,20 @@ package final class FeedContext: Sendable, BinaryRecord {
                 decision
         else { return decision }
         let entries = change.effects(of: outcome).compactMap(self.entry)
-        guard !entries.isEmpty else { return decision }
+        let effect = self.replication == nil ? nil : change.replicationEffect(of: outcome)
+        guard !entries.isEmpty || effect != nil else { return decision }
         var record = try ObjectRecord(body: body)
-        guard !record.outbox.isFull else { return nil }
+        guard entries.isEmpty || !record.outbox.isFull else { return nil }
+        if let effect { self.replication?.note(effect, in: &record, ballot: ballot, at: self.time) }
         if record.incoming != nil {
-            assert(entries.count == 1, "A rename has one effect at its target.")
+            assert(entries.count <= 1, "A rename has one effect at its target.")
             record.outbox.offered = entries.first
         } else {
             for entry in entries { record.outbox.append(entry, at: ballot) }
         }
         assert(record.outbox.entries.count <= KeyOutbox.entriesMax, "A change has bounded effects.")
-        let announced = record.encoded
-        guard announced.count <= Limit.registerValueBytes else { return nil }
+        let announced = record.body
+        guard announced?.count ?? 0 <= Limit.registerValueBytes else { return nil }
         return .write(
             body: announced,
             hasGarbage: hasGarbage,
@@ -91,6 +97,7 @@ package final class FeedContext: Sendable, BinaryRecord {
         self.sender = try EventSender(from: &reader)
         self.time = try HybridTime(from: &reader)
         self.isCopy = try reader.readBool()
+        self.replication = try reader.readOptional(ReplicationContext.init(from:))
     }
 
     package func encode(into writer: inout ByteWriter) {
@@ -101,5 +108,6 @@ package final class FeedContext: Sendable, BinaryRecord {
         self.sender.encode(into: &writer)
         self.time.encode(into: &writer)
         writer.write(self.isCopy)
+        writer.writeOptional(self.replication) { $1.encode(into: &$0) }
     }
 }

@@ -22,7 +22,7 @@ package struct ImportChange: RegisterChange, PagedChange {
         case refused(WriteRefusal)
     }
 
-    private let step: Step
+    let step: Step
     private let expected: KeyOrigin
     package var authority = LockAuthority.none
 

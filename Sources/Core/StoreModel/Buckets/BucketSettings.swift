@@ -30,9 +30,13 @@ package struct BucketDocument: Hashable, Sendable, BinaryRecord {
         case upstream = 11
         /// ``NotificationRules``.
         case notification = 12
+        /// ``ReplicationSettings``.
+        case replication = 13
+        /// A ``ComparisonProgress``.
+        case comparison = 14
 
-        /// The kinds that a backup restores; a move cannot go on without the origins of its keys.
-        package static let restored = Self.allCases.filter { $0 != .upstream }
+        /// The kinds that a backup restores; moves and comparisons depend on the records of keys.
+        package static let restored = Self.allCases.filter { $0 != .upstream && $0 != .comparison }
 
         /// The list of these rules for all kinds; a new kind does not compile without its line.
         package var traits: Traits {
@@ -40,9 +44,9 @@ package struct BucketDocument: Hashable, Sendable, BinaryRecord {
             case .policy, .cors, .tagging, .publicAccessBlock, .ownershipControls:
                 Traits(format: .first, bindsWrites: false)
             case .lifecycle: Traits(format: .first, bindsWrites: true)
-            case .objectLock, .encryption, .upstream, .notification:
+            case .objectLock, .encryption, .upstream, .notification, .replication:
                 Traits(format: .second, bindsWrites: true)
-            case .snapshotSchedule, .code: Traits(format: .second, bindsWrites: false)
+            case .snapshotSchedule, .code, .comparison: Traits(format: .second, bindsWrites: false)
             }
         }
     }

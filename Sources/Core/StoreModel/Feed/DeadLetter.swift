@@ -65,8 +65,12 @@ package struct DeadLetter: Hashable, Sendable, BinaryRecord {
         self.event = event
     }
 
+    package func id(for subscription: SubscriptionID) -> EventID {
+        EventID(self.event.sequencer, of: self.key, for: subscription)
+    }
+
     package func register(for subscription: SubscriptionID) -> RegisterKey {
-        .deadLetter(EventID(self.event.sequencer, of: self.key, for: subscription))
+        .deadLetter(self.id(for: subscription))
     }
 
     package init(from reader: inout ByteReader) throws(RecordError) {

@@ -102,6 +102,8 @@ package enum JobProblem: UInt8, Error, Hashable, Sendable, BinaryRecord, CaseIte
     case versionsLeftBehind = 41
     /// A client has tagged or locked an imported version, and the source has a newer one.
     case outdated = 42
+    /// The target of a replication cannot have a key with this name.
+    case unsupportedKey = 43
 
     /// Whether the request has asked for this outcome, so that it is no failure.
     package var isSkip: Bool {

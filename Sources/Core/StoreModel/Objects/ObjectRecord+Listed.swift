@@ -77,7 +77,11 @@ extension Version {
     static func skipDescription(_ reader: inout ByteReader) throws(RecordError) -> Bool {
         _ = try VersionID(from: &reader)
         let flags: UInt8 = try reader.read()
-        guard flags & ~(Self.keptTimeFlag | Self.opaqueETagFlag | Self.millisecondsFlag) < 2 else {
+        guard
+            flags
+                & ~(Self.keptTimeFlag | Self.opaqueETagFlag | Self.millisecondsFlag
+                | Self.replicaFlag) < 2
+        else {
             return false
         }
         try reader.skipASCII(limit: Self.etagBytes)
@@ -85,6 +89,7 @@ extension Version {
         _ = try StorageClass(from: &reader)
         _ = try HybridTime(from: &reader)
         if flags & Self.keptTimeFlag != 0 { _ = try HybridTime(from: &reader) }
+        if flags & Self.replicaFlag != 0 { _ = try ReplicaMark(from: &reader) }
         for _ in 0..<ObjectMetadata.headers {
             if try reader.readBool() {
                 try reader.skipASCII(limit: ObjectMetadata.storedHeaderBytes)

@@ -67,14 +67,14 @@ package struct Garbage: Hashable, Sendable, BinaryRecord {
 ///
 ///     version u8 = 6 | flags u8 | if bit 0: fence u64, pending rename? | if bit 1: archive root
 ///     | if bit 2: since u64, revisions: bytes with a list | if bit 3: origin
-///     | if bit 4: bytes with an outbox
+///     | if bit 4: bytes with an outbox | if bit 5, or bit 6 with a problem: pending replication
 ///     | versions: u32 count, each | garbage: u32 count, each | last modified u64
 ///
 /// In a record with an archive root each version follows its sequence number.
 ///
 /// Versions are newest first and include delete markers; at most one is the null version, and a
 /// bucket that was never versioned has no other. A record without versions exists only
-/// while it has garbage, revisions, an origin, events or a pending rename.
+/// while it has garbage, revisions, an origin, events, a note for replication or a pending rename.
 package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
     package var versions: [Version]
     /// At most ``Limit/garbage``, oldest first.
@@ -96,6 +96,8 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
     /// Set during a move from another store; the first change after the move removes it.
     package var origin: KeyOrigin?
     package var outbox = KeyOutbox()
+    /// An array keeps the large ``replication`` out of each record in memory.
+    var replicationNotes: [PendingReplication] = []
 
     package init(
         versions: [Version],
@@ -138,6 +140,7 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
         )
         self.since = head.since
         self.origin = head.origin
+        self.replicationNotes = head.replicationNotes
         if let bytes = head.outbox { self.outbox = try KeyOutbox(decoding: bytes) }
         if let bytes = head.revisions { self.revisions = try [Revision](decoding: bytes) }
     }
@@ -160,14 +163,13 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
         var origin: KeyOrigin?
         /// Encoded, like the revisions.
         var outbox: [UInt8]?
+        var replicationNotes: [PendingReplication] = []
 
         init(from reader: inout ByteReader) throws(RecordError) {
             let version: UInt8 = try reader.read()
             guard version == ObjectRecord.formatVersion else { throw .unsupportedVersion(version) }
             let flags: UInt8 = try reader.read()
-            guard flags <= renameFlag | archiveFlag | snapshotFlag | originFlag | outboxFlag else {
-                throw .unknownTag(flags)
-            }
+            guard flags < 96 else { throw .unknownTag(flags) }
             if flags & renameFlag != 0 {
                 self.fence = try reader.read()
                 self.pending = try reader.readOptional(PendingRename.init(from:))
@@ -183,6 +185,12 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
             if flags & outboxFlag != 0 {
                 self.outbox = try reader.readBytes(limit: Limit.registerValueBytes)
             }
+            guard flags >= replicationFlag(failed: false) else { return }
+            let note = try PendingReplication(from: &reader)
+            guard flags & replicationFlag(failed: note.problem != nil) != 0 else {
+                throw .invalid("problem of a replication")
+            }
+            self.replicationNotes = [note]
         }
     }
 
@@ -219,7 +227,7 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
             (isRenaming ? Self.renameFlag : 0) | (self.archive == nil ? 0 : Self.archiveFlag)
                 | (self.since == 0 ? 0 : Self.snapshotFlag)
                 | (self.origin == nil ? 0 : Self.originFlag)
-                | (self.outbox.isEmpty ? 0 : Self.outboxFlag)
+                | (self.outbox.isEmpty ? 0 : Self.outboxFlag) | self.replicationFlags
         )
         if isRenaming {
             writer.write(self.fence)
@@ -233,6 +241,7 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
         }
         self.origin?.encode(into: &writer)
         if !self.outbox.isEmpty { writer.writeBytes(self.outbox.encoded) }
+        for note in self.replicationNotes { note.encode(into: &writer) }
         if self.archive != nil {
             writer.writeNumbered(self.versions)
         } else {

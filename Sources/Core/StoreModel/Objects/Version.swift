@@ -54,6 +54,9 @@ package struct Version: Hashable, Sendable, BinaryRecord {
     static let keptTimeFlag: UInt8 = 16
     static let opaqueETagFlag: UInt8 = 32
     static let millisecondsFlag: UInt8 = 64
+    static let replicaFlag: UInt8 = 128
+    /// How far a kept time may be ahead, in seconds: signatures allow clocks to differ so much.
+    private static let skewSecondsMax: UInt64 = 900
 
     package var id: VersionID
     /// Whether clients know it by the id `null`; a key has at most one such version.
@@ -77,6 +80,10 @@ package struct Version: Hashable, Sendable, BinaryRecord {
     package var keptTime: HybridTime?
     /// Whether lists show the milliseconds of ``lastModified``, as those of another store did.
     package var listsMilliseconds = false
+    /// Not part of the binary form: the read of a client takes it from the key's record.
+    package var replicationStatus: ReplicationStatus?
+    /// Nil unless the replication of another bucket has written the version.
+    package var replica: ReplicaMark?
     package var metadata: ObjectMetadata
     /// The checksum that clients see, and after it the CRC64NVME of the content if that is another.
     package var checksums: [Checksum]
@@ -154,13 +161,13 @@ package struct Version: Hashable, Sendable, BinaryRecord {
     package init(from reader: inout ByteReader) throws(RecordError) {
         let id = try VersionID(from: &reader)
         let flags: UInt8 = try reader.read()
-        guard flags < 128 else { throw .unknownTag(flags) }
         let etag = try reader.readString(limit: Self.etagBytes)
         let size: UInt64 = try reader.read()
         guard size <= Limit.assembledBytes else { throw .invalid("size of a version") }
         let storageClass = try StorageClass(from: &reader)
         let modified = try HybridTime(from: &reader)
         let keptTime = flags & Self.keptTimeFlag == 0 ? nil : try HybridTime(from: &reader)
+        let replica = flags & Self.replicaFlag == 0 ? nil : try ReplicaMark(from: &reader)
         let metadata = try ObjectMetadata(from: &reader)
         let checksums = try reader.readList(limit: Limit.checksums, Checksum.init(from:))
         let content = try VersionContent(from: &reader)
@@ -190,6 +197,7 @@ package struct Version: Hashable, Sendable, BinaryRecord {
         )
         self.isMarker = isMarker
         self.keptTime = keptTime
+        self.replica = replica
         self.hasOpaqueETag = flags & Self.opaqueETagFlag != 0
         self.listsMilliseconds = flags & Self.millisecondsFlag != 0
         if flags & 4 != 0 { self.lock = try ObjectLock(from: &reader) }
@@ -207,12 +215,14 @@ package struct Version: Hashable, Sendable, BinaryRecord {
         if self.keptTime != nil { additions |= Self.keptTimeFlag }
         if self.hasOpaqueETag { additions |= Self.opaqueETagFlag }
         if self.listsMilliseconds { additions |= Self.millisecondsFlag }
+        if self.replica != nil { additions |= Self.replicaFlag }
         writer.write(UInt8(self.isNull ? 1 : 0) | UInt8(self.isMarker ? 2 : 0) | additions)
         writer.writeString(self.etag)
         writer.write(self.size)
         self.storageClass.encode(into: &writer)
         self.modified.encode(into: &writer)
         self.keptTime?.encode(into: &writer)
+        self.replica?.encode(into: &writer)
         self.metadata.encode(into: &writer)
         writer.writeList(self.checksums) { $1.encode(into: &$0) }
         self.content.encode(into: &writer)
@@ -226,6 +236,14 @@ package struct Version: Hashable, Sendable, BinaryRecord {
 
     /// The time in responses and in the conditions of clients: `Last-Modified`.
     package var lastModified: HybridTime { self.keptTime ?? self.modified }
+
+    /// Shows the time that a new version has at another store, unless that is far ahead.
+    package mutating func keep(_ time: HybridTime, listingMilliseconds: Bool) {
+        guard time.seconds <= self.modified.seconds + Self.skewSecondsMax else { return }
+        self.keptTime = time
+        self.listsMilliseconds = listingMilliseconds
+        self.modified = max(self.modified, time)
+    }
 
     /// The fraction of ``lastModified`` in lists, 0 to 999; `aws s3 sync` and Delta compare it.
     package var listedMilliseconds: UInt16 {
@@ -247,6 +265,7 @@ package struct Version: Hashable, Sendable, BinaryRecord {
         var version = self
         version.content = .inline([])
         version.sequence = 0
+        version.replicationStatus = nil
         version.encryption = nil
         return version
     }

@@ -18,6 +18,8 @@ package enum WriteCondition: Hashable, Sendable {
     case changed(in: Range<UInt64>)
     /// The newest version has this id, whatever its lock is; otherwise like ``changed(in:)``.
     case newest(VersionID?)
+    /// The object is the replica of this version of another cluster.
+    case replica(of: VersionID)
 }
 
 /// The expected state of the version that a deletion removes or hides.
@@ -69,6 +71,10 @@ extension WriteCondition {
         if case .unchanged(let expected) = self {
             return version?.comparable == expected ? nil : .preconditionFailed
         }
+        if case .replica(let id) = self {
+            return version?.replica?.version == id && version?.isMarker == false
+                ? nil : .preconditionFailed
+        }
         guard let version, !version.isMarker else {
             return self.refusal(onETag: nil, size: nil, modified: nil)
         }
@@ -89,7 +95,7 @@ extension WriteCondition {
     ) -> WriteRefusal? {
         switch self {
         case .none, .changed, .newest: return nil
-        case .unchanged: return .preconditionFailed
+        case .unchanged, .replica: return .preconditionFailed
         case .absent: return current == nil ? nil : .preconditionFailed
         case .matches(let etag):
             guard let current else { return .targetMissing }

@@ -20,4 +20,7 @@ package struct HybridTime: Hashable, Comparable, Sendable, BinaryRecord {
 
     /// Whole seconds since 1970, as S3 shows times.
     package var seconds: UInt64 { self.microseconds / 1_000_000 }
+
+    /// One microsecond later; the last time has no later one.
+    package var next: HybridTime { HybridTime(microseconds: min(self.microseconds, .max - 1) + 1) }
 }

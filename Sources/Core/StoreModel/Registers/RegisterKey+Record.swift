@@ -34,6 +34,8 @@ extension BucketSettings {
             case .snapshotSchedule: _ = try SnapshotSchedule(decoding: bytes)
             case .upstream: _ = try Upstream(decoding: bytes)
             case .notification: _ = try NotificationRules(decoding: bytes)
+            case .replication: _ = try ReplicationSettings(decoding: bytes)
+            case .comparison: _ = try ComparisonProgress(decoding: bytes)
             case .code: _ = try BucketCode(decoding: bytes)
             case .policy, .cors, .tagging, .publicAccessBlock, .ownershipControls: break
             }

@@ -1,11 +1,11 @@
 /// The record of one part of an upload, in a register of its own, so that concurrent parts do not
 /// conflict.
 ///
-///     version u8 = 5 or 6 | manifest id | etag: text | size u64 | modified u64
+///     version u8 = 5 to 8 | manifest id | etag: text | size u64 | modified u64
 ///     | checksums: u32 count, each
 ///     | segments: u32 count, each | source: manifest id? | borrowed: u32 count, each
 ///     | source range? | replaced runs: u32 count, each | retained bytes u64
-///     | version 6: extents: u32 count, each
+///     | versions 7 and 8: origin, offset u64 | versions 6 and 8: extents: u32 count, each
 ///
 /// A part with a source range is a part by reference: its segments are all chunks that overlap the
 /// range, and the part may begin and end inside the first and the last of them.
@@ -40,6 +40,10 @@ package struct PartRecord: Hashable, Sendable, BinaryRecord {
     /// Where the part is in its segments; empty unless it is encrypted, or is a copy of an
     /// object that has extents.
     package var extents: [Extent] = []
+    /// The object of which the part is a range; set only in a bucket that replicates.
+    package var origin: CopyOrigin?
+    /// Where that range begins, in bytes.
+    package var originOffset: UInt64 = 0
 
     package init(
         of manifest: ManifestID,
@@ -85,7 +89,8 @@ package struct PartRecord: Hashable, Sendable, BinaryRecord {
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         let version: UInt8 = try reader.read()
-        guard version == 5 || version == 6 else { throw .unsupportedVersion(version) }
+        guard (5...8).contains(version) else { throw .unsupportedVersion(version) }
+        let hasExtents = version == 6 || version == 8
         self.manifest = try ManifestID(from: &reader)
         self.etag = try reader.readString(limit: Version.etagBytes)
         self.size = try reader.read()
@@ -96,7 +101,7 @@ package struct PartRecord: Hashable, Sendable, BinaryRecord {
         self.source = try reader.readOptional(ManifestID.init(from:))
         self.borrowed = try reader.readList(limit: Limit.partBorrows, ManifestID.init(from:))
         if let range = try reader.readOptional(SourceRange.init(from:)) {
-            guard range.fits(self.segments, size: self.size, hasGaps: version == 6) else {
+            guard range.fits(self.segments, size: self.size, hasGaps: hasExtents) else {
                 throw .invalid("source range")
             }
             self.range = range
@@ -112,7 +117,11 @@ package struct PartRecord: Hashable, Sendable, BinaryRecord {
                 $0.manifest == self.manifest && $0.length <= Limit.partBytesMax
             })
         else { throw .invalid("replaced part") }
-        guard version == 6 else { return }
+        if version >= 7 {
+            self.origin = try CopyOrigin(from: &reader)
+            self.originOffset = try reader.read()
+        }
+        guard hasExtents else { return }
         self.extents = try reader.readList(limit: Limit.partRuns, Extent.init(from:))
         guard !self.extents.isEmpty, self.extents.fit(self.segments, size: self.size) else {
             throw .invalid("extents of a part")
@@ -125,7 +134,7 @@ package struct PartRecord: Hashable, Sendable, BinaryRecord {
         assert(self.checksums.count <= Limit.checksums, "Checksums are bounded.")
         assert(self.segments.count <= Limit.partRuns, "The runs of a part are bounded.")
         assert(self.borrowed.count <= Limit.partBorrows, "Borrowed manifests are bounded.")
-        writer.write(UInt8(self.extents.isEmpty ? 5 : 6))
+        writer.write(UInt8(self.extents.isEmpty ? 5 : 6) + (self.origin == nil ? 0 : 2))
         self.manifest.encode(into: &writer)
         writer.writeString(self.etag)
         writer.write(self.size)
@@ -137,6 +146,10 @@ package struct PartRecord: Hashable, Sendable, BinaryRecord {
         writer.writeOptional(self.range) { $1.encode(into: &$0) }
         writer.writeList(self.replaced) { $1.encode(into: &$0) }
         writer.write(self.retainedBytes)
+        if let origin = self.origin {
+            origin.encode(into: &writer)
+            writer.write(self.originOffset)
+        }
         if !self.extents.isEmpty { writer.writeList(self.extents) { $1.encode(into: &$0) } }
     }
 }

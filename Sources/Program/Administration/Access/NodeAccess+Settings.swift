@@ -35,6 +35,7 @@ extension NodeAccess {
                 throw AdminError(.invalid, "invalid settings of the bucket \(bucket.name)")
             }
             settings[.upstream] = nil
+            settings.pauseReplication(at: self.store.metadata.ballots.now())
             return (try Self.bucketName(bucket.name, kind: .invalid), settings)
         }
         for webhook in document.webhooks ?? [] { _ = try await self.set(webhook) }

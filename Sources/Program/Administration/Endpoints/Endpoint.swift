@@ -124,7 +124,7 @@ package enum Endpoints {
 
     package static let all: [any AnyEndpoint] =
         Self.ofCluster + Self.ofNodes + Self.ofAccess + Self.ofIdentities + Self.ofSnapshots
-        + Self.ofStorage + Self.ofImports + Self.ofEvents
+        + Self.ofStorage + Self.ofImports + Self.ofEvents + Self.ofReplication
         + Self.reports.map { $0.anyEndpoint }
 }
 

@@ -10,7 +10,7 @@ extension Endpoints {
         Self.resendDeadLetters, Self.discardDeadLetters, Self.discardEvents,
     ]
 
-    private static let paging: [OperationDescription.Parameter] = [
+    static let paging: [OperationDescription.Parameter] = [
         .init("after", "The next of the last response; by default the beginning.")
     ]
 

@@ -60,8 +60,7 @@ struct SubscriptionAdmin {
             if sent > 0 || failure?.isRefusal == true { isAnswered = true }
             if .now > end, let last = batch.last {
                 progress.next =
-                    EventID(last.event.sequencer, of: last.key, for: self.subscription.id)
-                    .description
+                    last.id(for: self.subscription.id).description
                 break
             }
         }

@@ -87,6 +87,8 @@ extension Endpoints {
 extension AnyEndpoint {
     /// Whether the answer may have to wait for another server, and so take minutes.
     package var asksOtherServer: Bool {
-        (Endpoints.ofImports + [Endpoints.resendDeadLetters]).contains { $0.path == self.path }
+        (Endpoints.ofImports + [Endpoints.resendDeadLetters, Endpoints.startReplication]).contains {
+            $0.path == self.path
+        }
     }
 }

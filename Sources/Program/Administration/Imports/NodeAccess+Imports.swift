@@ -69,7 +69,7 @@ extension NodeAccess {
         try self.connector.client(of: try await self.remote(name))
     }
 
-    private func remote(_ name: String) async throws -> RemoteRecord {
+    func remote(_ name: String) async throws -> RemoteRecord {
         guard let remote = try await self.store.accessKeys().remotes[name] else {
             throw Self.absent(remote: name)
         }

@@ -71,6 +71,7 @@ final class NodeMonitor: Sendable {
             status.clockSkew = skew.seconds
         }
         status.subscriptions = coordinator.subscriptionReports
+        status.replications = coordinator.replicationReports
         status.certificateExpires = self.certificateExpiry()?.timeIntervalSince1970
         status.differences = self.configuration.differences(
             from: coordinator.layout,

@@ -41,7 +41,7 @@ extension StatusReport {
         self.warnings =
             self.quorumWarnings() + self.nodes.flatMap { self.warnings(of: $0, now: now) }
             + self.recordWarnings() + self.contentWarnings(redundancy) + self.clusterWarnings()
-            + Self.warnings(of: sizes) + self.eventWarnings()
+            + Self.warnings(of: sizes) + self.eventWarnings() + self.replicationWarnings()
         let isOK = self.warnings.allSatisfy { $0.isAdvice == true }
         self.health = self.tolerance.nodes < 0 ? .unavailable : isOK ? .ok : .degraded
     }

@@ -97,6 +97,11 @@ enum StatusText {
                     + " on \(StatusReport.day(first.status?.fullAt ?? 0))"
             )
         }
+        for replication in report.replications {
+            lines.append(
+                "target:    \(replication.bucket) to \(replication.target), lag: \(replication.lag)"
+            )
+        }
         if let keys = report.encryptionKeys {
             lines += keys.map { key in
                 let nodes = key.waitsFor.joined(separator: ", ")

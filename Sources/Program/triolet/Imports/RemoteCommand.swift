@@ -6,7 +6,7 @@ import NodeSettings
 struct RemoteCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "remote",
-        abstract: "Name other S3 stores, from which buckets can be imported.",
+        abstract: "Name other S3 stores, for imports and for replication.",
         subcommands: [Add.self, List.self, Delete.self]
     )
 
@@ -21,7 +21,7 @@ struct RemoteCommand: AsyncParsableCommand {
         @Argument(help: "Its address as the nodes reach it, such as https://minio.example:9000.")
         var url: String
 
-        @Option(help: "A key that may read its buckets and their settings.")
+        @Option(help: "A key that may read its buckets, or write to the targets among them.")
         var accessKey: String
 
         @Option(help: "File whose first line is the secret key.")
@@ -63,7 +63,7 @@ struct RemoteCommand: AsyncParsableCommand {
 
     struct Delete: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Forget a remote and its key; its imports fail until it is added again."
+            abstract: "Forget a remote and its key; what uses it fails until it is added again."
         )
 
         @Argument(help: "Its name.")
@@ -71,7 +71,7 @@ struct RemoteCommand: AsyncParsableCommand {
 
         @Flag(
             help:
-                "Confirm it although moves are open; they go on with the next remote of this name."
+                "Confirm it although buckets use it; they go on with the next remote of this name."
         )
         var yes = false
 
@@ -86,6 +86,16 @@ struct RemoteCommand: AsyncParsableCommand {
                 throw Failure(
                     "the move of \(move.bucket) is open, and would go on with any store that gets"
                         + " this name (finish it, or add --yes to confirm)",
+                    .usage
+                )
+            }
+            if !self.yes,
+                let used = try await self.port.call(Endpoints.replications).replications.first(
+                    where: { $0.target.hasPrefix(self.name + "/") })
+            {
+                throw Failure(
+                    "\(used.bucket) would replicate to any store that gets this name"
+                        + " (stop that, or add --yes to confirm)",
                     .usage
                 )
             }

@@ -28,9 +28,10 @@ extension Inspection {
             let first = keys + registers.count
             registers += SnapshotClient.keys.enumerated().map { (first + $0, .object(bucket, $1)) }
         }
-        if let bucket = await self.bucket(EventClient.bucket) {
+        for names in [EventClient.names, ReplicationClient.all] {
+            guard let bucket = await self.bucket(names[0].bucket) else { continue }
             let first = keys + registers.count
-            registers += EventClient.names.enumerated().map {
+            registers += names.enumerated().map {
                 (first + $0, .object(bucket, $1.key))
             }
         }

@@ -33,6 +33,8 @@ package struct Violation: Hashable, Sendable, CustomStringConvertible {
         case wrongImport
         /// A write has no event, an event has no write, or the events of a key are out of order.
         case wrongEvents
+        /// The target of a replication lacks a change, or has got one that no rule sends.
+        case wrongReplica
         /// A version was destroyed, or its retention shortened, while its lock was in force.
         case lockBroken
         /// A cluster key was retired although something needs it.
@@ -88,6 +90,7 @@ extension Violation.Kind {
         case .wronglyExpired: "an object that no lifecycle rule expires is deleted"
         case .wrongImport: "an import undoes a write of a client, or differs from its source"
         case .wrongEvents: "a receiver misses an event, or gets a wrong one"
+        case .wrongReplica: "the second site misses a change, or gets a wrong one"
         case .wrongJob: "a job loses or replaces a write of a client"
         case .wrongSnapshot: "a snapshot, a rollback or a fork has the wrong objects"
         case .keyRetiredEarly: "a retired key is still needed"

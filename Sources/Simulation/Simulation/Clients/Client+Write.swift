@@ -129,7 +129,7 @@ extension Client {
         } catch { guard error.code == .objectNotFound else { throw error } }
         switch condition {
         // Only deletions and jobs expect more.
-        case .none, .expects, .unchanged, .changed, .newest: break
+        case .none, .expects, .unchanged, .changed, .newest, .replica: break
         case .absent: if etag != nil { throw ClusterError(.preconditionFailed, "put \(name)") }
         case .matches(let wanted):
             guard let etag else { throw ClusterError(.objectNotFound, "put \(name)") }

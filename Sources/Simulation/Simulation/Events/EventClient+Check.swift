@@ -50,9 +50,7 @@ extension EventClient {
                     after: nil,
                     limit: Limit.listEntries
                 )
-                let ids = page.letters.map {
-                    EventID($0.event.sequencer, of: $0.key, for: subscription.id)
-                }
+                let ids = page.letters.map { $0.id(for: subscription.id) }
                 self.resent.withLock { $0.formUnion(ids) }
                 _ = try await coordinator.feed.deadLetters.resend(page.letters, to: subscription)
                 guard fault == nil, !SimulatedReceivers.late.contains(subscription.webhook) else {

@@ -49,12 +49,13 @@ final class EventClient: Sendable {
 
     /// - Returns: whether the bucket exists afterwards.
     func createBucket() async -> Bool {
-        let settings = BucketSettings(
+        var settings = BucketSettings(
             versioning: self.keepsVersions ? .enabled : .never,
             documents: [BucketDocument(.notification, SimulatedReceivers.rules(Self.first))]
         )
+        settings[.replication] = self.cluster.subscribing()[.replication]
         let result = await self.cluster.execute("create the bucket with events") {
-            coordinator throws(ClusterError) in
+            [settings] coordinator throws(ClusterError) in
             try await coordinator.createBucket(Self.bucket, settings: settings)
         }
         if case .failure(let error)? = result { return error.code == .bucketAlreadyOwned }

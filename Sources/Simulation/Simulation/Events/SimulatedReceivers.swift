@@ -78,9 +78,12 @@ final class SimulatedReceivers: Sendable {
 }
 
 extension Cluster {
-    /// The settings of a new bucket, with a subscription if the run has events.
+    /// The settings of a new bucket, with a subscription and a target if the run has those.
     func subscribing(_ settings: BucketSettings = BucketSettings()) -> BucketSettings {
         var settings = settings
+        if self.settings.replicator.connector != nil {
+            settings[.replication] = SimulatedTarget.rules.encoded
+        }
         if self.settings.feed.connect != nil {
             settings[.notification] = SimulatedReceivers.rules([SimulatedReceivers.steady])
         }

@@ -63,6 +63,7 @@ final class ImportClient: Sendable {
                 includesVersions: self.hasVersions,
                 isLive: self.live != nil
             ).encoded
+        settings[.replication] = self.cluster.subscribing()[.replication]
         return await self.execute("begin the move") { [settings] coordinator in
             let remote = try await coordinator.protected(SimulatedRemote.record)
             try await coordinator.changeAccessKeys { $0.remotes["old"] = remote }

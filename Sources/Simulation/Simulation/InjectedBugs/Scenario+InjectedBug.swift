@@ -19,6 +19,7 @@ extension Scenario {
         self.hasJobs = false
         self.hasImports = false
         self.hasEvents = false
+        self.replicates = false
         self.hasSnapshots = false
         self.codesContent = false
         self.workload.hasStripes = false
@@ -40,6 +41,7 @@ extension Scenario {
             || self.exposeRegisterRangeBug(bug) || self.exposeExpiryBug(bug)
             || self.exposeImportBug(bug) || self.exposeJobBug(bug) || self.exposeLockBug(bug)
             || self.exposeEncryptionBug(bug) || self.exposeEventBug(bug)
+            || self.exposeReplicationBug(bug)
             || self.exposeSnapshotBug(bug) || self.exposeStripeBug(bug) || self.exposeDrillBug(bug)
         precondition(isExposed, "\(bug) has no scenario.")
     }

@@ -5,7 +5,7 @@ import SimulatedRuntime
 package enum Feature: String, Hashable, Sendable, CaseIterable {
     case codes, disks, zones, encryption, snapshots, locks, jobs, lifecycle
     case longTransfers = "long"
-    case imports, events
+    case imports, events, replication
 }
 
 extension Scenario {
@@ -25,6 +25,7 @@ extension Scenario {
             case .jobs: self.hasJobs
             case .imports: self.hasImports
             case .events: self.hasEvents
+            case .replication: self.replicates
             case .lifecycle: self.expiresObjects
             case .longTransfers: self.hasLongTransfers
             }
@@ -35,7 +36,8 @@ extension Scenario {
     mutating func drawFeatures() {
         var random = SplitMix64(seed: self.seed ^ 0x6665_6174_7572_6573)
         let drawn = Feature.allCases.filter {
-            $0 != .imports && $0 != .events && random.chance(permille: Self.featurePermille)
+            ![.imports, .events, .replication].contains($0)
+                && random.chance(permille: Self.featurePermille)
         }
         for feature in drawn
         where self.nodes >= 3 || ![.codes, .zones, .longTransfers].contains(feature) {
@@ -49,6 +51,7 @@ extension Scenario {
             self.injectedDelays[.readThrough] = InjectedDelay(100, 100_000...900_000)
         }
         if random.chance(permille: Self.featurePermille) { self.add(.events) }
+        if random.chance(permille: Self.featurePermille) { self.add(.replication) }
     }
 
     /// Adds a feature to any seed.
@@ -65,6 +68,7 @@ extension Scenario {
         case .jobs: self.hasJobs = true
         case .imports: self.hasImports = true
         case .events: self.hasEvents = true
+        case .replication: self.replicates = true
         case .lifecycle: self.expiresObjects = true
         case .longTransfers: self.hasLongTransfers = true
         }

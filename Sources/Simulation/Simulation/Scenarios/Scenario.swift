@@ -60,6 +60,8 @@ package struct Scenario: Sendable {
     package var movesLive = false
     /// Whether the buckets subscribe to webhooks: see ``EventClient``.
     package var hasEvents = false
+    /// Whether the buckets have a second site: see ``ReplicationClient``.
+    package var replicates = false
     /// Whether a further bucket has object lock: see ``LockClient``.
     package var hasLocks = false
     /// Whether nodes encrypt objects, and their key is rotated: see ``KeyOperator``.

@@ -203,6 +203,7 @@ extension Scenario {
             "scenario.expiresObjects = \(self.expiresObjects)",
             "scenario.hasJobs = \(self.hasJobs)",
             "scenario.hasEvents = \(self.hasEvents)",
+            "scenario.replicates = \(self.replicates)",
             "scenario.hasImports = \(self.hasImports)",
             "scenario.movesLive = \(self.movesLive)",
             "scenario.hasLocks = \(self.hasLocks)",

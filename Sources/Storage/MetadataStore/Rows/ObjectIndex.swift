@@ -3,7 +3,7 @@ import StoreModel
 
 /// A secondary index of the objects whose records have work for a background job.
 ///
-///     0x04 or 0x05 | the register's row key  ->  nothing
+///     0x04 to 0x07 | the register's row key  ->  nothing
 ///
 /// In the column family `partitions`. An entry changes in the batch that changes its row. Format:
 /// docs/format/metadata.md.
@@ -12,8 +12,11 @@ package enum ObjectIndex: UInt8, Sendable {
     case revisions = 0x04
     /// The dispatcher reads the objects whose events wait.
     case outboxes = 0x05
+    /// Replication reads the objects that wait for its target often, and the failed ones rarely.
+    case unreplicated = 0x06
+    case unreplicable = 0x07
 
-    static let all: [ObjectIndex] = [.revisions, .outboxes]
+    static let all: [ObjectIndex] = [.revisions, .outboxes, .unreplicated, .unreplicable]
 
     func key(of row: [UInt8]) -> [UInt8] { [self.rawValue] + row }
 
@@ -24,6 +27,8 @@ package enum ObjectIndex: UInt8, Sendable {
         switch self {
         case .revisions: ObjectRecord.hasRevisions(in: row.value?.body)
         case .outboxes: ObjectRecord.hasOutbox(in: row.value?.body)
+        case .unreplicated, .unreplicable:
+            ObjectRecord.hasReplication(in: row.value?.body, failed: self == .unreplicable)
         }
     }
 

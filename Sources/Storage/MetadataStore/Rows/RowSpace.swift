@@ -55,6 +55,9 @@ extension MetadataStore {
         growth += (try? ObjectRecord.outboxBytes(in: old))?.count ?? 0
         guard let record = try? ObjectRecord(decoding: body) else { return true }
         let known = old.flatMap { try? ObjectRecord(decoding: $0) }
+        // A full cluster can still get its second site.
+        growth -=
+            (record.replication?.encoded.count ?? 0) - (known?.replication?.encoded.count ?? 0)
         let versions = Set(known?.liveHolders.map(\.id) ?? [])
         let archived = known?.archive?.highestArchived ?? 0
         // A deletion keeps its version in a revision, which may double the record.

@@ -126,7 +126,7 @@ struct BucketTests {
             #expect(response.code == code)
             #expect(response.status == (code == nil ? 200 : 404))
             #expect(try await server.send("GET", "/none?\(name)").code == "NoSuchBucket")
-            let isSettable = !["policyStatus", "replication", "website"].contains(name)
+            let isSettable = !["policyStatus", "website"].contains(name)
             let wrong = try await server.send("PUT", "/src?\(name)")
             #expect(wrong.status == (isSettable ? 400 : 501))
         }

@@ -9,8 +9,6 @@ struct NotImplementedTests {
     @Test(
         "An operation that is not implemented returns 501 and its name",
         arguments: [
-            ("PUT", "/src?replication", "PutBucketReplication"),
-            ("PUT", "/src?replication", "PutBucketReplication"),
             ("PUT", "/src?website", "PutBucketWebsite"),
             ("GET", "/src?inventory&id=1", "GetBucketInventoryConfiguration"),
             ("POST", "/src?metadataTable", "CreateBucketMetadataTableConfiguration"),

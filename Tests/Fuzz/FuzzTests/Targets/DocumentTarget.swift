@@ -61,6 +61,14 @@ enum DocumentTarget {
             if let rules = try? NotificationRules(document: bytes) {
                 _ = try NotificationRules(decoding: rules.encoded)
             }
+        case "ReplicationConfiguration":
+            var rules = ReplicationSettings(
+                to: .init(remote: "a", bucket: "b"),
+                allowsDeletions: true,
+                at: HybridTime(microseconds: 0)
+            )
+            guard (try? rules.readRules(bytes)) != nil else { break }
+            try rules.readRules(try ReplicationSettings(decoding: rules.encoded).document)
         case "LifecycleConfiguration":
             try Self.checkLifecycle(bytes)
         case "PublicAccessBlockConfiguration":

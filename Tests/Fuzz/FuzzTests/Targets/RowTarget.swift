@@ -71,6 +71,10 @@ enum RowTarget {
         Sort(KeyOutbox.self),
         Sort(DeadLetter.self),
         Sort(NotificationRules.self) { _ = $0.document },
+        Sort(PendingReplication.self),
+        Sort(ReplicaAttributes.self),
+        Sort(ComparisonProgress.self),
+        Sort(ReplicationSettings.self) { _ = $0.document },
     ]
 
     static func check(_ bytes: [UInt8]) throws {

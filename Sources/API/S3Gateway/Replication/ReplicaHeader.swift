@@ -1,0 +1,114 @@
+import Encryption
+import HTTPServer
+import ObjectStore
+import S3Protocol
+import StoreModel
+
+/// The header between two Triolets, in Base64: `ReplicaAttributes` in a write, the mark in a read.
+enum ReplicaHeader {
+    static let name = "x-triolet-replica"
+    /// Only a policy allows this action: it lets the sender choose times and ETags.
+    static let action = "s3:ReplicateObject"
+
+    static func mark(in headers: [HeaderField]) -> ReplicaMark? {
+        headers.first(Self.name).flatMap(Base64.bytes).flatMap { try? ReplicaMark(decoding: $0) }
+    }
+}
+
+extension GatewayRequest {
+    /// What the request's header says of its replica; nil for the request of a client.
+    ///
+    /// - Throws: `AccessDenied` without the permission; `InvalidArgument`.
+    func replica(isDeletion: Bool = false) throws(S3Error) -> ReplicaAttributes? {
+        guard let text = self.headers.first(ReplicaHeader.name), !self.isForm else { return nil }
+        try self.authorizeReplica(at: self.object.key)
+        guard let attributes = Base64.bytes(text).flatMap({ try? ReplicaAttributes(decoding: $0) }),
+            isDeletion
+                ? attributes.condition != .absent
+                : RemoteObject.etag(in: attributes.etag) == attributes.etag,
+            attributes.checksums.allSatisfy({
+                $0.value.count == $0.algorithm.byteCount && $0.parts <= Limit.parts
+            }),
+            !self.target.contains("versionId"),
+            self.headers.first(EncryptionHeaders.customer + "key") == nil
+        else {
+            throw .invalidArgument(
+                "The replica's description is not valid.",
+                ReplicaHeader.name,
+                ""
+            )
+        }
+        // A policy has judged the request by its own condition, so that has to hold as well.
+        guard attributes.condition == .absent || self.headers.first("if-none-match") == nil else {
+            throw .preconditionFailed("If-None-Match")
+        }
+        return attributes
+    }
+
+    func authorizeReplica(at key: ObjectKey?) throws(S3Error) {
+        guard self.sender.user != nil else { throw S3Error(.accessDenied) }
+        try self.authorize(
+            .init(name: ReplicaHeader.action, authority: .bucketOwner),
+            key: key,
+            context: try self.policyContext(version: nil)
+        )
+    }
+}
+
+extension ResponseHeaders {
+    mutating func addReplication(of summary: ObjectSummary) {
+        guard let status = summary.replicationStatus else { return }
+        self.add(name: "x-amz-replication-status", value: status.rawValue)
+        if let mark = summary.replica {
+            self.add(name: ReplicaHeader.name, value: Base64.text(mark.encoded))
+        }
+    }
+}
+
+/// The mark at another store: user metadata, which clients may pass on to other content.
+///
+///     mark | size u64 | hash of the ETag u64
+struct MetadataMark: BinaryRecord {
+    static let header = MetadataHeaders.prefix + "triolet-replica"
+
+    private let mark: ReplicaMark
+    private let size: UInt64
+    private let etagHash: UInt64
+
+    /// `etag` is the one that S3 gives to the replica.
+    init(of version: Version, at name: ReplicaName, etag: String) {
+        self.mark = ReplicaMark(source: name.source, version: version.id, time: version.modified)
+        self.size = version.size
+        self.etagHash = StableHash.value(ofWords: Array(etag.utf8))
+    }
+
+    init?(in headers: [HeaderField]) {
+        guard let bytes = headers.first(Self.header).flatMap(Base64.bytes) else { return nil }
+        try? self.init(decoding: bytes)
+    }
+
+    var field: HeaderField { HeaderField(Self.header, Base64.text(self.encoded)) }
+
+    /// Nil if the object has other content than the replica had.
+    func mark(confirmedBy object: RemoteObject) -> ReplicaMark? {
+        guard object.size == self.size else { return nil }
+        // The ETags of other encrypted objects do not follow from their content.
+        guard let etag = object.etag,
+            object.encryption == nil || object.encryption == .managed && object.partCount == nil
+        else { return self.mark }
+        return StableHash.value(ofWords: Array(etag.lowercased().utf8)) == self.etagHash
+            ? self.mark : nil
+    }
+
+    init(from reader: inout ByteReader) throws(RecordError) {
+        self.mark = try ReplicaMark(from: &reader)
+        self.size = try reader.read()
+        self.etagHash = try reader.read()
+    }
+
+    func encode(into writer: inout ByteWriter) {
+        self.mark.encode(into: &writer)
+        writer.write(self.size)
+        writer.write(self.etagHash)
+    }
+}

@@ -1,0 +1,323 @@
+import Cryptography
+import NIOCore
+import ObjectStore
+import Runtime
+import S3Protocol
+import StoreModel
+import Synchronization
+
+/// Sends one version to a target: at once or in its own parts, by upload or by copy.
+final class ReplicaUpload: Sendable {
+    private struct Part: Sendable {
+        let number: Int
+        let range: Range<UInt64>
+        var checksum: Checksum?
+        /// Empty for a copy.
+        var md5: [UInt8] = []
+    }
+
+    private static let parallelParts = 4
+    /// Tries of one part, so that a short outage does not begin a large object again.
+    private static let attemptsMax = 5
+    /// The size of the parts of a huge object whose own parts are not known.
+    private static let partBytes: UInt64 = 64 << 20
+
+    private let version: Version
+    private let content: any ObjectHandle
+    private let twin: TargetObject?
+    private let old: TargetObject
+    private let target: S3Target
+
+    init(
+        of version: Version,
+        content: any ObjectHandle,
+        twin: TargetObject?,
+        replacing old: TargetObject,
+        at target: S3Target
+    ) {
+        self.version = version
+        self.content = content
+        self.twin = twin
+        self.old = old
+        self.target = target
+    }
+
+    private var name: ReplicaName { self.old.name }
+    private var isTriolet: Bool { self.target.profile.isTriolet }
+
+    func run() async throws {
+        var headers = self.attributes
+        if self.version.encryption != nil { headers += try await self.encryption() }
+        let isWholeCopy =
+            self.twin?.object?.etag == self.version.etag && self.version.size <= Limit.objectBytes
+        let parts = isWholeCopy ? [] : try await self.parts()
+        guard parts.isEmpty else { return try await self.send(parts, headers: headers) }
+        let whole = 0..<self.version.size
+        if let twin = self.twin {
+            headers +=
+                self.source(twin)
+                + ["x-amz-metadata-directive", "x-amz-tagging-directive"].map {
+                    HeaderField($0, "REPLACE")
+                }
+        } else {
+            let known = self.version.hasOpaqueETag ? nil : Hexadecimal.bytes(self.version.etag)
+            let md5 = if let known { known } else { try await self.md5(of: whole) }
+            headers +=
+                [HeaderField("content-md5", Base64.text(md5))]
+                + self.mark(etag: Hexadecimal.text(md5))
+        }
+        try await self.target.replace(self.old, by: self.version) { conditions in
+            try await self.target.write(
+                .put,
+                self.name,
+                headers: headers + conditions,
+                body: self.twin == nil ? self.body(whole) : nil
+            )
+        }
+    }
+
+    /// Metadata, tags, lock and storage class.
+    private var attributes: [HeaderField] {
+        var headers: [HeaderField] = []
+        MetadataHeaders.write(self.version.metadata) { headers.append(HeaderField($0, $1)) }
+        // With the second of these MinIO would unpack the object, to any keys.
+        headers.removeAll {
+            [MetadataMark.header, "x-amz-meta-snowball-auto-extract"].contains($0.name)
+        }
+        LockHeaders.write(self.target.lock(of: self.version)) {
+            headers.append(HeaderField($0, $1))
+        }
+        let tags = self.version.tags.map {
+            "\(PercentEncoding.encode($0.key.utf8))=\(PercentEncoding.encode($0.value.utf8))"
+        }
+        if !tags.isEmpty {
+            headers.append(HeaderField("x-amz-tagging", tags.joined(separator: "&")))
+        }
+        if self.isTriolet, self.version.storageClass != .standard {
+            headers.append(HeaderField("x-amz-storage-class", self.version.storageClass.rawValue))
+        }
+        return headers
+    }
+
+    /// The mark for a store that will give the object this ETag; none for a Triolet.
+    private func mark(etag: String) -> [HeaderField] {
+        self.isTriolet ? [] : [MetadataMark(of: self.version, at: self.name, etag: etag).field]
+    }
+
+    private func source(_ twin: TargetObject) -> [HeaderField] {
+        let version =
+            self.target.versionID(of: twin).map { "?versionId=" + PercentEncoding.encode($0.utf8) }
+            ?? ""
+        return [
+            HeaderField(
+                "x-amz-copy-source",
+                PercentEncoding.encode(twin.name.path.utf8, escapingSlash: false) + version
+            ),
+            HeaderField("x-amz-copy-source-if-match", "\"\(twin.object?.etag ?? "")\""),
+        ]
+    }
+
+    private func body(_ range: Range<UInt64>) -> RemoteRequest.Body {
+        .content(self.content.read(range), bytes: UInt64(range.count))
+    }
+
+    private func md5(of range: Range<UInt64>) async throws -> [UInt8] {
+        let reader = self.content.read(range)
+        var digest = Digest(.md5)
+        while let buffer = try await reader.next() {
+            try Task.checkCancellation()
+            unsafe buffer.withUnsafeReadableBytes { unsafe digest.update($0) }
+        }
+        return digest.finalize()
+    }
+
+    // MARK: Encryption
+
+    /// The headers for the target's default encryption, or else for SSE-S3.
+    ///
+    /// Some stores ignore these headers. So one byte is sent first, in an upload that is aborted.
+    private func encryption() async throws -> [HeaderField] {
+        if let known = self.target.encryption.withLock({ $0 }) { return known }
+        var reason = "it ignores the request"
+        for asked in [[], [HeaderField(EncryptionHeaders.algorithm, "AES256")]] {
+            do {
+                let upload = try await self.createUpload(headers: asked)
+                var confirmed: [HeaderField] = []
+                try await self.abortingOnError(upload) {
+                    confirmed = try await self.target.write(
+                        .put,
+                        self.name,
+                        query: [("partNumber", "1"), ("uploadId", upload)],
+                        body: .document([0])
+                    ).headers
+                }
+                await self.abort(upload)
+                guard confirmed.first(EncryptionHeaders.algorithm) != nil else { continue }
+                confirmed.removeAll {
+                    ![EncryptionHeaders.algorithm, EncryptionHeaders.keyID].contains($0.name)
+                }
+                self.target.encryption.withLock { $0 = confirmed }
+                return confirmed
+            } catch let error as RemoteError where error.problem != .sourceUnavailable {
+                reason = error.description
+            }
+        }
+        throw RemoteError(.needsClusterKeys, "the target does not encrypt the object: \(reason)")
+    }
+
+    // MARK: Parts
+
+    /// The version's own parts, so that it keeps its ETag; none if it is sent at once.
+    private func parts() async throws -> [Part] {
+        let size = self.version.size
+        var parts: [Part] = []
+        if let list = try await self.content.parts() {
+            let shown = self.version.checksums.first
+            for part in (0..<list.count).map({ list[$0] }) {
+                let start = parts.last?.range.upperBound ?? 0
+                // A Triolet computes a CRC64NVME unasked, and other stores know few algorithms.
+                let isSent =
+                    self.isTriolet && part.checksum?.algorithm == shown?.algorithm
+                    && shown?.algorithm != .crc64nvme
+                parts.append(
+                    Part(
+                        number: Int(part.number.value),
+                        range: start..<start + part.size,
+                        checksum: isSent ? part.checksum : nil
+                    )
+                )
+            }
+        }
+        // An empty object has no manifest, and so no list of its one part.
+        if size == 0, self.version.isMultipart { return [Part(number: 1, range: 0..<0)] }
+        if parts.last?.range.upperBound == size,
+            parts.dropLast().allSatisfy({ $0.range.count >= Limit.partBytesMin })
+        {
+            return parts
+        }
+        guard size > Limit.objectBytes else { return [] }
+        let bytes = max(Self.partBytes, (size - 1) / UInt64(Limit.parts) + 1)
+        return stride(from: 0, to: size, by: Int(bytes)).enumerated().map {
+            Part(number: $0 + 1, range: $1..<min(size, $1 + bytes))
+        }
+    }
+
+    private func send(_ planned: [Part], headers: [HeaderField]) async throws {
+        var parts = planned
+        for index in parts.indices where self.twin == nil || parts[index].range.isEmpty {
+            parts[index].md5 = try await self.md5(of: parts[index].range)
+        }
+        var headers =
+            headers
+            + self.mark(
+                etag: "\(Hexadecimal.text(Digest.md5(of: parts.flatMap(\.md5))))-\(parts.count)"
+            )
+        if let algorithm = parts[0].checksum?.algorithm {
+            headers.append(
+                HeaderField("x-amz-checksum-algorithm", algorithm.headerSuffix.uppercased())
+            )
+        }
+        let upload = try await self.createUpload(headers: headers)
+        try await self.abortingOnError(upload) {
+            let etags = try await self.send(parts, of: upload)
+            let document = XMLWriter.document("CompleteMultipartUpload") { writer in
+                for part in parts {
+                    writer.element("Part") { writer in
+                        writer.element("PartNumber", "\(part.number)")
+                        writer.element("ETag", etags[part.number] ?? "")
+                        writer.checksums(part.checksum.map { [$0] } ?? [])
+                    }
+                }
+            }
+            // The parts may have taken hours, and some stores ignore the condition.
+            if !self.isTriolet { try await self.target.checkUnchanged(self.old) }
+            try await self.target.replace(self.old, by: self.version) { conditions in
+                try await self.target.write(
+                    .post,
+                    self.name,
+                    query: [("uploadId", upload)],
+                    headers: conditions,
+                    body: .document(document)
+                )
+            }
+        }
+    }
+
+    /// - Returns: the ETag of each part, by its number.
+    private func send(_ parts: [Part], of upload: String) async throws -> [Int: String] {
+        try await withThrowingTaskGroup(of: (Int, String).self) { group in
+            var etags: [Int: String] = [:]
+            for (index, part) in parts.enumerated() {
+                if index >= Self.parallelParts, let (number, etag) = try await group.next() {
+                    etags[number] = etag
+                }
+                group.addTask { (part.number, try await self.send(part, of: upload)) }
+            }
+            while let (number, etag) = try await group.next() { etags[number] = etag }
+            return etags
+        }
+    }
+
+    private func send(_ part: Part, of upload: String, attempt: Int = 1) async throws -> String {
+        let query: [(String, String?)] = [("partNumber", "\(part.number)"), ("uploadId", upload)]
+        do {
+            if let twin = self.twin, !part.range.isEmpty {
+                let range = HeaderField(
+                    "x-amz-copy-source-range",
+                    "bytes=\(part.range.lowerBound)-\(part.range.upperBound - 1)"
+                )
+                let headers =
+                    self.source(twin) + (part.range.count == self.version.size ? [] : [range])
+                return try await self.target.write(.put, self.name, query: query, headers: headers)
+                    .document?["ETag"] ?? ""
+            }
+            var headers = [HeaderField("content-md5", Base64.text(part.md5))]
+            if let checksum = part.checksum {
+                headers.append(
+                    HeaderField(BodyChecks.prefix + checksum.algorithm.headerSuffix, checksum.text)
+                )
+            }
+            return try await self.target.write(
+                .put,
+                self.name,
+                query: query,
+                headers: headers,
+                body: self.body(part.range)
+            ).headers.first("etag") ?? ""
+        } catch let error as RemoteError
+            where error.problem == .sourceUnavailable && attempt < Self.attemptsMax
+            && !Task.isCancelled
+        {
+            await self.target.client.time.sleep(for: .seconds((attempt - 1) * (attempt - 1)))
+            return try await self.send(part, of: upload, attempt: attempt + 1)
+        }
+    }
+
+    private func createUpload(headers: [HeaderField]) async throws -> String {
+        guard
+            let upload = try await self.target.write(
+                .post,
+                self.name,
+                query: [("uploads", "")],
+                headers: headers
+            ).document?["UploadId"], !upload.isEmpty
+        else {
+            throw RemoteError(.sourceInvalid, "its answer has no UploadId")
+        }
+        return upload
+    }
+
+    private func abortingOnError(_ upload: String, work: () async throws -> Void) async throws {
+        do { try await work() } catch {
+            await self.abort(upload)
+            throw error
+        }
+    }
+
+    /// Best effort, also in a cancelled task: a lifecycle rule of the target removes what stays.
+    private func abort(_ upload: String) async {
+        await Task {
+            _ = try? await self.target.write(.delete, self.name, query: [("uploadId", upload)])
+        }.value
+    }
+}

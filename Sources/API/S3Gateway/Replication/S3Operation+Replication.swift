@@ -1,0 +1,93 @@
+import HTTPServer
+import NIOHTTP1
+import ObjectStore
+import Runtime
+import S3Protocol
+import StoreModel
+
+/// The rules of a bucket that replicates, and the probe of one that is a target.
+extension S3Operation {
+    static let ofReplication: [S3Operation] = [
+        .putBucketReplication, .deleteBucketReplication, .getReplicaTarget,
+        .reading(
+            "replication",
+            as: "ReplicationConfiguration",
+            missing: .replicationConfigurationNotFound
+        ) { _, bucket in
+            bucket.settings.replication.flatMap { $0.rules.isEmpty ? nil : .xml($0.document) }
+        },
+    ]
+
+    private static let putBucketReplication = S3Operation(
+        "PutBucketConfiguration",
+        route: .bucket(.PUT, "replication"),
+        action: "s3:PutReplicationConfiguration",
+        authority: .bucketOwner,
+        effect: .none
+    ) { gateway, request, _ throws(S3Error) in
+        let body = try await request.wholeBody(bytesMax: Limit.bucketDocumentBytes)
+        try await gateway.buckets.setReplicationRules(in: body, for: request)
+        return .empty(.ok)
+    }
+
+    private static let deleteBucketReplication = S3Operation(
+        "DeleteBucketConfiguration",
+        route: .bucket(.DELETE, "replication"),
+        action: "s3:PutReplicationConfiguration",
+        authority: .bucketOwner,
+        effect: .none
+    ) { gateway, request, _ throws(S3Error) in
+        try await gateway.buckets.setReplicationRules(in: nil, for: request)
+        return .empty(.noContent)
+    }
+
+    private static let getReplicaTarget = S3Operation(
+        "GetBucketConfiguration",
+        route: .bucket(.GET, TargetProfile.subresource),
+        parameters: ["prefix", "max-keys"],
+        action: "s3:ListBucket",
+        authority: .bucket(.read),
+        effect: .none
+    ) { gateway, request, _ throws(S3Error) in
+        let key = ObjectKey((request.target["prefix"] ?? "") + "-")
+        let isAllowed = (try? request.authorizeReplica(at: key)) != nil
+        return .xml(
+            TargetProfile.document(
+                of: try await gateway.buckets.bucket(request).settings,
+                isAllowed: isAllowed
+            )
+        )
+    }
+}
+
+extension BucketOperations {
+    /// Replaces the rules by those of a document, or by none, and keeps all of the administrator.
+    fileprivate func setReplicationRules(in document: [UInt8]?, for request: GatewayRequest)
+        async throws(S3Error)
+    {
+        guard let old = try await self.bucket(request).settings.replication else {
+            guard document != nil else { return }
+            throw S3Error(
+                .invalidRequest,
+                "An administrator has to allow a target for this bucket first: "
+                    + "triolet replicate \(request.bucket) --to REMOTE/BUCKET --delegate"
+            )
+        }
+        guard old.isDelegated else {
+            throw S3Error(.accessDenied, "Only an administrator changes this bucket's replication.")
+        }
+        var new = old
+        new.rules = []
+        if let document { try new.readRules(document) }
+        new.succeed(old, at: HybridTime(microseconds: request.record.time.wallMicroseconds))
+        let change = BucketSetting.replacement(.replication, of: old.encoded, by: new.encoded)
+        try await self.withS3Errors(request.subject) { () throws(ClusterError) in
+            try await self.store.set(change, of: request.bucket)
+            guard
+                try await self.store.bucket(request.bucket).settings.replication?.rules == new.rules
+            else {
+                throw ClusterError(.busy, "the replication has changed meanwhile")
+            }
+        }
+    }
+}

@@ -1,0 +1,292 @@
+package import ObjectStore
+import Runtime
+import S3Protocol
+package import StoreModel
+import Synchronization
+
+extension S3Connector: ReplicaConnector {
+    package func open(_ target: ReplicationTarget, at remote: RemoteRecord)
+        async throws(RemoteError) -> any ReplicaStore
+    {
+        let client = try self.client(of: remote)
+        return S3Target(
+            client: client,
+            profile: try await TargetProfile(of: target, asking: client)
+        )
+    }
+}
+
+/// The target of a replication, written over S3.
+///
+/// A Triolet gets the same requests as any other store, with one further header. Other stores keep
+/// the mark in user metadata. What stores really do: docs/reference/replication.md, "Targets".
+final class S3Target: ReplicaStore {
+    let client: RemoteClient
+    let profile: TargetProfile
+    /// The headers with which the target has been seen to encrypt.
+    let encryption = Mutex<[HeaderField]?>(nil)
+    /// Whether the target has refused a condition that was true.
+    private let refusesConditions = Atomic(false)
+
+    init(client: RemoteClient, profile: TargetProfile) {
+        self.client = client
+        self.profile = profile
+    }
+
+    func find(_ name: ReplicaName, version: String?) async throws -> TargetObject {
+        guard
+            self.profile.isTriolet
+                || !name.key.mayLeaveItsFolder && !name.path.contains("__XLDIR__")
+        else {
+            throw RemoteError(
+                .unsupportedKey,
+                "another store may take this key for the path of another object"
+            )
+        }
+        let query = [("versionId", version)]
+        let response = try await self.client.send(
+            .head,
+            name.path,
+            query: query,
+            headers: [HeaderField("x-amz-checksum-mode", "ENABLED")]
+        )
+        if response.status == 200 { return self.object(name, in: response.headers) }
+        // Only the body of a GET has the reason, and tells a missing key from a proxy's 404.
+        if response.status != 404 || !self.profile.isTriolet {
+            let answer = try await self.client.send(.get, name.path, query: query)
+            if answer.status == 200 { return self.object(name, in: answer.headers) }
+            let refusal = await self.client.refusal(in: answer)
+            if refusal.error.problem == .needsCustomerKey {
+                return TargetObject(name, state: .unmarked)
+            }
+            if refusal.isForName { throw RemoteError(.unsupportedKey, refusal.error.description) }
+            guard ["NoSuchKey", "NoSuchVersion"].contains(refusal.code) else { throw refusal.error }
+        }
+        return TargetObject(
+            name,
+            state: response.headers.first("x-amz-delete-marker") == "true" ? .deleted : .empty
+        )
+    }
+
+    private func object(_ name: ReplicaName, in headers: [HeaderField]) -> TargetObject {
+        // With the mark the metadata may be longer than that of an object here.
+        guard
+            let object = try? RemoteObject(
+                headers.filter { !$0.name.hasPrefix(MetadataHeaders.prefix) }
+            ),
+            let mark = self.profile.isTriolet
+                ? ReplicaHeader.mark(in: headers)
+                : MetadataMark(in: headers)?.mark(confirmedBy: object),
+            mark.source == name.source
+        else { return TargetObject(name, state: .unmarked) }
+        var found = TargetObject(name, state: .replica(mark), object: object)
+        found.mayHaveTags = headers.first("x-amz-tagging-count") ?? "0" != "0"
+        return found
+    }
+
+    func versions(of name: ReplicaName) async throws -> [RemoteVersion] {
+        var query = RemoteQuery(includesVersions: true)
+        query.prefix = name.key
+        query.isForOneKey = true
+        query.limit = 20
+        query.versionsMax = Limit.listEntries
+        let page = try await RemoteBucket(name.bucket, client: self.client).list(query, from: nil)
+        return page.keys.first { $0.key == name.key }?.versions ?? []
+    }
+
+    func put(
+        _ version: Version,
+        content: any ObjectHandle,
+        twin: TargetObject?,
+        replacing old: TargetObject
+    ) async throws {
+        // MinIO keeps no versions of such an object, and SeaweedFS not its content.
+        guard
+            self.profile.isTriolet || version.size == 0
+                || old.name.key.bytes.last != UInt8(ascii: "/")
+        else {
+            throw RemoteError(.unsupportedKey, "other stores lose the content of a folder's key")
+        }
+        try await ReplicaUpload(of: version, content: content, twin: twin, replacing: old, at: self)
+            .run()
+    }
+
+    func update(_ replica: TargetObject, to version: Version, keepsEdits: Bool) async throws {
+        guard let object = replica.object else { return }
+        func put(_ subresource: String, _ document: [UInt8], headers: [HeaderField] = [])
+            async throws
+        {
+            try await self.write(
+                .put,
+                replica.name,
+                query: [(subresource, ""), ("versionId", self.versionID(of: replica))],
+                headers: headers,
+                body: .document(document)
+            )
+        }
+        if replica.mayHaveTags || !version.tags.isEmpty,
+            let tags = try await self.tags(of: replica), Set(tags) != Set(version.tags),
+            tags.isEmpty || !keepsEdits
+        {
+            try await put("tagging", TagSet.document(version.tags))
+        }
+        let old = object.attributes.lock
+        let new = self.lock(of: version)
+        if let isOn = new.legalHold, isOn != old.legalHold, isOn || !keepsEdits {
+            try await put("legal-hold", LockDocument.write(legalHold: isOn))
+        }
+        guard var retention = new.retention, retention != old.retention else { return }
+        if let present = old.retention, present.until > self.client.time.calendarTime.seconds {
+            // Nothing that happens here shortens a retention there.
+            guard retention.until >= present.until,
+                retention.mode == .compliance || present.mode == .governance
+            else { return }
+            if retention.mode != present.mode {
+                let bypass = HeaderField("x-amz-bypass-governance-retention", "true")
+                do {
+                    return try await put(
+                        "retention",
+                        LockDocument.write(retention),
+                        headers: [bypass]
+                    )
+                } catch let error as RemoteError where error.problem == .sourceDenied {
+                    // Only a key that could destroy the version may change its mode.
+                    retention = Retention(present.mode, until: retention.until)
+                }
+            }
+        }
+        try await put("retention", LockDocument.write(retention))
+    }
+
+    /// The parameter `versionId` that selects a replica; nil in a bucket without versions.
+    func versionID(of replica: TargetObject) -> String? {
+        self.profile.keepsVersions ? replica.object?.versionID : nil
+    }
+
+    /// Nil if the store has no tags; some of those would take a write of tags for a new object.
+    private func tags(of replica: TargetObject) async throws -> [Tag]? {
+        let response = try await self.client.send(
+            .get,
+            replica.name.path,
+            query: [("tagging", ""), ("versionId", self.versionID(of: replica))]
+        )
+        guard ![405, 501].contains(response.status), MetadataMark(in: response.headers) == nil
+        else { return nil }
+        let document = try await self.client.content(of: response, bytesMax: 64 << 10)
+        return try? TagSet.read(document: document, of: .object)
+    }
+
+    /// The lock of a version's replica; a Triolet without object lock has to refuse that.
+    func lock(of version: Version) -> ObjectLock {
+        var lock = version.lock
+        if lock.retention?.until ?? 0 <= self.client.time.calendarTime.seconds {
+            lock.retention = nil
+        }
+        return self.profile.hasObjectLock || self.profile.isTriolet ? lock : ObjectLock()
+    }
+
+    func delete(_ replica: TargetObject, at time: HybridTime) async throws {
+        let marker = Version(marker: .unstored, isNull: false, modified: time, access: AccessList())
+        try await self.replace(replica, by: marker) { conditions in
+            try await self.write(.delete, replica.name, headers: conditions)
+        }
+    }
+
+    /// Runs a request with the headers that bind it to what the key had.
+    func replace(
+        _ old: TargetObject,
+        by version: Version,
+        request: ([HeaderField]) async throws -> Void
+    ) async throws {
+        let condition =
+            old.object == nil
+            ? [HeaderField("if-none-match", "*")]
+            : old.object?.etag.map { [HeaderField("if-match", "\"\($0)\"")] } ?? []
+        if self.profile.isTriolet {
+            let attributes = ReplicaAttributes(
+                of: version,
+                source: old.name.source,
+                replacing: old.mark
+            )
+            return try await request(
+                condition + [HeaderField(ReplicaHeader.name, Base64.text(attributes.encoded))]
+            )
+        }
+        if !self.refusesConditions.load(ordering: .relaxed) {
+            do { return try await request(condition) } catch let error as RemoteError
+                where error.description.hasPrefix("412") || error.description.hasPrefix("501")
+            {
+                // OpenStack Swift has no conditional writes, and Ceph 16 refuses each If-Match.
+                try await self.checkUnchanged(old)
+            }
+        }
+        try await request([])
+        self.refusesConditions.store(true, ordering: .relaxed)
+    }
+
+    /// Throws `targetChanged` unless the key still has what was found there.
+    func checkUnchanged(_ old: TargetObject) async throws {
+        guard try await self.find(old.name, version: nil).state == old.state else {
+            throw RemoteError(.targetChanged, "the object changes at the target")
+        }
+    }
+
+    /// Sends a request that changes something.
+    ///
+    /// - Returns: the headers of a success, and its document if it has one.
+    @discardableResult
+    func write(
+        _ method: RemoteRequest.Method,
+        _ name: ReplicaName,
+        query: [(String, String?)] = [],
+        headers: [HeaderField] = [],
+        body: RemoteRequest.Body? = nil
+    ) async throws -> (headers: [HeaderField], document: XMLNode?) {
+        let response = try await self.client.send(
+            method,
+            name.path,
+            query: query,
+            headers: headers,
+            body: body
+        )
+        guard (200..<300).contains(response.status) else {
+            throw await self.client.refusal(in: response).errorOfWrite
+        }
+        let bytes = try await self.client.body(of: response, bytesMax: 64 << 10)
+        let document = try? XMLNode(parsing: Array(bytes.drop { $0 <= 0x20 }), limits: .remote)
+        // A copy and a completion can fail after their status.
+        let needsDocument = method == .post || headers.first("x-amz-copy-source") != nil
+        guard document?.name != "Error", document != nil || !needsDocument else {
+            throw RemoteClient.Refusal(status: response.status, isTransient: true, fields: document)
+                .errorOfWrite
+        }
+        return (response.headers, document)
+    }
+}
+
+extension RemoteClient.Refusal {
+    fileprivate var errorOfWrite: RemoteError {
+        let isRace = ["PreconditionFailed", "ConditionalRequestConflict", "NoSuchKey"].contains(
+            self.code
+        )
+        // A full target may need the deletions, which wait for all writes that have not failed.
+        let problem =
+            isRace ? .targetChanged : self.status == 507 ? .storageFull : self.error.problem
+        return RemoteError(problem, self.error.description)
+    }
+}
+
+extension ReplicaName {
+    var path: String { "/\(self.bucket)/\(self.key)" }
+}
+
+extension ObjectKey {
+    /// Whether a store that takes keys for paths could write outside of the target's prefix.
+    package var mayLeaveItsFolder: Bool {
+        let dot = UInt8(ascii: ".")
+        return self.bytes.first == UInt8(ascii: "/")
+            || self.bytes.split(whereSeparator: "/\\".utf8.contains).contains {
+                $0 == [dot] || $0 == [dot, dot]
+            }
+    }
+}

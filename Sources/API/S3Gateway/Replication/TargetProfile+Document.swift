@@ -1,0 +1,64 @@
+import ObjectStore
+import S3Protocol
+import StoreModel
+
+/// The probe of a target: a Triolet describes its bucket, and other stores list theirs.
+extension TargetProfile {
+    static let subresource = "replica-target"
+    private static let root = "ReplicaTarget"
+
+    /// The answer of a Triolet; only a sender that may write replicas learns anything.
+    static func document(of settings: BucketSettings, isAllowed: Bool) -> [UInt8] {
+        XMLWriter.document(Self.root) { writer in
+            writer.element("Allowed", "\(isAllowed)")
+            guard isAllowed else { return }
+            writer.element("Versioning", "\(settings.versioning == .enabled)")
+            writer.element("ObjectLock", "\(settings.hasObjectLock)")
+            writer.element("Snapshots", "\(settings.snapshotSchedule != nil)")
+        }
+    }
+
+    init(of target: ReplicationTarget, asking client: RemoteClient) async throws(RemoteError) {
+        self.init()
+        let path = "/\(target.bucket)"
+        let list = [("max-keys", "2"), ("prefix", ObjectKey(target.prefix)?.description)]
+        var response = try await client.send(.get, path, query: list + [(Self.subresource, "")])
+        if [400, 405, 501].contains(response.status) {
+            response = try await client.send(.get, path, query: list)
+        }
+        let bytes = try await client.content(of: response)
+        let document = try? XMLNode(parsing: bytes, limits: .remote)
+        if let document, document.name == Self.root {
+            guard document["Allowed"] == "true" else {
+                throw RemoteError(
+                    .sourceDenied,
+                    "no policy allows \(ReplicaHeader.action) to the key"
+                )
+            }
+            self.isTriolet = true
+            self.keepsVersions = document["Versioning"] == "true"
+            self.hasObjectLock = document["ObjectLock"] == "true"
+            self.takesSnapshots = document["Snapshots"] == "true"
+            return
+        }
+        // A listed key may have characters that XML lacks, so the list is not parsed.
+        guard bytes.prefix(256).firstRange(of: "<ListBucketResult".utf8) != nil else {
+            throw RemoteError(.sourceInvalid, "its answer is no list of a bucket")
+        }
+        func isEnabled(_ subresource: String, by element: String) async throws(RemoteError) -> Bool
+        {
+            let response = try await client.send(.get, path, query: [(subresource, "")])
+            // A key that may not read the setting would silently lose versions or locks.
+            guard !response.isTransientError, response.status != 403 else {
+                let error = await client.refusal(in: response).error
+                throw RemoteError(error.problem, "GET ?\(subresource): \(error)")
+            }
+            let bytes = try await client.body(of: response, bytesMax: RemoteClient.documentBytesMax)
+            return (try? XMLNode(parsing: bytes, limits: .remote))?[element] == "Enabled"
+        }
+        self.keepsVersions = try await isEnabled("versioning", by: "Status")
+        if self.keepsVersions {
+            self.hasObjectLock = try await isEnabled("object-lock", by: "ObjectLockEnabled")
+        }
+    }
+}

@@ -1,0 +1,348 @@
+import Content
+import Logging
+import Manifests
+import MetadataClient
+import Metrics
+import ObjectStore
+import Runtime
+import StoreModel
+
+/// Executes the steps of one key: reads the target, reads the record, writes, and acknowledges.
+///
+/// Source: docs/protocol/replication.md, rule REPL-2.
+final class KeyReplicator {
+    /// After this many steps the key gives its slot to others.
+    private static let stepsMax = 64
+    /// Tries of a request that fails although the target passes its probes.
+    private static let attemptsMax = 4
+    /// Old versions of the target that are read in the search for one of them.
+    private static let candidatesMax = 100
+
+    private let name: ObjectName
+    private let link: TargetLink
+    private var failures = 0
+    private var lastSent: VersionID?
+    /// The version that is on its way, if later ones wait behind it.
+    private var oldVersion: VersionName?
+    /// Set once such a version is refused, which must not keep the newest one from the target.
+    private var skipsHistory = false
+
+    init(_ key: ObjectKey, link: TargetLink) {
+        self.name = ObjectName(link.name, key)
+        self.link = link
+    }
+
+    private var metadata: MetadataClient { self.link.metadata }
+    private var manifests: ManifestStore { self.link.replicator.operations.versions.manifests }
+
+    /// Works on the key's note until it is gone, has a problem, or is not due.
+    func run(while isDue: (PendingReplication) -> Bool) async throws {
+        guard self.link.rules.rule(for: self.name.key) != nil else {
+            try await self.change { .discard(through: $0.generation) }
+            return
+        }
+        for _ in 0..<Self.stepsMax {
+            do {
+                guard let note = try await self.step(if: isDue), note.problem == nil, isDue(note)
+                else { return }
+            } catch let error as RemoteError {
+                guard try await self.mayRetry(after: error) else { return }
+            } catch let error as ClusterError
+                where [.dataUnavailable, .keyUnavailable].contains(error.code)
+            {
+                guard try await self.mayRetry(after: RemoteError(.dataUnavailable, "\(error)"))
+                else { return }
+            }
+        }
+    }
+
+    /// Gives the key a note, so that its object is sent if the target lacks it.
+    @discardableResult
+    func requestComparison() async throws -> PendingReplication? {
+        let now = HybridTime(microseconds: self.link.time.wallMicroseconds)
+        return try await self.change { .compare(generation: $0.generation, at: now) }.new
+    }
+
+    /// Does the same only if the target is behind, so that equal keys cost no write.
+    func compare() async throws {
+        let store = try await self.link.store()
+        do {
+            let found = try await self.find(in: store)
+            var probe = PendingReplication(
+                created: .zero,
+                generation: 0,
+                at: self.link.rules.started
+            )
+            probe.compares = true
+            guard
+                let step = try await self.plan(
+                    for: found,
+                    in: store,
+                    note: { $0.replication == nil ? probe : nil }
+                )
+            else { return }
+            if case .update(let version) = step.action {
+                return try await store.update(found, to: version, keepsEdits: true)
+            }
+            guard step.action != nil || step.rest != nil else { return }
+        } catch is RemoteError {
+            try await self.link.store(after: self.link.time.now)
+        }
+        try await self.requestComparison()
+    }
+
+    /// - Returns: the note afterwards.
+    private func step(if isDue: (PendingReplication) -> Bool) async throws -> PendingReplication? {
+        let store = try await self.link.store()
+        let found = try await self.find(in: store)
+        guard let step = try await self.plan(for: found, in: store, note: { $0.replication }),
+            isDue(step.note)
+        else { return nil }
+        await self.metadata.environment.failpoint(.job)
+        try await self.execute(step, on: found, in: store)
+        if let rest = step.rest { self.link.unsentCopies.add(rest, of: self.link.name) }
+        #if INJECTED_BUGS
+        if self.metadata.settings.injects(.acknowledgementIgnoresChange), step.rest == nil {
+            return try await self.change { .discard(through: $0.generation) }.new
+        }
+        #endif
+        if step.rest == step.note { return step.note }
+        let (old, new) = try await self.change { _ in .acknowledge(step) }
+        // Another sender has finished the note meanwhile, and this write may have replaced its own.
+        if step.action != nil, old?.created != step.note.created {
+            return try await self.requestComparison()
+        }
+        return new
+    }
+
+    /// Records the failure in the key's note, unless another try is worthwhile.
+    ///
+    /// - Throws: if the target is down; the key then waits like all others.
+    private func mayRetry(after error: RemoteError) async throws -> Bool {
+        try await self.link.store(after: self.link.time.now)
+        self.failures += 1
+        if [.sourceUnavailable, .targetChanged].contains(error.problem),
+            self.failures < Self.attemptsMax
+        {
+            await self.link.time.sleep(for: self.link.interval * (self.failures - 1))
+            return true
+        }
+        if self.oldVersion != nil, !self.skipsHistory,
+            ![.sourceUnavailable, .targetChanged, .storageFull].contains(error.problem)
+        {
+            self.skipsHistory = true
+            return true
+        }
+        let record = try await self.metadata.record(try await self.location())
+        guard let note = record.replication else { return false }
+        // The target may refuse even the read of a key that has nothing to send any more.
+        var step = ReplicationStep(
+            refusing: note,
+            as: error.problem == .unsupportedKey ? .unsupportedKey : .refused,
+            detail: error.description
+        )
+        if record.versions.isEmpty, note.deleted == nil || error.problem == .unsupportedKey {
+            step = ReplicationStep(dropping: note)
+        }
+        if let rest = step.rest { self.link.unsentCopies.add(rest, of: self.link.name) }
+        if step.rest != note { try await self.change { _ in .acknowledge(step) } }
+        return false
+    }
+
+    private func find(in store: any ReplicaStore) async throws -> TargetObject {
+        guard let name = ReplicaName(of: self.name, at: self.link.rules.target) else {
+            throw RemoteError(.unsupportedKey, "the key is too long with the target's prefix")
+        }
+        return try await store.find(name, version: nil)
+    }
+
+    private func plan(
+        for found: TargetObject,
+        in store: any ReplicaStore,
+        note: (ObjectRecord) -> PendingReplication?
+    ) async throws -> ReplicationStep? {
+        let location = try await self.location()
+        let situation = self.injectingBugs(
+            into: .init(
+                of: self.name.key,
+                by: self.link.rules,
+                versioning: location.bucket.settings.versioning,
+                target: found.state,
+                targetKeepsVersions: store.profile.keepsVersions && !self.skipsHistory
+            )
+        )
+        return try await self.manifests.archive.read(location) { record, pages in
+            note(record).map { ReplicationStep(for: $0, of: record, in: situation, pages: &pages) }
+        }
+    }
+
+    private func injectingBugs(into situation: consuming ReplicationStep.Situation)
+        -> ReplicationStep.Situation
+    {
+        #if INJECTED_BUGS
+        if self.metadata.settings.injects(.unmarkedObjectReplaced), situation.target == .unmarked {
+            situation.target = .deleted
+        }
+        if self.metadata.settings.injects(.comparisonRestoresOldVersion) {
+            situation.hasVersions = false
+        }
+        #endif
+        return situation
+    }
+
+    private func execute(
+        _ step: ReplicationStep,
+        on found: TargetObject,
+        in store: any ReplicaStore
+    ) async throws {
+        switch step.action {
+        case nil: break
+        case .send(let version):
+            guard self.lastSent != version.id else {
+                throw RemoteError(
+                    .sourceInvalid,
+                    "the target confirms the object, and does not keep it"
+                )
+            }
+            if step.rest?.hasVersions == true { self.oldVersion = version.name }
+            let origin = step.note.copy.flatMap { $0.version == version.id ? $0.origin : nil }
+            try await self.send(version, origin: origin, replacing: found, in: store)
+            self.lastSent = version.id
+            if let skipped = self.oldVersion.take(), self.skipsHistory {
+                self.link.replicator.logger.warning(
+                    "the target lacks old versions, since it has refused one",
+                    metadata: ["object": "\(self.name)", "version": "\(skipped)"]
+                )
+            }
+        case .update(let version):
+            let replica = try await self.search(
+                from: found,
+                like: (version.size, version.lastModified),
+                in: store
+            ) { $0.mark?.version == version.id }
+            if let replica { try await store.update(replica, to: version, keepsEdits: false) }
+        case .delete(let time):
+            guard !self.link.unsentCopies.holds(self.name.key) else {
+                throw RemoteError(.differs, "the deletion waits for a copy that cannot be sent")
+            }
+            try await store.delete(found, at: time)
+        }
+    }
+
+    private func send(
+        _ version: Version,
+        origin: CopyOrigin?,
+        replacing old: consuming TargetObject,
+        in store: any ReplicaStore
+    ) async throws {
+        #if INJECTED_BUGS
+        if self.metadata.settings.injects(.replicaSentUnconditionally) {
+            old = try await self.find(in: store)
+        }
+        #endif
+        let found = old
+        let location = try await self.location()
+        let content = ObjectReader(manifests: self.manifests, target: location, version: version)
+        if let origin, store.profile.isTriolet, self.failures < Self.attemptsMax - 1 {
+            do {
+                if let twin = try await self.twin(of: origin, in: store) {
+                    try await store.put(version, content: content, twin: twin, replacing: found)
+                    return self.count(version, method: "copy")
+                }
+            } catch let error as RemoteError
+                where ![.sourceUnavailable, .targetChanged].contains(error.problem)
+            {
+                // The target refuses the copy, and may still take an upload.
+            }
+        }
+        // A short transfer ends long before the content of a replaced version is collected.
+        var reference: TemporaryReference?
+        if version.size > Limit.chunkBytes, let shared = SharedContent(of: version) {
+            // A full cluster may refuse the reference, and has to be replicated all the same.
+            reference = try? await self.manifests.protect(shared, for: location)
+        }
+        defer { if let reference { self.manifests.release(reference) } }
+        try await store.put(version, content: content, twin: nil, replacing: found)
+        self.count(version, method: "upload")
+    }
+
+    private func count(_ version: Version, method: String) {
+        Counter(
+            label: "replicated_bytes_total",
+            dimensions: [("remote", self.link.rules.target.remote), ("method", method)]
+        ).increment(by: version.size)
+    }
+
+    /// The replica of a copy's source, if ETag and checksum show the same content (rule REPL-8).
+    private func twin(of origin: CopyOrigin, in store: any ReplicaStore) async throws
+        -> TargetObject?
+    {
+        let rules =
+            origin.bucket == self.link.name
+            ? self.link.rules
+            : try? await self.metadata.bucketRecord(origin.bucket).settings.replication
+        guard let target = rules?.target, target.remote == self.link.rules.target.remote,
+            let name = ReplicaName(of: ObjectName(origin.bucket, origin.key), at: target)
+        else { return nil }
+        let current = try await store.find(name, version: nil)
+        #if INJECTED_BUGS
+        if self.metadata.settings.injects(.copyTrustsName), current.mark != nil { return current }
+        #endif
+        return try await self.search(
+            from: current,
+            like: (origin.size, origin.lastModified),
+            in: store
+        ) {
+            $0.object?.etag == origin.etag && $0.object?.size == origin.size
+                && $0.object?.checksum == origin.checksum
+        }
+    }
+
+    /// The current object of a key if it is wanted, or else a wanted old version of this size.
+    private func search(
+        from current: TargetObject,
+        like model: (size: UInt64, time: HybridTime),
+        in store: any ReplicaStore,
+        isWanted: (TargetObject) -> Bool
+    ) async throws -> TargetObject? {
+        if isWanted(current) { return current }
+        guard store.profile.keepsVersions, current.state != .empty else { return nil }
+        func distance(_ version: RemoteVersion) -> UInt64 {
+            max(version.modified, model.time).seconds - min(version.modified, model.time).seconds
+        }
+        let versions = try await store.versions(of: current.name)
+        let candidates = versions.filter {
+            !$0.isMarker && $0.size == model.size
+        }
+        for candidate in candidates.sorted(by: { distance($0) < distance($1) }).prefix(
+            Self.candidatesMax
+        ) {
+            let found = try await store.find(current.name, version: candidate.id)
+            if isWanted(found) { return found }
+        }
+        guard versions.count < Limit.listEntries, candidates.count <= Self.candidatesMax else {
+            throw RemoteError(
+                .tooManyVersions,
+                "the target has too many versions to find an old one"
+            )
+        }
+        return nil
+    }
+
+    private func location() async throws -> ObjectLocation {
+        ObjectLocation(name: self.name, bucket: try await self.link.bucket())
+    }
+
+    /// Changes the note, in a generation in which the bucket has the link's rules.
+    @discardableResult
+    private func change(_ make: (BucketRecord) -> ReplicationChange) async throws
+        -> ReplicationChange.Outcome
+    {
+        try await self.metadata.change(
+            try await self.location(),
+            WriteTerms(ignoresFreeze: true, keepsOrigin: true)
+        ) { bucket in
+            make(try self.link.check(bucket))
+        }
+    }
+}

@@ -1,0 +1,240 @@
+import Content
+import Logging
+import MetadataClient
+package import ObjectStore
+import PeerProtocol
+import Placement
+import Register
+package import Runtime
+package import StoreModel
+import Synchronization
+
+/// Settings of replication, with defaults for production.
+package struct ReplicatorSettings: Sendable {
+    /// Reaches the targets; without it the node sends nothing.
+    package var connector: (any ReplicaConnector)?
+    /// The pause between two lists of a bucket's waiting keys; other pauses are multiples of it.
+    package var interval = Duration.milliseconds(500)
+    /// The longest pause before failed keys are tried again.
+    package var retryPauseMax = Duration.seconds(300)
+    package var pageEntries = Limit.listEntries
+
+    package init() {}
+}
+
+/// Asynchronous replication of buckets to other stores.
+///
+/// Problem: a second site must get every change, although it may be away for weeks, and although
+/// its own clients may write there after a failover. Idea: each write leaves a note in its key's
+/// record. One node lists the notes of a bucket, and sends the state of those keys.
+///
+///     write ─► note ─► BucketReplicator ─► KeyReplicator ─► target ─► acknowledgement
+///               └───── BucketComparison
+///
+/// Invariant: a note is removed only after the target has what it stands for. No rule depends on
+/// there being one sender. Source: docs/protocol/replication.md.
+package final class Replicator: Sendable {
+    let operations: ClientOperations
+    let settings: ReplicatorSettings
+    let logger: Logger
+    private let senders = Mutex<[BucketReplicator]>([])
+
+    init(operations: ClientOperations, settings: ReplicatorSettings, logger: Logger) {
+        self.operations = operations
+        self.settings = settings
+        self.logger = logger
+    }
+
+    var metadata: MetadataClient { self.operations.versions.metadata }
+
+    package var workers: [any Worker] {
+        guard self.settings.connector != nil else { return [] }
+        let cleaner = PeriodicWorker(
+            "discard-replication-notes",
+            every: self.settings.interval * 20
+        ) {
+            try await self.discardNotes(failed: false)
+            try await self.discardNotes(failed: true)
+        }
+        return [Election(replicator: self), cleaner]
+    }
+
+    /// The buckets that this node sends.
+    package var backlogs: [ReplicationBacklog] { self.senders.withLock { $0 }.map(\.backlog) }
+
+    package func stop() {
+        for sender in self.senders.withLock({ exchange(&$0, with: []) }) { sender.stop() }
+    }
+
+    /// Tries a target with the key that its remote has now.
+    ///
+    /// - Throws: `RemoteError`, or a `ClusterError`.
+    package func open(_ target: ReplicationTarget) async throws -> any ReplicaStore {
+        guard let connector = self.settings.connector else { throw ClusterError(.notReady) }
+        let remote = try await self.metadata.remote(target.remote)
+        return try await connector.open(target, at: remote)
+    }
+
+    /// A page of the keys of a bucket that wait, or of those that have failed.
+    package func notes(
+        in name: BucketName,
+        bucket: BucketRecord,
+        failed: Bool,
+        after position: [UInt8]?
+    ) async throws(ClusterError) -> NotePage {
+        let listing = self.operations.lister.listing(of: bucket, name: name) { record in
+            record.replication.flatMap { ($0.problem != nil) == failed ? $0.encoded : nil }
+        }
+        let page = try await self.rows(
+            of: .unreplicated(bucket.id, failed: failed),
+            in: listing,
+            after: position
+        )
+        return NotePage(
+            notes: try decoding {
+                try page.rows.map { ($0.key, try PendingReplication(decoding: $0.body)) }
+            },
+            next: page.next
+        )
+    }
+
+    /// A page of a listing; it skips a damaged record, which `triolet status` reports anyway.
+    func rows(of subject: ScanRequest.Subject, in listing: Listing, after position: [UInt8]?)
+        async throws(ClusterError) -> (rows: [(key: ObjectKey, body: [UInt8])], next: [UInt8]?)
+    {
+        do throws(ClusterError) {
+            let page = try await listing.entries(
+                subject,
+                after: position,
+                limit: self.settings.pageEntries
+            )
+            var rows: [(key: ObjectKey, body: [UInt8])] = []
+            for case .row(.object(_, let key), let body) in page.entries {
+                rows.append((key, body))
+            }
+            return (rows, page.next)
+        } catch {
+            guard let record = error.undecodable, record.endsListing,
+                case .object(_, let key) = record.key
+            else { throw error }
+            return ([], key.bytes)
+        }
+    }
+
+    /// Starts and stops the senders of this node.
+    ///
+    /// The replicas of the buckets' records share the buckets, and stand in for each other. So a
+    /// cluster without replication reads local rows only.
+    private struct Election: Worker {
+        let name = "replicate-buckets"
+        let replicator: Replicator
+
+        func step() async throws -> NextStep {
+            let metadata = self.replicator.metadata
+            var buckets: [(name: BucketName, id: BucketID)] = []
+            var rows = 0
+            var after: [UInt8]?
+            repeat {
+                let page = try await metadata.local.scan(
+                    ScanRequest(.buckets, after: after, limit: Limit.scanRows)
+                )
+                for row in page.rows {
+                    guard case .bucket(let name) = row.key, case .live(let body) = row.content,
+                        let record = try? BucketRecord(decoding: body),
+                        record.settings.isReplicating
+                    else { continue }
+                    buckets.append((name, record.id))
+                }
+                rows += page.rows.count
+                after = page.next
+            } while after != nil
+            let up = buckets.isEmpty ? [] : await metadata.nodesUp()
+            let replicas = metadata.layouts.layout?.replicaSet(of: .system) ?? []
+            let own = buckets.filter { _, id in
+                let first = Int(id.number % UInt64(max(1, replicas.count)))
+                return (replicas[first...] + replicas[..<first]).first(where: up.contains)
+                    == metadata.caller.own
+            }
+            await self.replicator.send(own.map(\.name))
+            return .after(self.replicator.settings.interval * (2 + rows / 100))
+        }
+    }
+
+    /// Makes this node the sender of exactly these buckets.
+    private func send(_ names: [BucketName]) async {
+        let wanted = Set(names)
+        for sender in self.senders.withLock({ $0 }) where !wanted.contains(sender.link.name) {
+            sender.stop()
+        }
+        let running = self.senders.withLock { senders in
+            senders.removeAll { $0.link.isStopped }
+            return Set(senders.map(\.link.name))
+        }
+        for name in names where !running.contains(name) {
+            // The local row may be behind.
+            guard let bucket = try? await self.metadata.bucketRecord(name),
+                bucket.settings.isReplicating, let rules = bucket.settings.replication,
+                !Task.isCancelled
+            else { continue }
+            let link = TargetLink(of: name, id: bucket.id, by: rules, replicator: self)
+            let sender = self.senders.withLock { senders in
+                let other = senders.first { $0.link.rules.target.remote == rules.target.remote }
+                let sender = BucketReplicator(link, slots: other?.slots ?? .init())
+                senders.append(sender)
+                return sender
+            }
+            sender.start()
+        }
+    }
+
+    /// Removes the local notes of buckets that are deleted, or replicate no more.
+    private func discardNotes(failed: Bool) async throws {
+        var after: [UInt8]?
+        var limit = 1
+        repeat {
+            let page = try await self.metadata.local.scan(
+                ScanRequest(.replicating(failed: failed), after: after, limit: limit)
+            )
+            after = page.next
+            guard let id = page.rows.first?.key.bucket else { continue }
+            let bucket = try await self.metadata.bucket(withID: id)
+            guard bucket?.settings.isReplicating != true else {
+                after = RegisterKey.endOfObjects(in: id)
+                limit = 1
+                continue
+            }
+            let keys = page.rows.map(\.key).filter { $0.bucket == id }
+            // A key that fails is found again by the next step.
+            _ = await self.metadata.inBatches(keys) {
+                try? await self.discardNote(at: $0, in: bucket)
+            }
+            after = keys.last?.row
+            limit = RequestBatcher.requestsMax
+        } while after != nil && !Task.isCancelled
+    }
+
+    private func discardNote(at key: RegisterKey, in bucket: BucketRecord?) async throws {
+        let state =
+            if let generation = bucket?.generation {
+                try await self.metadata.writer.change(
+                    key,
+                    generation: generation,
+                    ReplicationChange.discard(through: generation)
+                ).state
+            } else {
+                try await self.metadata.writer.change(key, generation: .max, PurgeKeyChange()).state
+            }
+        try await self.metadata.updateOwnReplica(key, to: state)
+    }
+}
+
+/// Keys with their notes, in order.
+package struct NotePage: Sendable {
+    package let notes: [(key: ObjectKey, note: PendingReplication)]
+    /// The position of the next page; nil after the last one.
+    package let next: [UInt8]?
+}
+
+extension BucketSettings {
+    fileprivate var isReplicating: Bool { self.replication?.rules.isEmpty == false }
+}

@@ -1,0 +1,100 @@
+import Logging
+import MetadataClient
+import ObjectStore
+import PeerProtocol
+import Runtime
+import StoreModel
+import Synchronization
+
+/// The way from one bucket to its target, for as long as the bucket has these rules.
+///
+/// It is a circuit breaker: after each failure a probe decides whether the target is down, so that
+/// all keys wait, or has only refused one key.
+final class TargetLink: Sendable {
+    let name: BucketName
+    let rules: ReplicationSettings
+    let replicator: Replicator
+    let unsentCopies = UnsentCopies()
+    private let id: BucketID
+    private let stopped = Atomic(false)
+    private let probing = AsyncMutex()
+    private let probe = Mutex<(result: Result<any ReplicaStore, any Error>, at: MonotonicInstant)?>(
+        nil
+    )
+
+    init(of name: BucketName, id: BucketID, by rules: ReplicationSettings, replicator: Replicator) {
+        self.name = name
+        self.id = id
+        self.rules = rules
+        self.replicator = replicator
+    }
+
+    var metadata: MetadataClient { self.replicator.metadata }
+    var time: any TimeSource { self.metadata.environment.time }
+    var interval: Duration { self.replicator.settings.interval }
+    var isStopped: Bool { self.stopped.load(ordering: .relaxed) }
+
+    func stop() { self.stopped.store(true, ordering: .relaxed) }
+
+    /// Why the last probe has failed; nil if it has not.
+    var error: String? {
+        guard case .failure(let error)? = self.probe.withLock({ $0?.result }) else { return nil }
+        return "\(error)"
+    }
+
+    /// The bucket's record, from the cache unless `isFresh`.
+    ///
+    /// - Throws: as ``check(_:)``, or the error of the read.
+    func bucket(isFresh: Bool = false) async throws(ClusterError) -> BucketRecord {
+        if !isFresh, let cached = self.metadata.freshCachedBucket(of: self.name) {
+            return try self.check(cached)
+        }
+        return try self.check(try await self.metadata.bucket(withID: self.id))
+    }
+
+    /// Stops the link, and throws `cancelled`, unless the bucket still has its rules.
+    @discardableResult
+    func check(_ bucket: BucketRecord?) throws(ClusterError) -> BucketRecord {
+        guard let bucket, bucket.id == self.id, bucket.settings.replication == self.rules,
+            !self.isStopped
+        else {
+            self.stop()
+            throw ClusterError(.cancelled)
+        }
+        return bucket
+    }
+
+    /// The target, if it has lately passed a probe that began after `failure`.
+    @discardableResult
+    func store(after failure: MonotonicInstant = .zero) async throws -> any ReplicaStore {
+        await self.probing.acquire()
+        defer { self.probing.release() }
+        let now = self.time.now
+        let wasDown = self.error != nil
+        if let (result, time) = self.probe.withLock({ $0 }), wasDown || time >= failure,
+            now.elapsed(since: time) < self.interval * (wasDown ? 4 : 20)
+        {
+            return try result.get()
+        }
+        do {
+            let store = try await self.replicator.open(self.rules.target)
+            self.probe.withLock { $0 = (.success(store), now) }
+            if wasDown {
+                self.replicator.logger.info(
+                    "the target works again",
+                    metadata: ["bucket": "\(self.name)"]
+                )
+            }
+            return store
+        } catch {
+            self.probe.withLock { $0 = (.failure(error), self.time.now) }
+            if !wasDown, !self.isStopped {
+                self.replicator.logger.warning(
+                    "replication waits for its target",
+                    metadata: ["bucket": "\(self.name)", "error": "\(error)"]
+                )
+            }
+            throw error
+        }
+    }
+}

@@ -1,0 +1,91 @@
+package import StoreModel
+
+/// Reaches the targets of replication: the gateway has one for real stores, as has the simulation.
+package protocol ReplicaConnector: Sendable {
+    /// Asks the target what it is; so this fails if its bucket or its key does not work.
+    ///
+    /// The secret of `remote` is plain.
+    func open(_ target: ReplicationTarget, at remote: RemoteRecord) async throws(RemoteError)
+        -> any ReplicaStore
+}
+
+/// What a target can do.
+package struct TargetProfile: Hashable, Sendable {
+    /// Whether it keeps `ReplicaAttributes`, and checks a copy against them.
+    package var isTriolet = false
+    package var keepsVersions = false
+    package var hasObjectLock = false
+    /// Whether it has a schedule of snapshots.
+    package var takesSnapshots = false
+
+    package init() {}
+}
+
+/// A key at a target.
+package struct ReplicaName: Hashable, Sendable {
+    package let bucket: String
+    package let key: ObjectKey
+    /// The `ReplicaMark.source` that its replicas have.
+    package let source: UInt64
+
+    /// Nil if the key would be too long.
+    package init?(of object: ObjectName, at target: ReplicationTarget) {
+        guard let key = target.key(for: object.key) else { return nil }
+        self.bucket = target.bucket
+        self.key = key
+        self.source = ReplicaMark.source(object.key, in: object.bucket)
+    }
+}
+
+/// What a read has found at a target.
+package struct TargetObject: Sendable {
+    package let name: ReplicaName
+    package let state: TargetState
+    /// Set for a replica; its tags are not read.
+    package let object: RemoteObject?
+    /// False only if the store is known to have no tags for it.
+    package var mayHaveTags = true
+
+    package init(_ name: ReplicaName, state: TargetState, object: RemoteObject? = nil) {
+        self.name = name
+        self.state = state
+        self.object = object
+    }
+
+    package var mark: ReplicaMark? {
+        if case .replica(let mark) = self.state { mark } else { nil }
+    }
+}
+
+/// The target of a replication.
+///
+/// Each call is bounded in time and memory. It throws a ``RemoteError``: `sourceUnavailable` if it
+/// may succeed later, and `targetChanged` if the key does not have what was found there any more.
+/// Some stores do not check the latter.
+package protocol ReplicaStore: Sendable {
+    var profile: TargetProfile { get }
+
+    /// Reads a version of a key, or its current object if `version` is nil.
+    func find(_ name: ReplicaName, version: String?) async throws -> TargetObject
+
+    /// About the newest 1,000 versions of a key.
+    func versions(of name: ReplicaName) async throws -> [RemoteVersion]
+
+    /// Stores a version as the newest one of its key; an encrypted one never arrives plain.
+    ///
+    /// If a `twin` has the same content, the target copies that and no byte of `content` is read.
+    func put(
+        _ version: Version,
+        content: any ObjectHandle,
+        twin: TargetObject?,
+        replacing old: TargetObject
+    ) async throws
+
+    /// Gives a replica the tags and the legal hold of its version, and extends its retention.
+    ///
+    /// With `keepsEdits` it replaces no tag and lifts no hold: a client there may have set those.
+    func update(_ replica: TargetObject, to version: Version, keepsEdits: Bool) async throws
+
+    /// Deletes the current object, and never names a version; `time` is that of the client.
+    func delete(_ replica: TargetObject, at time: HybridTime) async throws
+}

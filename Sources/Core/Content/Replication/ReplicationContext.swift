@@ -1,0 +1,70 @@
+package import StoreModel
+
+/// What a change needs in order to leave a note for replication in the record of its key.
+///
+///     generation u64 | passes deletions u8 | has versions u8 | origin?
+package struct ReplicationContext: Sendable, BinaryRecord {
+    private let generation: UInt64
+    private let passesDeletions: Bool
+    /// Whether the bucket has ever had versioning, so that a removal is a destruction.
+    package var hasVersions: Bool
+    private let origin: CopyOrigin?
+
+    /// Nil if no rule covers the key; `origin` is the source of a copy.
+    package init?(of key: ObjectKey, in bucket: BucketRecord, origin: CopyOrigin? = nil) {
+        guard let settings = bucket.settings.replication, settings.rule(for: key) != nil else {
+            return nil
+        }
+        self.generation = bucket.generation
+        self.passesDeletions = settings.passesDeletions(of: key)
+        self.hasVersions = bucket.settings.versioning != .never
+        self.origin = origin
+    }
+
+    /// Merges an effect into the note of the record in which it has taken place.
+    func note(
+        _ effect: ReplicationEffect,
+        in record: inout ObjectRecord,
+        ballot: Ballot,
+        at now: HybridTime
+    ) {
+        var note =
+            record.replication
+            ?? PendingReplication(created: ballot, generation: self.generation, at: now)
+        switch effect {
+        case .addition(let version) where version.replica != nil: break
+        case .addition(let version) where !version.isMarker:
+            note.since = min(note.since ?? version.modified, version.modified)
+            note.bytes = version.size &+ (version.isNull ? 0 : note.bytes)
+            if let origin = self.origin { note.copy = .init(version.id, of: origin) }
+            // A rename may still be cancelled, so its arrival ends the deletion.
+            if record.incoming == nil { note.deleted = nil }
+        case .removal where !self.hasVersions, .addition:
+            if self.passesDeletions { note.deleted = now }
+        case .edit(let times):
+            let old = note.edited ?? times
+            note.edited =
+                min(old.lowerBound, times.lowerBound)...max(old.upperBound, times.upperBound)
+        case .removal, .expiry: break
+        }
+        note.changes &+= 1
+        note.generation = self.generation
+        note.problem = nil
+        note.detail = ""
+        record.replication = note.isEmpty ? nil : note
+    }
+
+    package init(from reader: inout ByteReader) throws(RecordError) {
+        self.generation = try reader.read()
+        self.passesDeletions = try reader.readBool()
+        self.hasVersions = try reader.readBool()
+        self.origin = try reader.readOptional(CopyOrigin.init(from:))
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.generation)
+        writer.write(self.passesDeletions)
+        writer.write(self.hasVersions)
+        writer.writeOptional(self.origin) { $1.encode(into: &$0) }
+    }
+}

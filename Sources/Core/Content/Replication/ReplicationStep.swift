@@ -1,0 +1,186 @@
+package import StoreModel
+
+/// Decides the next request that brings a key's target closer to its record; pure.
+///
+/// Versions come first, oldest first, then tags and locks, and last the deletion. The target's
+/// state has to be read before the record (rule REPL-2). Source: docs/protocol/replication.md.
+package struct ReplicationStep: Sendable {
+    package enum Action: Hashable, Sendable {
+        case send(Version)
+        /// Gives the version's replica its tags and its lock, if the target has that replica.
+        case update(Version)
+        /// The time is that of the client's deletion.
+        case delete(HybridTime)
+    }
+
+    /// All that a step depends on, apart from the record.
+    package struct Situation: Sendable {
+        package var target: TargetState
+        /// Whether the bucket has ever had versioning.
+        package var hasVersions: Bool
+        let sendsHistory: Bool
+        let settings: ReplicationSettings
+        let key: ObjectKey
+
+        package init(
+            of key: ObjectKey,
+            by settings: ReplicationSettings,
+            versioning: Versioning,
+            target: TargetState,
+            targetKeepsVersions: Bool
+        ) {
+            self.key = key
+            self.settings = settings
+            self.target = target
+            self.hasVersions = versioning != .never
+            self.sendsHistory = self.hasVersions && targetKeepsVersions
+        }
+
+        fileprivate var mark: ReplicaMark? {
+            if case .replica(let mark) = self.target { mark } else { nil }
+        }
+    }
+
+    /// The note for which the step was planned.
+    package let note: PendingReplication
+    /// Nil if only the note changes.
+    package private(set) var action: Action?
+    /// The version that the target has after the step.
+    private(set) var arrived: Version?
+    /// The id of the record's null version.
+    private(set) var nullVersion: VersionID?
+    private var remaining: PendingReplication
+
+    /// The note after the step; nil if nothing waits then.
+    package var rest: PendingReplication? { self.remaining.isEmpty ? nil : self.remaining }
+
+    /// The step that only records why the key cannot be sent.
+    package init(refusing note: PendingReplication, as problem: ReplicationProblem, detail: String)
+    {
+        self.note = note
+        self.remaining = note
+        self.remaining.problem = problem
+        self.remaining.detail = detail
+    }
+
+    /// The step that only removes the note.
+    package init(dropping note: PendingReplication) {
+        self.note = note
+        self.remaining = PendingReplication(created: note.created, generation: 0, at: note.time)
+    }
+
+    /// The result is void if `pages` lacks some afterwards.
+    package init(
+        for note: PendingReplication,
+        of record: ObjectRecord,
+        in situation: Situation,
+        pages: inout PageSet
+    ) {
+        self.note = note
+        self.nullVersion = record[.null]?.id
+        self.remaining = note
+        self.remaining.problem = nil
+        self.remaining.detail = ""
+        if let since = note.since {
+            self.planVersions(since: since, of: record, in: situation, pages: &pages)
+        } else if note.compares {
+            self.planComparison(of: record, in: situation, pages: &pages)
+        } else if let times = note.edited {
+            let version = pages.firstVersion(of: record, since: times.lowerBound, .oldestFirst) {
+                $0.isOriginal
+            }
+            self.remaining.edited = nil
+            if let version, times.contains(version.modified) {
+                self.action = .update(version)
+                if version.modified < times.upperBound {
+                    self.remaining.edited = version.modified.next...times.upperBound
+                }
+            }
+        } else if let time = self.remaining.deleted.take(), record.current == nil,
+
+            situation.settings.passesDeletions(of: situation.key),
+            ![.empty, .deleted].contains(situation.target)
+        {
+            self.action = .delete(time)
+        }
+        if !self.remaining.hasVersions {
+            self.remaining.bytes = 0
+            self.remaining.copy = nil
+        }
+        if self.action != nil, situation.target == .unmarked { self.fail(.conflict) }
+    }
+
+    private mutating func planComparison(
+        of record: ObjectRecord,
+        in situation: Situation,
+        pages: inout PageSet
+    ) {
+        self.remaining.compares = false
+        guard let current = record.current, current.isOriginal else { return }
+        if let mark = situation.mark {
+            guard mark.version != current.id else {
+                self.action = .update(current)
+                return
+            }
+            let isAhead =
+                situation.hasVersions
+                ? mark.time > record.modified : mark.version.time > current.id.time
+            if isAhead, mark.time < situation.settings.started { return self.fail(.newerAtTarget) }
+            // The target keeps a version that was destroyed here (rule REPL-6).
+            if situation.hasVersions, !isAhead, mark.time > current.modified { return }
+        }
+        self.remaining.compares = true
+        self.planVersions(since: current.modified, of: record, in: situation, pages: &pages)
+    }
+
+    private mutating func planVersions(
+        since: HybridTime,
+        of record: ObjectRecord,
+        in situation: Situation,
+        pages: inout PageSet
+    ) {
+        guard
+            let last = pages.firstVersion(
+                of: record,
+                since: since,
+                .newestFirst,
+                where: { $0.isOriginal }
+            )
+        else {
+            self.remaining.since = nil
+            return
+        }
+        var next = last
+        if situation.sendsHistory, situation.mark?.version != last.id {
+            // The target also gets the versions from before the rule.
+            let start =
+                situation.target == .empty
+                ? HybridTime(microseconds: 0) : min(since, situation.mark?.time.next ?? since)
+            next =
+                pages.firstVersion(of: record, since: start, .oldestFirst) {
+                    $0.isOriginal && !$0.needsCustomerKey
+                } ?? last
+        }
+        if next.needsCustomerKey, next.id == record.current?.id { return self.fail(.customerKey) }
+        if !next.needsCustomerKey, situation.mark?.version != next.id { self.action = .send(next) }
+        self.arrived = next
+        guard next.id == last.id else { return self.remaining.pass(next) }
+        self.remaining.since = nil
+        self.remaining.compares = false
+    }
+
+    private mutating func fail(_ problem: ReplicationProblem) {
+        self.action = nil
+        self.arrived = nil
+        self.remaining = self.note
+        self.remaining.problem = problem
+        self.remaining.detail = ""
+    }
+}
+
+extension Version {
+    /// Whether it is an object, and no replica: those are not sent on (rule REPL-4).
+    fileprivate var isOriginal: Bool { !self.isMarker && self.replica == nil }
+
+    fileprivate var needsCustomerKey: Bool { self.encryption?.key.kind == .customer }
+}

@@ -1,0 +1,181 @@
+/// What a change has done that the target of a replication may have to follow.
+package enum ReplicationEffect: Hashable, Sendable {
+    /// A version or a delete marker was added, or offered by a rename.
+    case addition(Version)
+    /// Tags or lock have changed, of a version whose ``Version/modified`` is in the range.
+    case edit(ClosedRange<HybridTime>)
+    /// A client has removed versions; only in a bucket that never had versions is that a deletion.
+    case removal
+    case expiry
+}
+
+/// Why a key cannot be replicated.
+package enum ReplicationProblem: UInt8, CaseIterable, Hashable, Sendable, BinaryRecord {
+    /// The target's object has no mark.
+    case conflict = 1
+    /// The target has a later version than this cluster, which may come from a backup.
+    case newerAtTarget
+    /// The object is under SSE-C.
+    case customerKey
+    /// The target works but does not take this object, or the object cannot be read here.
+    case refused
+    /// The target cannot have a key with this name.
+    case unsupportedKey
+}
+
+/// The values of `x-amz-replication-status`.
+package enum ReplicationStatus: String, Hashable, Sendable {
+    case pending = "PENDING"
+    case completed = "COMPLETED"
+    case failed = "FAILED"
+    case replica = "REPLICA"
+}
+
+/// The note in a key's record that says what the target may lack (rule REPL-1).
+///
+///     created: ballot | changes u32 | generation u64 | time u64 | bytes u64 | since u64?
+///     | edited: two u64? | deleted u64? | compares u8 | copy: version id and origin?
+///     | problem u8? | detail text
+///
+/// Changes merge into the note, so its size is bounded and a dead target blocks no write.
+package struct PendingReplication: Hashable, Sendable, BinaryRecord {
+    package struct Copy: Hashable, Sendable {
+        package let version: VersionID
+        package let origin: CopyOrigin
+
+        package init(_ version: VersionID, of origin: CopyOrigin) {
+            self.version = version
+            self.origin = origin
+        }
+    }
+
+    /// It differs between all notes that the key has ever had.
+    package let created: Ballot
+    /// Counts the merged changes, so that an acknowledgement notices each of them.
+    package var changes: UInt32 = 0
+    /// The generation of the bucket at the last of them.
+    package var generation: UInt64
+    /// When the oldest change that waits was made.
+    package var time: HybridTime
+    /// The size of the versions that wait.
+    package var bytes: UInt64 = 0
+    /// The versions from this ``Version/modified`` on wait.
+    package var since: HybridTime?
+    /// The versions with these times may have new tags or locks.
+    package var edited: ClosedRange<HybridTime>?
+    /// When a client has deleted the object, if that is to be passed on.
+    package var deleted: HybridTime?
+    /// Whether the current version is to be sent if the target's is missing or stale.
+    package var compares = false
+    /// The last version that has come from a copy or a rename.
+    package var copy: Copy?
+    /// The next change of the key clears it.
+    package var problem: ReplicationProblem?
+    /// What the target has answered; at most `ImportRun.errorBytes`.
+    package var detail = ""
+
+    package init(created: Ballot, generation: UInt64, at time: HybridTime) {
+        self.created = created
+        self.generation = generation
+        self.time = time
+    }
+
+    /// Whether content may have to be sent.
+    package var hasVersions: Bool { self.since != nil || self.compares }
+
+    package var isEmpty: Bool { !self.hasVersions && self.edited == nil && self.deleted == nil }
+
+    /// Whether the target may lack the content of a version.
+    package func awaits(_ version: Version) -> Bool {
+        !version.isMarker && (self.compares || self.since.map { $0 <= version.modified } ?? false)
+    }
+
+    package init(from reader: inout ByteReader) throws(RecordError) {
+        self.created = try Ballot(from: &reader)
+        self.changes = try reader.read()
+        self.generation = try reader.read()
+        self.time = try HybridTime(from: &reader)
+        self.bytes = try reader.read()
+        self.since = try reader.readOptional(HybridTime.init(from:))
+        if try reader.readBool() {
+            let first = try HybridTime(from: &reader)
+            let last = try HybridTime(from: &reader)
+            guard first <= last else { throw .invalid("range of edited versions") }
+            self.edited = first...last
+        }
+        self.deleted = try reader.readOptional(HybridTime.init(from:))
+        self.compares = try reader.readBool()
+        if try reader.readBool() {
+            self.copy = Copy(try VersionID(from: &reader), of: try CopyOrigin(from: &reader))
+        }
+        self.problem = try reader.readOptional(ReplicationProblem.init(from:))
+        self.detail = try reader.readString(limit: ImportRun.errorBytes)
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        self.created.encode(into: &writer)
+        writer.write(self.changes)
+        writer.write(self.generation)
+        self.time.encode(into: &writer)
+        writer.write(self.bytes)
+        writer.writeOptional(self.since) { $1.encode(into: &$0) }
+        writer.writeOptional(self.edited) {
+            $1.lowerBound.encode(into: &$0)
+            $1.upperBound.encode(into: &$0)
+        }
+        writer.writeOptional(self.deleted) { $1.encode(into: &$0) }
+        writer.write(self.compares)
+        writer.writeOptional(self.copy) {
+            $1.version.encode(into: &$0)
+            $1.origin.encode(into: &$0)
+        }
+        writer.writeOptional(self.problem) { $1.encode(into: &$0) }
+        writer.writeString(self.detail)
+    }
+}
+
+extension ObjectRecord {
+    /// Nil if nothing of the key waits for a target.
+    package var replication: PendingReplication? {
+        get { self.replicationNotes.first }
+        set { self.replicationNotes = newValue.map { [$0] } ?? [] }
+    }
+
+    /// The flag of the binary form that announces ``replication``; 0 without one.
+    var replicationFlags: UInt8 {
+        self.replicationNotes.isEmpty
+            ? 0 : Self.replicationFlag(failed: self.replicationNotes[0].problem != nil)
+    }
+
+    static func replicationFlag(failed: Bool) -> UInt8 { failed ? 64 : 32 }
+
+    /// Whether an encoded record has a ``replication`` with a problem, or one without.
+    package static func hasReplication(in body: [UInt8]?, failed: Bool) -> Bool {
+        body.map { $0.count > 1 && $0[1] & Self.replicationFlag(failed: failed) != 0 } ?? false
+    }
+
+    /// Whether lifecycle rules have to spare a version, because it may still reach the target.
+    package func isAwaitedByTarget(_ version: Version) -> Bool {
+        self.replication.map { $0.awaits(version) && $0.problem ?? .refused == .refused } ?? false
+    }
+
+    /// What clients see of one of the key's versions; nil if no rule concerns it.
+    package func replicationStatus(
+        of version: Version,
+        at key: ObjectKey,
+        by settings: BucketSettings
+    ) -> ReplicationStatus? {
+        guard let rules = settings.replication, rules.rule(for: key) != nil else { return nil }
+        if version.encryption?.key.kind == .customer { return .failed }
+        if let note = self.replication,
+            note.awaits(version) || note.edited?.contains(version.modified) == true
+        {
+            return note.problem == nil ? .pending : .failed
+        }
+        // The first copy leaves out the old versions of deleted objects.
+        guard version.modified >= rules.started || version.id == self.newest?.id else { return nil }
+        // Writes may lack their notes until all nodes have the rules, which takes seconds.
+        let isEarly = version.modified.seconds < rules.started.seconds + 60
+        return isEarly && settings.comparison(of: rules).finished == nil ? .pending : .completed
+    }
+}

@@ -1,0 +1,168 @@
+/// Says that replication has written an object, and of which version it is the replica.
+///
+///     hash of the source's bucket and key u64 | version id | time u64
+package struct ReplicaMark: Hashable, Sendable, BinaryRecord {
+    /// See ``source(_:in:)``.
+    package let source: UInt64
+    package let version: VersionID
+    /// The ``Version/modified`` at the source.
+    package let time: HybridTime
+
+    package init(source: UInt64, version: VersionID, time: HybridTime) {
+        self.source = source
+        self.version = version
+        self.time = time
+    }
+
+    /// Binds a mark to one key of one bucket, so that it does not count on a client's copy.
+    package static func source(_ key: ObjectKey, in bucket: BucketName) -> UInt64 {
+        StableHash.value(ofWords: bucket.encoded + key.bytes)
+    }
+
+    package init(from reader: inout ByteReader) throws(RecordError) {
+        self.source = try reader.read()
+        self.version = try VersionID(from: &reader)
+        self.time = try HybridTime(from: &reader)
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.source)
+        self.version.encode(into: &writer)
+        self.time.encode(into: &writer)
+    }
+}
+
+/// What a Triolet keeps of a replica's source, beyond what an S3 request can say.
+///
+///     version u8 = 1 | mark | Last-Modified u64 | lists milliseconds u8 | ETag text
+///     | checksums: u32 count, each | replaced version id?
+package struct ReplicaAttributes: Hashable, Sendable, BinaryRecord {
+    package let mark: ReplicaMark
+    private let lastModified: HybridTime
+    private let listsMilliseconds: Bool
+    /// Empty for a deletion.
+    package let etag: String
+    package let checksums: [Checksum]
+    /// The ``ReplicaMark/version`` of the key's object; nil if the key must have no object.
+    private let replaced: VersionID?
+
+    /// `source` is the ``ReplicaMark/source``.
+    package init(of version: Version, source: UInt64, replacing replaced: ReplicaMark?) {
+        self.mark = ReplicaMark(source: source, version: version.id, time: version.modified)
+        self.lastModified = version.lastModified
+        self.listsMilliseconds = version.listsMilliseconds
+        self.etag = version.etag
+        self.checksums = version.checksums
+        self.replaced = replaced?.version
+    }
+
+    /// No replica replaces an object without a mark, whatever its request says (rule REPL-5).
+    package var condition: WriteCondition { self.replaced.map { .replica(of: $0) } ?? .absent }
+
+    /// Turns a new version into the replica.
+    ///
+    /// - Returns: false, with nothing changed, if its content has another checksum.
+    package func apply(to version: inout Version) -> Bool {
+        let isRefuted = self.checksums.contains { claimed in
+            claimed.parts == 0
+                && version.checksums[ofContent: claimed.algorithm] ?? claimed != claimed
+        }
+        guard !isRefuted else { return false }
+        version.replica = self.mark
+        version.keep(self.lastModified, listingMilliseconds: self.listsMilliseconds)
+        guard !version.isMarker else { return true }
+        if !self.checksums.isEmpty { version.checksums = self.checksums }
+        // Only the dash in its ETag says that the manifest of a version has a list of parts.
+        guard !version.isMultipart || self.etag.utf8.contains(UInt8(ascii: "-")) else {
+            return true
+        }
+        if self.etag != version.etag { version.hasOpaqueETag = true }
+        version.etag = self.etag
+        return true
+    }
+
+    package init(from reader: inout ByteReader) throws(RecordError) {
+        let version: UInt8 = try reader.read()
+        guard version == 1 else { throw .unsupportedVersion(version) }
+        self.mark = try ReplicaMark(from: &reader)
+        self.lastModified = try HybridTime(from: &reader)
+        self.listsMilliseconds = try reader.readBool()
+        self.etag = try reader.readString(limit: Version.etagBytes)
+        self.checksums = try reader.readList(limit: Limit.checksums, Checksum.init(from:))
+        self.replaced = try reader.readOptional(VersionID.init(from:))
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(UInt8(1))
+        self.mark.encode(into: &writer)
+        self.lastModified.encode(into: &writer)
+        writer.write(self.listsMilliseconds)
+        writer.writeString(self.etag)
+        writer.writeList(self.checksums) { $1.encode(into: &$0) }
+        writer.writeOptional(self.replaced) { $1.encode(into: &$0) }
+    }
+}
+
+/// What the target of a replication has at a key.
+package enum TargetState: Hashable, Sendable {
+    case empty
+    /// The newest version is a delete marker.
+    case deleted
+    case replica(ReplicaMark)
+    /// An object that the replication of this key has not written.
+    case unmarked
+}
+
+/// The object of which a version is a copy, and what shows that a target has its content.
+///
+///     bucket name | key | ETag text | size u64 | checksum | Last-Modified u64
+package struct CopyOrigin: Hashable, Sendable, BinaryRecord {
+    package let bucket: BucketName
+    package let key: ObjectKey
+    package let etag: String
+    package let size: UInt64
+    /// The one that clients see.
+    package let checksum: Checksum
+    package let lastModified: HybridTime
+
+    /// Nil if the version has no checksum: an MD5 alone can be forged.
+    package init?(_ version: Version, at key: ObjectKey, in bucket: BucketName) {
+        guard let checksum = version.checksums.first else { return nil }
+        self.bucket = bucket
+        self.key = key
+        self.etag = version.etag
+        self.size = version.size
+        self.checksum = checksum
+        self.lastModified = version.lastModified
+    }
+
+    /// Nil unless the parts are, in this order, all ranges of one object.
+    package init?(ofParts parts: [PartRecord]) {
+        guard let origin = parts.first?.origin else { return nil }
+        var offset: UInt64 = 0
+        for part in parts {
+            guard part.origin == origin, part.originOffset == offset else { return nil }
+            offset += part.size
+        }
+        guard offset == origin.size else { return nil }
+        self = origin
+    }
+
+    package init(from reader: inout ByteReader) throws(RecordError) {
+        self.bucket = try BucketName(from: &reader)
+        self.key = try ObjectKey(from: &reader)
+        self.etag = try reader.readString(limit: Version.etagBytes)
+        self.size = try reader.read()
+        self.checksum = try Checksum(from: &reader)
+        self.lastModified = try HybridTime(from: &reader)
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        self.bucket.encode(into: &writer)
+        self.key.encode(into: &writer)
+        writer.writeString(self.etag)
+        writer.write(self.size)
+        self.checksum.encode(into: &writer)
+        self.lastModified.encode(into: &writer)
+    }
+}

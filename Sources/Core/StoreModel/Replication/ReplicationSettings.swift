@@ -1,0 +1,227 @@
+/// The place at another store to which an administrator lets a bucket replicate.
+///
+///     remote | bucket: a text each | prefix: bytes
+package struct ReplicationTarget: Hashable, Sendable, BinaryRecord, CustomStringConvertible {
+    /// The name of a ``RemoteRecord``.
+    package let remote: String
+    package let bucket: String
+    /// It stands before each key; UTF-8, and either empty or with a slash at its end.
+    package let prefix: [UInt8]
+
+    package init(remote: String, bucket: String, prefix: String = "") {
+        self.remote = remote
+        self.bucket = bucket
+        self.prefix = Array(prefix.utf8)
+    }
+
+    /// The key of an object's replica; nil if that would be too long.
+    package func key(for source: ObjectKey) -> ObjectKey? { ObjectKey(self.prefix + source.bytes) }
+
+    package init(from reader: inout ByteReader) throws(RecordError) {
+        self.remote = try reader.readString(limit: Limit.userNameBytes)
+        self.bucket = try reader.readString(limit: Upstream.bucketBytes)
+        self.prefix = Array(try reader.readString(limit: Limit.keyBytes).utf8)
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.writeString(self.remote)
+        writer.writeString(self.bucket)
+        writer.writeBytes(self.prefix)
+    }
+
+    package var description: String {
+        "\(self.remote)/\(self.bucket)" + (ObjectKey(self.prefix).map { "/\($0)" } ?? "")
+    }
+}
+
+/// One rule of PutBucketReplication.
+///
+///     id text | priority u32 | prefix bytes | enabled u8 | passes deletions u8
+package struct ReplicationRule: Hashable, Sendable, BinaryRecord {
+    package let id: String
+    /// Among the rules that cover a key, the one with the highest number applies.
+    package var priority: UInt32 = 0
+    package var prefix: [UInt8] = []
+    package var isEnabled = true
+    package var passesDeletions = false
+
+    package init(id: String) { self.id = id }
+
+    package init(from reader: inout ByteReader) throws(RecordError) {
+        self.id = try reader.readText()
+        self.priority = try reader.read()
+        self.prefix = try reader.readBytes(limit: Limit.keyBytes)
+        self.isEnabled = try reader.readBool()
+        self.passesDeletions = try reader.readBool()
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.writeString(self.id)
+        writer.write(self.priority)
+        writer.writeBytes(self.prefix)
+        writer.write(self.isEnabled)
+        writer.write(self.passesDeletions)
+    }
+}
+
+/// The replication of a bucket: the bytes of its document.
+///
+///     target | allows deletions u8 | delegated u8 | paused u8 | seconds between comparisons u32
+///     | role text | rules: u32 count, each | generation u64 | started u64
+///
+/// Source: docs/protocol/replication.md.
+package struct ReplicationSettings: Hashable, Sendable, BinaryRecord {
+    package static let rulesMax = 32
+
+    package let target: ReplicationTarget
+    package let allowsDeletions: Bool
+    /// Whether the bucket's owner writes the ``rules``; otherwise no access key changes anything.
+    package let isDelegated: Bool
+    /// Whether changes wait, and nothing is sent.
+    package var isPaused = false
+    /// The pause between two comparisons with the target.
+    package var comparisonSeconds: UInt32 = 86_400
+    /// It has no meaning here, and is kept so that clients read back what they have sent.
+    package var role = ""
+    /// At most ``rulesMax``; none until the owner of a delegated bucket has put some.
+    package var rules: [ReplicationRule] = []
+    /// The generation of the bucket from which on all covered writes leave a note.
+    ///
+    /// The change of the bucket replaces a 0, and so causes a first copy.
+    package internal(set) var generation: UInt64 = 0
+    /// When that generation was requested.
+    package private(set) var started: HybridTime
+
+    /// Unless it `isDelegated`, it has one rule for all keys.
+    package init(
+        to target: ReplicationTarget,
+        allowsDeletions: Bool,
+        isDelegated: Bool = false,
+        at now: HybridTime
+    ) {
+        self.target = target
+        self.allowsDeletions = allowsDeletions
+        self.isDelegated = isDelegated
+        self.started = now
+        guard !isDelegated else { return }
+        self.rules = [ReplicationRule(id: "administrator")]
+        self.rules[0].passesDeletions = allowsDeletions
+    }
+
+    /// The rule that applies to a key; nil if the key is not replicated.
+    package func rule(for key: ObjectKey) -> ReplicationRule? {
+        self.rules.lazy.filter { $0.isEnabled && key.bytes.starts(with: $0.prefix) }.max {
+            $0.priority < $1.priority
+        }
+    }
+
+    package func passesDeletions(of key: ObjectKey) -> Bool {
+        self.allowsDeletions && self.rule(for: key)?.passesDeletions == true
+    }
+
+    /// Continues the replication `old` if that covers the same keys; otherwise starts a first copy.
+    package mutating func succeed(_ old: ReplicationSettings?, at now: HybridTime) {
+        self.generation = 0
+        self.started = now
+        guard let old, old.target == self.target, old.prefixes == self.prefixes else { return }
+        self.generation = old.generation
+        self.started = old.started
+    }
+
+    private var prefixes: Set<[UInt8]> { Set(self.rules.filter(\.isEnabled).map(\.prefix)) }
+
+    package init(from reader: inout ByteReader) throws(RecordError) {
+        self.target = try ReplicationTarget(from: &reader)
+        self.allowsDeletions = try reader.readBool()
+        self.isDelegated = try reader.readBool()
+        self.isPaused = try reader.readBool()
+        self.comparisonSeconds = try reader.read()
+        self.role = try reader.readText()
+        self.rules = try reader.readList(limit: Self.rulesMax, ReplicationRule.init(from:))
+        self.generation = try reader.read()
+        self.started = try HybridTime(from: &reader)
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        self.target.encode(into: &writer)
+        writer.write(self.allowsDeletions)
+        writer.write(self.isDelegated)
+        writer.write(self.isPaused)
+        writer.write(self.comparisonSeconds)
+        writer.writeString(self.role)
+        writer.writeList(self.rules) { $1.encode(into: &$0) }
+        writer.write(self.generation)
+        self.started.encode(into: &writer)
+    }
+}
+
+/// How far the comparison of a bucket with its target has come: the bytes of a document.
+///
+///     generation u64 | number u32 | position bytes? | finished u64?
+package struct ComparisonProgress: Hashable, Sendable, BinaryRecord {
+    /// The ``ReplicationSettings/generation`` to which it belongs.
+    package let generation: UInt64
+    /// Counts the starts, so that a checkpoint cannot replace the request for a new comparison.
+    package private(set) var number: UInt32 = 0
+    /// The last key that is done; empty at the beginning, and nil while no comparison runs.
+    package var position: [UInt8]? = []
+    /// When the last comparison has ended; nil until the first copy has found all keys.
+    package var finished: HybridTime?
+
+    init(generation: UInt64) { self.generation = generation }
+
+    /// Begins at the first key.
+    package mutating func restart() {
+        self.number &+= 1
+        self.position = []
+    }
+
+    package init(from reader: inout ByteReader) throws(RecordError) {
+        self.generation = try reader.read()
+        self.number = try reader.read()
+        self.position = try reader.readOptional { reader throws(RecordError) in
+            try reader.readBytes(limit: Limit.keyBytes)
+        }
+        self.finished = try reader.readOptional(HybridTime.init(from:))
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.generation)
+        writer.write(self.number)
+        writer.writeOptional(self.position) { $0.writeBytes($1) }
+        writer.writeOptional(self.finished) { $1.encode(into: &$0) }
+    }
+}
+
+extension BucketSettings {
+    /// Nil if the bucket has no target; its change has checked that the document can be decoded.
+    package var replication: ReplicationSettings? {
+        self[.replication].flatMap { try? ReplicationSettings(decoding: $0) }
+    }
+
+    /// The progress for these settings; that of earlier ones does not count.
+    package func comparison(of replication: ReplicationSettings) -> ComparisonProgress {
+        if let stored = self[.comparison].flatMap({ try? ComparisonProgress(decoding: $0) }),
+            stored.generation == replication.generation
+        {
+            return stored
+        }
+        return ComparisonProgress(generation: replication.generation)
+    }
+
+    /// Gives a replication that starts the generation which the change begins.
+    package mutating func startReplication(in generation: UInt64) {
+        guard var replication = self.replication, replication.generation == 0 else { return }
+        replication.generation = generation
+        self[.replication] = replication.encoded
+    }
+
+    /// Prepares settings from a backup: their target may have become the only good site.
+    package mutating func pauseReplication(at now: HybridTime) {
+        self[.comparison] = nil
+        guard var replication = self.replication else { return }
+        replication.isPaused = true
+        replication.succeed(nil, at: now)
+        self[.replication] = replication.encoded
+    }
+}

@@ -1,0 +1,159 @@
+import Coordinator
+import MetadataClient
+import ObjectStore
+import SimulatedRuntime
+import StoreModel
+import Synchronization
+
+/// Checks that the target has all that the rules send, and nothing that they do not.
+extension ReplicationClient {
+    /// Ends the faults of the target, and judges all buckets before and after a comparison.
+    func check() async {
+        self.target.hasFaults.store(false, ordering: .relaxed)
+        var fault = await self.settle(isCompared: false)
+        if fault == nil {
+            self.target.write(.empty, at: Self.early[0])
+            for _ in 0..<10 where await self.execute("compare", work: Self.startComparisons) != nil
+            { break }
+            fault = await self.settle(isCompared: true)
+        }
+        if let text = fault ?? self.brokenStory() {
+            self.history.report(Violation(.wrongReplica, text))
+        }
+    }
+
+    private static func startComparisons(through coordinator: Coordinator) async throws {
+        for bucket in try await coordinator.bucketsWithDocuments() {
+            guard var progress = bucket.settings.replication.map(bucket.settings.comparison) else {
+                continue
+            }
+            progress.restart()
+            try await coordinator.set(.document(.comparison, progress.encoded), of: bucket.name)
+        }
+    }
+
+    /// - Returns: how the target still differs after three minutes; nil once it does not.
+    private func settle(isCompared: Bool) async -> String? {
+        var fault: String? = ""
+        for _ in 0..<60 where fault != nil {
+            await self.simulator.sleep(nanoseconds: 3_000_000_000)
+            fault =
+                await self.execute("check") { coordinator -> String? in
+                    for (name, bucket) in try await coordinator.metadata.listing().buckets(
+                        keeping: [.replication, .comparison])
+                    {
+                        if let text = try await self.difference(
+                            of: name,
+                            bucket: bucket,
+                            isCompared: isCompared,
+                            through: coordinator
+                        ) {
+                            return text
+                        }
+                    }
+                    return nil
+                } ?? "the buckets cannot be read"
+        }
+        return fault
+    }
+
+    private func difference(
+        of name: BucketName,
+        bucket: BucketRecord,
+        isCompared: Bool,
+        through coordinator: Coordinator
+    ) async throws -> String? {
+        guard let progress = bucket.settings.replication.map(bucket.settings.comparison) else {
+            return nil
+        }
+        for failed in [false, true] {
+            let page = try await coordinator.replicator.notes(
+                in: name,
+                bucket: bucket,
+                failed: failed,
+                after: nil
+            )
+            if let (key, note) = page.notes.first(where: {
+                $0.note.problem != .customerKey
+                    && (ObjectName(name, $0.key), $0.note.problem) != (Self.shared, .conflict)
+            }) {
+                return "\(name)/\(key) keeps \(note)"
+            }
+        }
+        // The first copy cannot end without a node that is lost for good.
+        if progress.finished == nil, self.cluster.all.contains(where: \.isRetired) { return nil }
+        guard progress.position == nil else { return "the comparison of \(name) does not end" }
+        // Late senders to other stores, and destroyed delete markers, need a comparison.
+        guard
+            isCompared
+                || self.target.profile.isTriolet
+                    && (bucket.settings.versioning == .never || name == Self.bucket)
+        else { return nil }
+        for case .object(let key, _) in try await coordinator.list(ListRequest(bucket: name))
+            .entries
+        {
+            let object = ObjectName(name, key)
+            guard let current = try await coordinator.newestVersion(of: object),
+                object != Self.shared, object != Self.foreign,
+                current.encryption?.key.kind != .customer
+            else { continue }
+            guard let replica = self.target.log(of: object).last?.version else {
+                return "the target lacks \(object)"
+            }
+            // A late sender may have undone an edit again, but each has to arrive.
+            let forms = self.target.log(of: object).flatMap {
+                $0.edits + [$0.version].compactMap(\.self)
+            }
+            if replica.id == current.id,
+                forms.contains(where: {
+                    ($0.id, $0.tags, $0.lock) == (current.id, current.tags, current.lock)
+                })
+            {
+                continue
+            }
+            // The target keeps a later version that was destroyed here.
+            if bucket.settings.versioning != .never, replica.modified > current.modified {
+                continue
+            }
+            return "the replica of \(object) is stale"
+        }
+        return nil
+    }
+
+    /// What the target's log must never show.
+    private func brokenStory() -> String? {
+        if let key = self.target.wrongCopies.withLock({ $0.first }) {
+            return "\(key) is a copy of other content"
+        }
+        guard self.target.log(of: Self.foreign).isEmpty else { return "a replica was sent on" }
+        for name in self.promised.withLock({ $0 }) where self.target.log(of: name).isEmpty {
+            return "\(name) has expired before it was sent"
+        }
+        for name in Self.expiring + Self.destroyed
+        where self.target.log(of: name).contains(where: { $0.state == .deleted }) {
+            return "the target has lost \(name), which no client has deleted"
+        }
+        if let fault = Self.moves.lazy.compactMap(self.brokenMove).first { return fault }
+        guard self.target.profile.isTriolet else { return nil }
+        let states = self.target.log(of: Self.shared).map(\.state)
+        guard zip(states, states.dropFirst()).allSatisfy({ $0 != .unmarked || $1 == .empty }) else {
+            return "an object of the target's client was replaced"
+        }
+        let times = self.target.log(of: Self.destroyed[1]).compactMap(\.version?.modified)
+        return self.target.profile.keepsVersions && times != times.sorted()
+            ? "the target has followed a destruction" : nil
+    }
+
+    private func brokenMove(from source: ObjectName, to copy: ObjectName) -> String? {
+        guard let last = self.target.log(of: source).last else { return nil }
+        guard last.state == .deleted else {
+            // A late sender may bring a deleted key back.
+            return last.arrived < self.deleted.withLock({ $0[source] }) ?? 0
+                ? "the target keeps \(source)" : nil
+        }
+        guard self.scenario.hasExactClocks,
+            last.arrived < self.target.log(of: copy).first?.arrived ?? .max
+        else { return nil }
+        return "the target has had neither \(source) nor its copy"
+    }
+}
