@@ -18,6 +18,7 @@ OBJECTS = {
 
 
 @pytest.mark.parametrize("name", sorted(DRIVERS))
+@pytest.mark.soak
 def test_everything_through_different_nodes(cluster, tmp_path, name):
     client = DRIVERS[name](cluster, tmp_path / "home")
     bucket = f"matrix-{name}"

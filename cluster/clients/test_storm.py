@@ -318,6 +318,7 @@ def storm_cluster(tmp_path):
         cluster.down()
 
 
+@pytest.mark.soak
 def test_a_storm_of_copies_and_kills(storm_cluster):
     cluster, bodies = storm_cluster, Bodies()
     cluster.s3(1).create_bucket(Bucket=BUCKET)

@@ -61,6 +61,7 @@ def test_commands_that_start_one_cluster_at_once_take_turns(tmp_path):
     assert are_free(cluster.base_port, 30), "a node has outlived `cluster down`"
 
 
+@pytest.mark.soak
 def test_no_operation_of_any_workload_fails_or_gets_a_wrong_answer(fresh_cluster, checks_limits):
     workloads = [workload.split(":") for workload in WORKLOADS.split()]
     if not checks_limits:
