@@ -218,6 +218,36 @@ tests:
             exp_annotations: { summary: Dead letters take more than half of their bound }
   - interval: 1m
     input_series:
+      - { series: 'triolet_replication_lag_seconds{instance="n1",bucket="photos"}', values: 900x12 901x20 }
+    alert_rule_test:
+      - { alertname: TrioletReplicationDelayed, eval_time: 12m }
+      - alertname: TrioletReplicationDelayed
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: { bucket: photos, severity: warning }
+            exp_annotations: { summary: A target lacks changes of more than 15 minutes ago }
+  - interval: 1m
+    input_series:
+      - { series: 'triolet_replication_stalled{instance="n1",bucket="photos"}', values: 0x12 1x20 }
+    alert_rule_test:
+      - { alertname: TrioletReplicationStalled, eval_time: 12m }
+      - alertname: TrioletReplicationStalled
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: { bucket: photos, severity: warning }
+            exp_annotations: { summary: A replication is paused or has an error }
+  - interval: 1m
+    input_series:
+      - { series: 'triolet_replication_failed_keys{instance="n1",bucket="photos"}', values: 0x12 1x20 }
+    alert_rule_test:
+      - { alertname: TrioletReplicationFailed, eval_time: 12m }
+      - alertname: TrioletReplicationFailed
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: { bucket: photos, severity: warning }
+            exp_annotations: { summary: Some keys cannot be replicated }
+  - interval: 1m
+    input_series:
       - { series: 'triolet_s3_requests_total{instance="n1",code="200"}', values: 0+600x32 }
       - { series: 'triolet_s3_requests_total{instance="n1",code="503"}', values: 0 0 0+300x30 }
     alert_rule_test:

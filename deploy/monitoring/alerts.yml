@@ -105,6 +105,21 @@ groups:
         for: 5m
         labels: { severity: critical }
         annotations: { summary: Dead letters take more than half of their bound }
+      - alert: TrioletReplicationDelayed
+        expr: max by (bucket) (triolet_replication_lag_seconds) > 900
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: A target lacks changes of more than 15 minutes ago }
+      - alert: TrioletReplicationStalled
+        expr: max by (bucket) (triolet_replication_stalled) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations: { summary: A replication is paused or has an error }
+      - alert: TrioletReplicationFailed
+        expr: max by (bucket) (triolet_replication_failed_keys) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations: { summary: Some keys cannot be replicated }
       - alert: TrioletRequestsFailing
         expr: >-
           sum by (instance) (rate(triolet_s3_requests_total{code=~"5.."}[5m]))
