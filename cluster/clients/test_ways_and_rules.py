@@ -107,6 +107,11 @@ def subscribe_to_all(scene):
     subscribe(scene.alice.s3, scene.bucket, scene.node.receiver.rule())
 
 
+def replicate(scene):
+    scene.node.command("replicate", scene.bucket, "--to", f"{scene.node.remote}/replicas/{scene.bucket}")
+    scene.node.command("replication", "status", scene.bucket, "--wait")
+
+
 def use_up_quota(node):
     node.command("quota", "set", "--user", "alice", "--bytes", "1", "--objects", "1")
     node.undo = lambda: (node.command("quota", "remove", "--user", "alice"), node.wait_for_steps("measure-quotas", 2))
@@ -163,6 +168,12 @@ def event_of_the_write(scene):
         "no event",
     )
     return "none" if names[0] == "ObjectRemoved:Delete" else names[0].removeprefix("ObjectCreated:")
+
+
+def state_of_the_replica(scene):
+    scene.node.command("replication", "status", scene.bucket, "--wait")
+    scene.node.command("replication", "stop", scene.bucket)
+    return code(scene.root.head_object, Bucket="replicas", Key="{Bucket}/{Key}".format(**scene.result)) or "sent"
 
 
 def state_after_a_run(scene):
@@ -341,6 +352,14 @@ WRITE_RULES = [
         documents=("notification",),
     ),
     Rule(
+        "replication",
+        [replicate],
+        {"sent": f"{REQUESTS} completion rename job rollback import"},
+        [("fork", "404", "a new bucket has no target")],
+        observe=state_of_the_replica,
+        documents=("replication",),
+    ),
+    Rule(
         "open move: a run keeps what was written here",
         [],
         {"kept": f"{REQUESTS} completion rename job fork", "MoveIsOpen": "rollback"},
@@ -470,6 +489,13 @@ READ_RULES = [
         documents=("notification",),
     ),
     Rule(
+        "replication",
+        [replicate],
+        {},
+        [NO_FORK, (f"{BUCKET} {SNAPSHOT}", OK, "a read sends nothing")],
+        documents=("replication",),
+    ),
+    Rule(
         "open move",
         [],
         {},
@@ -548,6 +574,7 @@ NO_RULES = {
     "cors": "only browsers enforce it",
     "lifecycle": "it acts on stored versions, whichever way has written them",
     "tagging": "the tags of a bucket decide nothing",
+    "comparison": "it only says how far a replication has come",
     "snapshotSchedule": "it only creates snapshots",
     "code": "it decides how new chunks are stored, and refuses nothing",
 }
@@ -564,6 +591,7 @@ def shared_node(tmp_path_factory):
     for node in started(directory / "cluster", nodes=1, environment=settings):
         node.root, node.alice, node.bob = node.s3(1, attempts=1), Key.create(node, "alice"), Key.create(node, "bob")
         node.bob.s3.create_bucket(Bucket="bobs")
+        node.root.create_bucket(Bucket="replicas")
         root = Key.root(node)
         node.remote = add_remote(node, node.endpoint(1), (root.access_key, root.secret_key))
         wait_until(lambda: not code(node.root.put_object, Bucket="bobs", Key="probe", **BILLING), "no key is current")

@@ -28,6 +28,7 @@ PAGES = {
     "keys": ({}, "all rights"),
     "events": ({}, "Webhooks"),
     "imports": ({}, "Remotes"),
+    "replication": ({}, "Buckets"),
     "access": ({}, "built in"),
     "nodes": ({}, "Members"),
     "jobs": ({}, "Repair and scrub"),

@@ -101,6 +101,24 @@ def add_remote(cluster, origin, key, *options, name=None, check=True):
     return name if check else result
 
 
+def upload(s3, place, sizes, **more):
+    """Writes an object of parts; `sizes` has the bytes of each by its number."""
+    opened = place | {"UploadId": s3.create_multipart_upload(**place, **more)["UploadId"]}
+    algorithm = {name: value for name, value in more.items() if name == "ChecksumAlgorithm"}
+    parts = []
+    for number, size in sizes.items():
+        answer = s3.upload_part(**opened, PartNumber=number, Body=content(number, size), **algorithm)
+        names = ["ETag", *(f"Checksum{name}" for name in algorithm.values())]
+        parts.append({"PartNumber": number} | {name: answer[name] for name in names})
+    s3.complete_multipart_upload(**opened, MultipartUpload={"Parts": parts})
+
+
+def rclone_remote(origin, key):
+    return (
+        f":s3,provider=Other,region=us-east-1,endpoint='{origin}',access_key_id={key[0]},secret_access_key='{key[1]}':"
+    )
+
+
 def describe(s3, bucket, key, **version):
     """All that a client sees of a version, apart from its id and its checksums."""
     found = s3.get_object(Bucket=bucket, Key=key, **version)
@@ -166,15 +184,7 @@ class Move:
         return [self.old.put_object(**self.at(key), Body=key if body is None else body, **more) for key in keys][-1]
 
     def upload(self, key, sizes, **more):
-        """Writes an object of parts to the source; `sizes` has the bytes of each by its number."""
-        upload = self.at(key) | {"UploadId": self.old.create_multipart_upload(**self.at(key), **more)["UploadId"]}
-        algorithm = {name: value for name, value in more.items() if name == "ChecksumAlgorithm"}
-        parts = []
-        for number, size in sizes.items():
-            answer = self.old.upload_part(**upload, PartNumber=number, Body=content(number, size), **algorithm)
-            names = ["ETag", *(f"Checksum{name}" for name in algorithm.values())]
-            parts.append({"PartNumber": number} | {name: answer[name] for name in names})
-        self.old.complete_multipart_upload(**upload, MultipartUpload={"Parts": parts})
+        upload(self.old, self.at(key), sizes, **more)
 
     def keep_versions(self, status="Enabled"):
         self.old.put_bucket_versioning(Bucket=self.bucket, VersioningConfiguration={"Status": status})

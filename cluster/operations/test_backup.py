@@ -10,6 +10,7 @@ import subprocess
 import pytest
 from lib.cluster import QUICK, REPOSITORY, Cluster, code, content, new_key, small_disks, started, wait_until
 from lib.disks import start_again, wait_for_repair, with_disks
+from lib.sites import Link, Pair, root_key
 
 MIB = 1 << 20
 POLICY = {
@@ -424,3 +425,23 @@ def test_the_commands_of_the_page_restore_coded_encrypted_objects_that_changed_m
             got = s3.get_object(Bucket=bucket, Key=key)
             assert got["ServerSideEncryption"] == "AES256" and got["Body"].read() == content(index, MIB)
         assert not any(list((new.data(node) / "chunks").glob("volume-*")) for node in (1, 2, 3))
+
+
+def test_a_recovered_cluster_is_paused_and_replaces_no_later_replica(cluster, tmp_path):
+    with Link(cluster.endpoint(1)) as link:
+        for old in started(tmp_path / "old", nodes=1):
+            pair = Pair(old, link, root_key(cluster))
+            pair.put("a", "old")
+            pair.start()
+            old.kill(1)
+            subprocess.run(["cp", "-a", "--sparse=always", old.data(1), tmp_path / "copy"], check=True)
+            old.restart(1)
+            pair.put("a", "later")
+            assert pair.settle() == {}
+        for pair.cluster in started(tmp_path / "new", nodes=1):
+            pair.cluster.kill(1)
+            assert recover(pair.cluster, [tmp_path / "copy"], "--accept-data-loss").returncode == 0
+            pair.cluster.restart(1)
+            assert pair.status().state == "paused"
+            pair.command("resume")
+            assert pair.settle() == {"a": "NewerAtTarget"} and pair.replicas() == {"a": "later"}

@@ -10,6 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from lib.cluster import QUICK, Cluster, code, small_disks, wait_until
 from lib.receiver import Receiver, subscribe
+from lib.sites import Link, Pair, root_key
 
 MIB = 1 << 20
 SETTINGS = QUICK | {"TRIOLET_TUNING_DISK_RESERVE": "16MiB"}
@@ -159,3 +160,21 @@ def test_a_full_node_is_emptied_while_its_receiver_is_down_and_loses_no_event(tm
         receiver.start()
         wait_until(lambda: len(receiver.events()) >= 2 * len(stored), "events are lost")
         assert sorted(event.key for event in receiver.events()) == sorted(2 * list(stored))
+
+
+@pytest.mark.system
+def test_a_full_node_gets_its_second_site_and_is_emptied_while_that_is_away(cluster, tmp_path):
+    with small_disks(Cluster(tmp_path / "full", 1, SETTINGS), "64m") as full, Link(cluster.endpoint(1)) as link:
+        pair = Pair(full, link, root_key(cluster))
+        pair.bucket, s3 = "fill", full.s3(1, attempts=1)
+        for side in s3, pair.there:
+            side.create_bucket(Bucket="fill")
+        stored = fill(s3, "large", 5 * MIB)
+        (full.data(1) / "filler").write_bytes(bytes(6 * MIB))
+        pair.start("--deletions")
+        pair.assert_equal()
+        link.is_cut = True
+        delete(s3, list(stored))
+        wait_for_room(s3)
+        link.is_cut = False
+        pair.assert_equal()

@@ -1,4 +1,4 @@
-"""Moves from real stores, judged by real clients. MinIO and Garage come from conda-forge, which needs `micromamba`."""
+"""Moves from real stores and replication to them, judged by real clients. MinIO and Garage come from conda-forge, which needs `micromamba`."""
 
 import base64
 import contextlib
@@ -10,9 +10,10 @@ from concurrent.futures import ThreadPoolExecutor
 import pyarrow
 import pytest
 from bench import systems
-from lib.cluster import content, started
+from lib.cluster import content, new_key, started
 from lib.identities import Key
-from lib.moves import MIB, Move, Tap
+from lib.moves import MIB, Move, Tap, rclone_remote
+from lib.sites import Link, Pair
 from store import Program, Store
 
 deltalake = pytest.importorskip("deltalake")
@@ -57,7 +58,7 @@ class Side:
             "AWS_REGION": "us-east-1",
             "AWS_ALLOW_HTTP": "true",
         }
-        self.remote = f":s3,provider=Other,region=us-east-1,endpoint='{origin}',access_key_id={key[0]},secret_access_key='{key[1]}':"
+        self.remote = rclone_remote(origin, key)
 
     def variables(self):
         return self.options | {"AWS_DEFAULT_REGION": "us-east-1", "RESTIC_PASSWORD": "password"}
@@ -242,3 +243,51 @@ def test_live_move(source, fresh_cluster, program, tmp_path, record_property):
         assert all(after[key] == entry for key, entry in before.items() if key.startswith("table/"))
         assert sum(key.startswith("backup/snapshots/") for key in after) == 1
         assert move.listed(move.old) == before
+
+
+@pytest.mark.on_request
+def test_replication(source, tmp_path, record_property):
+    """[Replication](../reference/replication.md): conflicts, encryption; `rclone check` after two minutes without a link and a killed node"""
+    name, origin, key = source
+    settings = {"TRIOLET_ENCRYPTION_KEY_FILE": new_key(tmp_path / "keys")}
+    with contextlib.contextmanager(started)(tmp_path / "first", environment=settings) as cluster, Link(origin) as link:
+        Store(cluster, "probes", record_property).note(f"{name} as a target", VERSIONS[name])
+        pair = Pair(cluster, link, key)
+        if name != "Garage":
+            pair.keep_versions()
+        pair.start("--deletions")
+        for body in "12":
+            for written in "kept", "edited", "gone", "a b+\u00e9%":
+                pair.put(written, body, Metadata={"a": "b"}, Tagging="t=a%20b")
+            pair.upload("parts", {1: 5 * MIB, 2: int(body)}, ChecksumAlgorithm="CRC32")
+            assert pair.settle() == {}
+        assert pair.there.head_object(**pair.at("parts"))["ETag"] == pair.here.head_object(**pair.at("parts"))["ETag"]
+
+        # Both writes of the target's client take the metadata of a replica along.
+        pair.there.copy_object(**pair.at("copied"), CopySource=pair.at("kept"))
+        pair.there.put_object(
+            **pair.at("edited"), Body="x", Metadata=pair.there.head_object(**pair.at("edited"))["Metadata"]
+        )
+        pair.put("copied")
+        pair.here.delete_objects(Bucket=pair.bucket, Delete={"Objects": [{"Key": "edited"}, {"Key": "gone"}]})
+        pair.here.put_object_tagging(**pair.at("kept"), Tagging={"TagSet": [{"Key": "t", "Value": "new"}]})
+        pair.put("secret", ServerSideEncryption="AES256")
+        pair.upload("secret-parts", {1: 5 * MIB, 2: 1}, ServerSideEncryption="AES256")
+        pair.put("folder/")
+        pair.put("../out")
+        problems = pair.settle()
+        assert pair.compare() == problems
+        for secret in "secret", "secret-parts":
+            if name == "MinIO":
+                assert pair.there.head_object(**pair.at(secret))["ServerSideEncryption"] == "AES256"
+            else:
+                assert problems.pop(secret) == "Refused" and secret not in pair.keys(pair.there)
+        unsupported = dict.fromkeys([] if name == "Triolet" else ["folder/", "../out"], "UnsupportedKey")
+        assert problems == {"copied": "Conflict", "edited": "Conflict"} | unsupported
+        assert "gone" not in pair.keys(pair.there)
+        if name != "Garage":
+            pair.put("gone", "3")
+            pair.settle()
+            assert pair.versions("gone") == ["1", "2", "3"]
+            assert pair.there.get_object_tagging(**pair.at("kept"))["TagSet"][0]["Value"] == "new"
+        print(name, Pair(cluster, link, key).survive_outage(120), "writes")

@@ -8,6 +8,8 @@ import json
 import botocore
 import pytest
 from lib.cluster import code, new_key, started, wait_until
+from lib.moves import add_remote
+from lib.sites import root_key
 from service_model import ServiceModel, read_table
 
 MODEL = ServiceModel.installed()
@@ -127,6 +129,25 @@ def set_and_read(s3, setting, document, **name):
     assert answer.get(member, answer) == document
 
 
+def visit_replication(node, s3):
+    name = {"Bucket": "sent"}
+    s3.create_bucket(**name)
+    node.command(
+        "replicate", "sent", "--to", add_remote(node, node.endpoint(1), root_key(node)) + "/sent/copy", "--delegate"
+    )
+    rule = {
+        "ID": "r",
+        "Priority": 1,
+        "Filter": {"Prefix": "k"},
+        "Status": "Enabled",
+        "Destination": {"Bucket": "arn:aws:s3:::sent"},
+        "DeleteMarkerReplication": {"Status": "Disabled"},
+    }
+    set_and_read(s3, "BucketReplication", {"Role": "any", "Rules": [rule]}, **name)
+    for call in s3.put_object, s3.head_object, s3.get_object:
+        call(**name, Key="k")
+
+
 def visit_buckets(s3):
     s3.create_bucket(**BUCKET, ACL="public-read")
     s3.create_bucket(Bucket="tour-2")
@@ -240,6 +261,7 @@ def sent(tmp_path_factory):
         s3 = node.s3(1)
         s3.meta.events.register("after-call.s3", record)
         visit_buckets(s3)
+        visit_replication(node, s3)
         s3.put_object(**BUCKET, Key="source", Body=b"content", ACL="public-read")
         for algorithm in ALGORITHMS:
             visit_object(s3, algorithm, ATTRIBUTES | KMS, {})
