@@ -4,8 +4,15 @@ extension ByteBuffer {
     package init(randomBytes count: Int, seed: UInt64) {
         var random = SplitMix64(seed: seed)
         self.init()
-        self.reserveCapacity(count + 8)
-        while self.readableBytes < count { self.writeInteger(random.next()) }
-        self.moveWriterIndex(to: count)
+        // Tests draw hundreds of megabytes, for which `writeInteger` is too slow in a debug build.
+        unsafe self.writeWithUnsafeMutableBytes(minimumWritableBytes: count + 8) { bytes in
+            let words = unsafe bytes.bindMemory(to: UInt64.self)
+            var index = 0
+            while index * 8 < count {
+                unsafe words[index] = random.next().byteSwapped
+                index += 1
+            }
+            return count
+        }
     }
 }

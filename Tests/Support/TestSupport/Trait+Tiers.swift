@@ -3,7 +3,7 @@ package import Testing
 extension Trait where Self == ConditionTrait {
     /// Marks a test or suite that computes for many seconds in a debug build.
     ///
-    /// `cluster/test full` runs it in the optimized build of cluster/builds/simulation.swift.
+    /// `cluster/test slow` runs it in the optimized build of cluster/builds/simulation.swift.
     package static var slow: Self { .enabled(if: Thoroughness.isFull, "needs TEST_TIER=full") }
 
     /// Marks a suite that asserts durations or memory, or fails if the machine stalls.

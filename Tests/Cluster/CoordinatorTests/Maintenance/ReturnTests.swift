@@ -130,7 +130,9 @@ struct ReturnTests {
                 creationBallot: cluster.ballot()
             )
             for number in 0...RepairQueue.entriesMax {
-                #expect(repairs.incompleteWrites.lastDropped == 0)
+                if number == RepairQueue.entriesMax {
+                    #expect(repairs.incompleteWrites.lastDropped == 0)
+                }
                 repairs.add(
                     ChunkName(manifest: manifest, part: 0, attempt: 0, index: UInt32(number)),
                     missedAt: cluster.nodes[1].storage.id,

@@ -15,6 +15,7 @@ import Runtime
 import SimulatedRuntime
 import StorageNode
 import StoreModel
+import Synchronization
 import Testing
 
 /// A cluster of complete nodes on simulated machines.
@@ -255,6 +256,9 @@ struct TestCluster: Sendable {
         }
     }
 
+    /// Most tests have the same nodes, whose layout takes long to compute in a debug build.
+    private static let firstLayouts = Mutex<[[LayoutNode]: LayoutRecord]>([:])
+
     /// Joins a node to the cluster, with the addresses of all others.
     func join(_ index: Int) async throws {
         let node = self.nodes[index]
@@ -270,9 +274,11 @@ struct TestCluster: Sendable {
             own: node.storage.description,
             connector: peers
         ) { members in
+            if let known = Self.firstLayouts.withLock({ $0[members] }) { return known }
             guard let layout = try? LayoutPlan.first(nodes: members) else {
                 preconditionFailure("No layout for \(members)")
             }
+            Self.firstLayouts.withLock { $0[members] = layout }
             return layout
         }
     }
