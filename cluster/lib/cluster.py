@@ -58,6 +58,9 @@ class Cluster:
         self.disks = {}
         # Further variables by node; only `serve` passes them.
         self.node_environment = {}
+        # The results of `triolet env` by client and node, for which a test may ask hundreds of times.
+        # Any other command discards them, since it may change keys or addresses.
+        self.client_settings = {}
 
     # Processes
 
@@ -66,6 +69,8 @@ class Cluster:
         return own | self.environment
 
     def run(self, *arguments, check=True):
+        if arguments[:1] != ("env",):
+            self.client_settings = {}
         result = subprocess.run(
             [self.binary, *arguments],
             env=self.variables(),
@@ -101,6 +106,7 @@ class Cluster:
 
     def serve(self, node):
         """Starts a stopped node without waiting for it."""
+        self.client_settings = {}
         settings = self.directory / f"n{node}" / "triolet.yaml"
         variables = self.variables() | self.node_environment.get(node, {})
         if self.binary == BINARY:
@@ -258,7 +264,10 @@ class Cluster:
         return dict(re.findall(r"export (\w+)=(\S+)", text))
 
     def cluster_env(self, client, node):
-        return self.run("env", "--for", client, "--node", str(node), "--directory", str(self.directory)).stdout
+        known = self.client_settings
+        if (client, node) not in known:
+            known[client, node] = self.run("env", "--for", client, f"--node={node}", f"--directory={self.directory}")
+        return known[client, node].stdout
 
     def s3(self, node, attempts=2, access_key=None, secret_key=None, authority=None, endpoint=None, **config):
         """A boto3 client of one node; `attempts` includes the first one.
