@@ -5,9 +5,10 @@
 # Clients connect to localhost, not through a proxy with its own certificates.
 unset AWS_CA_BUNDLE CURL_CA_BUNDLE REQUESTS_CA_BUNDLE
 
+passed_steps=()
 logs=.build-clients/logs
 venv=.build-clients/venv
-# Container images, Kubernetes and the programs of earlier releases are kept here for all clones.
+# Container images, Kubernetes and release programs, also those of earlier releases, are kept here for all clones.
 cache=${XDG_CACHE_HOME:-${HOME:-/tmp}/.cache}/triolet
 client_packages=(curl netbase openssl procps rclone restic s3cmd)
 container_packages=(build-essential buildah debhelper fakeroot lintian mmdebstrap podman runc)
@@ -52,12 +53,22 @@ hide_passed_tests() {
         -e '/ Test run /b' -e '/^[^ ]+ +(Test|Suite) .*( started\.$| skipped| passed after )/d'
 }
 
+# Succeeds if this run has passed the named step. Even a build that has nothing to do takes many seconds.
+has_passed() {
+    [[ " ${passed_steps[*]} " = *" $1 "* ]]
+}
+
 build_debug() {
-    cluster/swift build --build-tests
+    has_passed build || cluster/swift build --build-tests
 }
 
 build_release() {
-    cluster/swift build -c release --product triolet
+    has_passed release || cluster/swift build -c release --product triolet
+}
+
+# Builds the simulation and the chaos runner, too.
+build_all_release() {
+    has_passed release || cluster/swift build -c release
 }
 
 # Runs pytest with the clients of cluster/lib/requirements.txt.
