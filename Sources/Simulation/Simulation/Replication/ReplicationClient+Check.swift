@@ -11,15 +11,26 @@ extension ReplicationClient {
     func check() async {
         self.target.hasFaults.store(false, ordering: .relaxed)
         var fault = await self.settle(isCompared: false)
-        if fault == nil {
-            self.target.write(.empty, at: Self.early[0])
-            for _ in 0..<10 where await self.execute("compare", work: Self.startComparisons) != nil
-            { break }
-            fault = await self.settle(isCompared: true)
-        }
+        if fault == nil { fault = await self.compare() }
         if let text = fault ?? self.brokenStory() {
             self.history.report(Violation(.wrongReplica, text))
         }
+    }
+
+    /// Runs a comparison that misses one replica, and fails to read another one at first.
+    ///
+    /// - Returns: what is wrong afterwards.
+    private func compare() async -> String? {
+        let unchanged = Self.early[1]
+        let edits = self.target.log(of: unchanged).last?.edits
+        self.target.write(.empty, at: Self.early[0])
+        self.target.failsOnce.withLock { $0 = SimulatedTarget.name(of: unchanged) }
+        for _ in 0..<10 where await self.execute("compare", work: Self.startComparisons) != nil {
+            break
+        }
+        if let fault = await self.settle(isCompared: true) { return fault }
+        guard let edits, self.target.log(of: unchanged).last?.edits != edits else { return nil }
+        return "a comparison has replaced the tags and the legal hold of \(unchanged)"
     }
 
     private static func startComparisons(through coordinator: Coordinator) async throws {

@@ -27,6 +27,8 @@ package final class SimulatedTarget: ReplicaConnector, ReplicaStore {
     let isDown = Atomic(false)
     /// The keys that have got a copy of other content.
     let wrongCopies = Mutex<[ObjectKey]>([])
+    /// The next read of this key fails.
+    let failsOnce = Mutex<ReplicaName?>(nil)
     private let simulator: Simulator
     private let logs = Mutex<[ReplicaName: [Entry]]>([:])
 
@@ -77,6 +79,9 @@ package final class SimulatedTarget: ReplicaConnector, ReplicaStore {
 
     package func find(_ name: ReplicaName, version: String?) async throws -> TargetObject {
         try await self.travel()
+        if self.failsOnce.withLock({ $0 == name ? $0.take() : nil }) != nil {
+            throw RemoteError(.sourceUnavailable, "503")
+        }
         let log = self.logs.withLock { $0[name] ?? [] }
         guard let index = version.flatMap({ Int($0) }) ?? log.indices.last,
             self.profile.keepsVersions || log[index].state != .deleted
@@ -144,7 +149,6 @@ package final class SimulatedTarget: ReplicaConnector, ReplicaStore {
             !self.profile.isTriolet || present == old.state
                 || Set([present, old.state]) == [.empty, .deleted]
         else {
-
             throw RemoteError(.targetChanged, "412")
         }
         var entry = entry
@@ -162,7 +166,6 @@ package final class SimulatedTarget: ReplicaConnector, ReplicaStore {
             nanoseconds: fate == 0 ? 2_000_000_000 : UInt64(fate) * 1_000_000
         )
         guard fate == 1 || self.isDown.load(ordering: .relaxed) else { return }
-
         throw RemoteError(.sourceUnavailable, "the connection is lost")
     }
 }
