@@ -307,6 +307,40 @@ def test_imported_settings_are_paused(pair, first, tmp_path):
     pair.assert_equal()
 
 
+@pytest.mark.parametrize("cause", ["new rule", "imported settings", "failed request"])
+def test_no_comparison_replaces_the_tags_or_the_hold_of_the_target(pair, first, tmp_path, cause):
+    pair.keep_versions(locks=True)
+    pair.put("a", Tagging="by=us", ObjectLockLegalHoldStatus="OFF")
+    pair.start()
+    assert pair.settle() == {}
+    theirs = [{"Key": "by", "Value": "them"}]
+    pair.there.put_object_tagging(**pair.at("a"), Tagging={"TagSet": theirs})
+    pair.there.put_object_legal_hold(**pair.at("a"), LegalHold={"Status": "ON"})
+    reads = []
+
+    def inspect(data):
+        if re.match(rb"HEAD \S+/a ", data):
+            reads.append(data)
+            if cause == "failed request" and len(reads) == 1:
+                raise ConnectionResetError
+
+    pair.link.inspect = inspect
+    if cause == "new rule":
+        pair.command("stop", "--yes")
+        pair.start()
+    elif cause == "imported settings":
+        first.command("settings", "export", str(tmp_path / "settings"))
+        first.command("settings", "import", str(tmp_path / "settings"))
+        pair.command("resume")
+    else:
+        pair.command("compare")
+    assert pair.settle() == {} and reads
+    assert pair.there.get_object_tagging(**pair.at("a"))["TagSet"] == theirs
+    assert pair.there.get_object_legal_hold(**pair.at("a"))["LegalHold"] == {"Status": "ON"}
+    pair.here.delete_object_tagging(**pair.at("a"))
+    assert pair.settle() == {} and pair.there.get_object_tagging(**pair.at("a"))["TagSet"] == []
+
+
 def test_a_cut_link_and_a_killed_sender_lose_nothing(pair):
     pair.survive_outage(3)
 

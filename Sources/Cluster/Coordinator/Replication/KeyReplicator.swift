@@ -57,10 +57,14 @@ final class KeyReplicator {
     }
 
     /// Gives the key a note, so that its object is sent if the target lacks it.
+    ///
+    /// - Parameter stale: a version whose replica may have got outdated tags or locks from here.
     @discardableResult
-    func requestComparison() async throws -> PendingReplication? {
+    func requestComparison(repairing stale: Version? = nil) async throws -> PendingReplication? {
         let now = HybridTime(microseconds: self.link.time.wallMicroseconds)
-        return try await self.change { .compare(generation: $0.generation, at: now) }.new
+        return try await self.change {
+            .compare(generation: $0.generation, at: now, edited: stale?.modified)
+        }.new
     }
 
     /// Does the same only if the target is behind, so that equal keys cost no write.
@@ -81,8 +85,8 @@ final class KeyReplicator {
                     note: { $0.replication == nil ? probe : nil }
                 )
             else { return }
-            if case .update(let version) = step.action {
-                return try await store.update(found, to: version, keepsEdits: true)
+            if case .update = step.action {
+                return try await self.execute(step, on: found, in: store)
             }
             guard step.action != nil || step.rest != nil else { return }
         } catch is RemoteError {
@@ -110,7 +114,7 @@ final class KeyReplicator {
         let (old, new) = try await self.change { _ in .acknowledge(step) }
         // Another sender has finished the note meanwhile, and this write may have replaced its own.
         if step.action != nil, old?.created != step.note.created {
-            return try await self.requestComparison()
+            return try await self.requestComparison(repairing: step.written)
         }
         return new
     }
@@ -214,13 +218,13 @@ final class KeyReplicator {
                     metadata: ["object": "\(self.name)", "version": "\(skipped)"]
                 )
             }
-        case .update(let version):
+        case .update(let version, let keepsEdits):
             let replica = try await self.search(
                 from: found,
                 like: (version.size, version.lastModified),
                 in: store
             ) { $0.mark?.version == version.id }
-            if let replica { try await store.update(replica, to: version, keepsEdits: false) }
+            if let replica { try await store.update(replica, to: version, keepsEdits: keepsEdits) }
         case .delete(let time):
             guard !self.link.unsentCopies.holds(self.name.key) else {
                 throw RemoteError(.differs, "the deletion waits for a copy that cannot be sent")

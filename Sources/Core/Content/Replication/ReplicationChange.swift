@@ -7,7 +7,8 @@ package enum ReplicationChange: RegisterChange {
     package typealias Outcome = (old: PendingReplication?, new: PendingReplication?)
 
     /// Makes the sender compare the key's object with the target.
-    case compare(generation: UInt64, at: HybridTime)
+    /// It also sends the tags and the lock of the version whose time is `edited`.
+    case compare(generation: UInt64, at: HybridTime, edited: HybridTime?)
     /// Records that a step is done: a compare-and-swap on the note that it was planned for.
     case acknowledge(ReplicationStep)
     /// Removes a note, since the bucket has no rule for it in this generation.
@@ -19,13 +20,14 @@ package enum ReplicationChange: RegisterChange {
         var record = try ObjectRecord(value)
         let old = record.replication
         switch self {
-        case .compare(let generation, let now):
+        case .compare(let generation, let now, let edited):
             guard let current = record.current, current.replica == nil else { break }
             var note = old ?? PendingReplication(created: ballot, generation: generation, at: now)
             note.changes &+= 1
             note.generation = max(note.generation, generation)
             note.compares = true
             note.deleted = nil
+            if let edited { note.addEdits(edited...edited) }
             note.bytes = max(note.bytes, current.size)
             record.replication = note
         case .acknowledge(let step) where step.note == old: record.replication = step.rest
@@ -54,6 +56,12 @@ package enum ReplicationChange: RegisterChange {
 }
 
 extension PendingReplication {
+    /// Records that the versions with these times may have new tags or locks.
+    mutating func addEdits(_ times: ClosedRange<HybridTime>) {
+        let old = self.edited ?? times
+        self.edited = min(old.lowerBound, times.lowerBound)...max(old.upperBound, times.upperBound)
+    }
+
     /// Records that a version has arrived, while later ones still wait.
     mutating func pass(_ version: Version) {
         guard let since = self.since, since <= version.modified else { return }

@@ -41,10 +41,7 @@ package struct ReplicationContext: Sendable, BinaryRecord {
             if record.incoming == nil { note.deleted = nil }
         case .removal where !self.hasVersions, .addition:
             if self.passesDeletions { note.deleted = now }
-        case .edit(let times):
-            let old = note.edited ?? times
-            note.edited =
-                min(old.lowerBound, times.lowerBound)...max(old.upperBound, times.upperBound)
+        case .edit(let times): note.addEdits(times)
         case .removal, .expiry: break
         }
         note.changes &+= 1

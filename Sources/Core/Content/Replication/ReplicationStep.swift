@@ -8,7 +8,8 @@ package struct ReplicationStep: Sendable {
     package enum Action: Hashable, Sendable {
         case send(Version)
         /// Gives the version's replica its tags and its lock, if the target has that replica.
-        case update(Version)
+        /// A comparison sets `keepsEdits`, since it cannot tell which site has made a difference.
+        case update(Version, keepsEdits: Bool)
         /// The time is that of the client's deletion.
         case delete(HybridTime)
     }
@@ -54,6 +55,14 @@ package struct ReplicationStep: Sendable {
     /// The note after the step; nil if nothing waits then.
     package var rest: PendingReplication? { self.remaining.isEmpty ? nil : self.remaining }
 
+    /// The version whose tags and lock replace those at the target in this step.
+    package var written: Version? {
+        switch self.action {
+        case .send(let version), .update(let version, keepsEdits: false): version
+        case .update, .delete, nil: nil
+        }
+    }
+
     /// The step that only records why the key cannot be sent.
     package init(refusing note: PendingReplication, as problem: ReplicationProblem, detail: String)
     {
@@ -91,13 +100,12 @@ package struct ReplicationStep: Sendable {
             }
             self.remaining.edited = nil
             if let version, times.contains(version.modified) {
-                self.action = .update(version)
+                self.action = .update(version, keepsEdits: false)
                 if version.modified < times.upperBound {
                     self.remaining.edited = version.modified.next...times.upperBound
                 }
             }
         } else if let time = self.remaining.deleted.take(), record.current == nil,
-
             situation.settings.passesDeletions(of: situation.key),
             ![.empty, .deleted].contains(situation.target)
         {
@@ -119,7 +127,7 @@ package struct ReplicationStep: Sendable {
         guard let current = record.current, current.isOriginal else { return }
         if let mark = situation.mark {
             guard mark.version != current.id else {
-                self.action = .update(current)
+                self.action = .update(current, keepsEdits: true)
                 return
             }
             let isAhead =
