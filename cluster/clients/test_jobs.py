@@ -54,10 +54,10 @@ def problems(job):
     return {problem["key"]: problem["code"] for problem in job["problems"]}
 
 
-def fill(cluster, bucket, *workloads):
-    cluster.run(
-        "bench", "--directory", str(cluster.directory), "--bucket", bucket, "--keep", "--time", "120s", *workloads
-    )
+def fill(cluster, bucket, workload):
+    """The workload ends at its count of objects; the times only end a run that hangs."""
+    options = "--directory", str(cluster.directory), "--bucket", bucket, "--keep", "--time", "900s"
+    cluster.run("bench", *options, workload, timeout=930)
 
 
 @pytest.fixture

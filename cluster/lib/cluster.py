@@ -68,7 +68,7 @@ class Cluster:
         own = {name: value for name, value in os.environ.items() if "TRIOLET_" not in name}
         return own | self.environment
 
-    def run(self, *arguments, check=True):
+    def run(self, *arguments, check=True, timeout=150):
         if arguments[:1] != ("env",):
             self.client_settings = {}
         result = subprocess.run(
@@ -76,7 +76,7 @@ class Cluster:
             env=self.variables(),
             capture_output=True,
             text=True,
-            timeout=150,
+            timeout=timeout,
         )
         if check and result.returncode != 0:
             raise AssertionError(f"triolet {' '.join(arguments)}: {result.stdout}{result.stderr}")
