@@ -55,7 +55,9 @@ package final class S3User: Hashable, Sendable {
     }
 
     package static func == (left: S3User, right: S3User) -> Bool {
-        (left.id, left.displayName, left.account, left.recordID)
+        // Each request with the root key compares its user with itself.
+        if left === right { return true }
+        return (left.id, left.displayName, left.account, left.recordID)
             == (right.id, right.displayName, right.account, right.recordID)
     }
 
