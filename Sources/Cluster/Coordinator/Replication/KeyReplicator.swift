@@ -58,7 +58,7 @@ final class KeyReplicator {
 
     /// Gives the key a note, so that its object is sent if the target lacks it.
     ///
-    /// - Parameter stale: a version whose replica may have got outdated tags or locks from here.
+    /// `stale` is a version whose replica may have got outdated tags or locks from this sender.
     @discardableResult
     func requestComparison(repairing stale: Version? = nil) async throws -> PendingReplication? {
         let now = HybridTime(microseconds: self.link.time.wallMicroseconds)
