@@ -24,19 +24,21 @@ struct Batch {
 
     /// Raises the ceilings of the changes' references to `ballot`, before the accept is sent.
     ///
-    /// - Returns: the changes to withdraw, because their references could not be raised.
+    /// - Returns: the changes to withdraw, because their references could not be raised, or their
+    ///   ``WriteTerms/beforeAccept`` has thrown.
     mutating func prepare(
         _ outcome: CombinedChange.Outcome,
         at ballot: Ballot
     ) async -> Set<Int> {
         let failed = await withTaskGroup(of: (Int, (any Error)?).self) { group in
             for (index, result) in outcome.enumerated() {
-                guard case .wrote? = result, let reference = self.changes[index].reference else {
-                    continue
-                }
+                let change = self.changes[index]
+                guard case .wrote? = result, change.reference != nil || change.beforeAccept != nil
+                else { continue }
                 group.addTask {
                     do {
-                        try await reference.cover(ballot)
+                        try await change.reference?.cover(ballot)
+                        try await change.beforeAccept?()
                         return (index, nil)
                     } catch { return (index, error) }
                 }

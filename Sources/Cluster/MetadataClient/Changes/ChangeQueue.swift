@@ -10,6 +10,7 @@ final class QueuedChange: Sendable {
     let change: any RegisterChange
     let generation: UInt64
     let reference: ReferenceGuard?
+    let beforeAccept: (@Sendable () async throws -> Void)?
     /// A ballot prepared ahead by the same operation.
     let promised: SharedBallot?
     /// The time after which no new proposal includes the change.
@@ -23,6 +24,7 @@ final class QueuedChange: Sendable {
         self.change = change
         self.generation = terms.generation
         self.reference = terms.reference
+        self.beforeAccept = terms.beforeAccept
         self.promised = terms.promised
         self.mayYield = terms.mayYield
         self.deadline = deadline

@@ -9,6 +9,8 @@ package struct WriteTerms: Sendable {
     /// A ballot prepared ahead.
     var promised: SharedBallot?
     package var reference: ReferenceGuard?
+    /// Runs between each prepare and its accept, and withdraws the change by throwing.
+    var beforeAccept: (@Sendable () async throws -> Void)?
     /// Whether the change may end with ``Yielded``.
     var mayYield = false
     /// Longest time in the queue and in attempts; nil stands for

@@ -1,3 +1,4 @@
+import Content
 import Coordinator
 import Membership
 import MetadataClient
@@ -239,6 +240,29 @@ struct RestoreTests {
             await cluster.prune()
             #expect(try await cluster.sizes(of: buckets[1 - emptied]) == ["a": 30_000, "b": 10])
             #expect(cluster.chunks == chunks)
+        }
+    }
+
+    @Test(
+        "A stale runner restores no key that was deleted from its fork, even without a fence",
+        arguments: [10, 30_000]
+    )
+    func deletedFromFork(bytes: Int) throws {
+        try TestCluster.runWithSnapshots { cluster in
+            try await cluster.put(["a": bytes])
+            let failpoints = DelayedFailpoints(of: 0, in: cluster)
+            failpoints.arm(.job)
+            _ = try await Self.startFork(cluster)
+            await failpoints.reached(.job)
+            // Another runner has opened the fork, and its fence has not arrived.
+            let metadata = cluster[1].metadata
+            let open = SnapshotChange(.open, of: try await metadata.storedBucket(Self.fork).id)
+            _ = try await metadata.writer.change(.bucket(Self.fork), open)
+            try await cluster[1].put(object("a", in: Self.fork), content(1))
+            try await cluster[1].delete(object("a", in: Self.fork))
+            failpoints.open(.job)
+            await cluster.wait()
+            #expect(try await cluster.sizes(of: Self.fork) == [:])
         }
     }
 
