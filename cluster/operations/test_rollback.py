@@ -3,7 +3,7 @@
 import shutil
 import subprocess
 
-from lib.cluster import wait_until
+from lib.cluster import code, wait_until
 from lib.faults import paused
 
 
@@ -23,11 +23,12 @@ def wait_for_heartbeats(cluster, node):
 def test_a_snapshot_of_a_running_node_is_refused_also_after_its_peers_restart(fresh_cluster, tmp_path):
     cluster = fresh_cluster
     s3 = cluster.s3(1)
+    # A write is acknowledged when a majority has it. Without node 3, node 2 is a part of that majority.
+    cluster.kill(3)
     s3.create_bucket(Bucket="bucket")
     with paused(cluster, 2):
         subprocess.run(["cp", "-a", "--sparse=always", cluster.data(2), tmp_path / "snapshot"], check=True)
-    cluster.kill(3)
-    s3.put_object(Bucket="bucket", Key="key", Body=b"new")
+    wait_until(lambda: not code(s3.put_object, Bucket="bucket", Key="key", Body=b"new"), "node 2 does not resume")
     wait_for_heartbeats(cluster, 1)
     for node in (1, 2):
         cluster.kill(node)
