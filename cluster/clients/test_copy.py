@@ -4,7 +4,7 @@ import statistics
 import time
 
 import pytest
-from lib.cluster import QUIET, content, digest, started
+from lib.cluster import QUIET, content, digest, started, wait_until
 
 MEBIBYTE = 1 << 20
 
@@ -142,9 +142,9 @@ def test_independent_copy_moves_each_chunk_once(fresh_cluster):
     assert headers["x-triolet-copy-mode"] == "independent"
     found = moved(spent)
     assert found["through coordinators"] == 0, found
-    # Its counters restarted at zero. If repair was faster than the copy, it pulls nothing.
-    pulled = cluster.node_total(3, "triolet_node_chunk_bytes_pulled_total")
-    assert 0 < pulled <= 2 * stored, (found, pulled, stored)
+    # Its counters restarted at zero. It pulls for the copy or for repair, and may do so after the response.
+    pulled = wait_until(lambda: cluster.node_total(3, "triolet_node_chunk_bytes_pulled_total"), "node 3 pulls nothing")
+    assert pulled <= 2 * stored, (found, pulled, stored)
     sent = spent("triolet_peer_body_bytes_total", direction="sent")
     assert sent <= 2 * stored, (found, stored)
     assert sent > 0 or found["pulled"] == 0, (found, stored)

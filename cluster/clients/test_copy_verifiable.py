@@ -52,6 +52,8 @@ def s3(quiet):
                 for number, part in enumerate(PARTS, 1)
             ],
         )
+    # The fixture `thousands` joins this object. A late third replica of it would count as the work of a copy.
+    s3.put_object(**name("1"), Body=bytes(5 * MEBIBYTE))
     quiet.wait_until_replicated()
     return s3
 
@@ -189,7 +191,6 @@ def test_copy_object_reads_only_for_a_checksum_that_cannot_be_derived(quiet, s3,
 @pytest.fixture(scope="module")
 def thousands(s3):
     """An object of 1,100 parts of 5 MiB, which share one chunk."""
-    s3.put_object(**name("1"), Body=bytes(5 * MEBIBYTE))
     for source, target, times in (("1", "10", 10), ("10", "100", 10), ("100", "1000", 10), ("100", "1100", 11)):
         join(s3, source, target, times)
 

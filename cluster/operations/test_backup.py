@@ -95,11 +95,13 @@ def backup(tmp_path_factory):
         s3.create_bucket(Bucket="night")
         for number in range(100):
             s3.put_object(Bucket="night", Key=f"a/long/common/prefix/{number:03}", Body=content(number, 4_000))
+        cluster.wait_until_replicated()
         for node in (1, 2, 3):
             cluster.kill(node)
             subprocess.run(["cp", "-a", "--sparse=always", cluster.data(node), directory / f"n{node}"], check=True)
             cluster.restart(node)
-            cluster.s3(node).put_object(Bucket="night", Key=f"after-{node}", Body=content(node, 50_000))
+            # The object is stored inline, since the next node could get a row and be killed before it gets the chunk.
+            cluster.s3(node).put_object(Bucket="night", Key=f"after-{node}", Body=content(node, 4_000))
     return {
         "cluster": cluster,
         "copies": [directory / f"n{node}" for node in (1, 2, 3)],
