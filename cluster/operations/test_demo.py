@@ -3,8 +3,10 @@
 import contextlib
 import fcntl
 import os
+import re
 import socket
 import subprocess
+import zlib
 from pathlib import Path
 
 import pytest
@@ -24,6 +26,9 @@ def test_the_demo_ends_with_equal_copies_of_a_real_file(tmp_path):
     cluster = Cluster(tmp_path)
     demo = cluster.run("demo", "--once", "--directory", str(tmp_path), "--base-port", str(cluster.base_port))
     assert "All 4 copies equal the original." in demo.stdout
+    # Zstandard and zlib compress a program about equally. The lower bound allows for a node whose replicas are late.
+    shown = float(re.search(r"compressed to ([\d.]+) MiB", demo.stdout)[1]) * 2**20
+    assert 0.62 < shown / len(zlib.compress(Path(BINARY).read_bytes(), 1)) < 1.5, demo.stdout
 
 
 def test_after_a_taken_port_another_base_port_works(tmp_path):

@@ -163,7 +163,9 @@ struct Demo: Sendable {
                 through: more("coordinator_chunk_bytes_total"),
                 pulled: more("copy_chunk_bytes_pulled_total"),
                 onTheWire: more("peer_body_bytes_total", ["direction": "sent"]),
+                // A replica that gets its chunk from a relay counts it as pulled.
                 written: more("node_chunk_bytes_written_total")
+                    + more("node_chunk_bytes_pulled_total")
             ),
             time: time
         )
