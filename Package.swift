@@ -6,6 +6,9 @@ let package = Package(
     products: [
         .executable(name: "triolet", targets: ["triolet"])
     ],
+    traits: [
+        .trait(name: "OptimizedCore", description: "The build of cluster/demo and cluster/test.")
+    ],
     dependencies: [
         .package(url: "https://github.com/apple/swift-nio", exact: "2.101.2"),
         .package(url: "https://github.com/apple/swift-nio-ssl", exact: "2.37.6"),
@@ -334,7 +337,7 @@ let package = Package(
         ),
         .target(
             name: "S3Client",
-            dependencies: ["OutgoingHTTP", "S3Protocol", .nioCore, .nioHTTP1],
+            dependencies: ["Cryptography", "OutgoingHTTP", "S3Protocol", .nioCore, .nioHTTP1],
             path: "Sources/API/S3Client"
         ),
         .testTarget(
@@ -484,6 +487,7 @@ let package = Package(
         .target(
             name: "CChecksum",
             path: "Sources/C/CChecksum",
+            cSettings: [.unsafeFlags(["-O2"], .when(traits: ["OptimizedCore"]))],
             linkerSettings: [.linkedLibrary("isal")]
         ),
         .target(name: "CConsoleFiles", path: "Sources/C/CConsoleFiles"),
@@ -591,6 +595,21 @@ for target in package.targets where target.path?.hasPrefix("Sources/C/") == fals
         // Tests switch bugs on, to see them detected. The program that is shipped has none.
         .define("INJECTED_BUGS", .when(configuration: .debug)),
     ]
+}
+
+// An unoptimized node spends most of its time in these modules, which encode each record and block.
+// They keep their assertions and injected bugs (docs/decisions/0018-one-build.md).
+let optimizedCore = ["Placement", "Register", "SimulatedRuntime", "StoreModel", "Wire"]
+for target in package.targets where optimizedCore.contains(target.name) {
+    target.swiftSettings? += [
+        .unsafeFlags(["-O", "-assert-config", "Debug"], .when(traits: ["OptimizedCore"]))
+    ]
+}
+
+// That build has no index store, except for the test targets, in which SwiftPM searches for tests.
+for target in package.targets where target.isTest {
+    let flags = ["-index-store-path", ".build/debug/index/store", "-index-ignore-system-modules"]
+    target.swiftSettings? += [.unsafeFlags(flags, .when(traits: ["OptimizedCore"]))]
 }
 
 extension Target.Dependency {
