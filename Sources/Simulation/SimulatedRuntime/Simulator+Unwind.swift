@@ -3,7 +3,7 @@ import Synchronization
 /// End of a run. A task releases its memory only when it returns, so all tasks have to end.
 extension Simulator {
     /// Whether the run has its result, and its tasks have to end.
-    var isOver: Bool { self.state.withLock { $0.isOver } }
+    package var isOver: Bool { self.state.withLock { $0.isOver } }
 
     /// Ends all tasks, also those that a crash has stopped.
     ///

@@ -1,6 +1,8 @@
 import Coordinator
 import NIOCore
 import ObjectStore
+import Runtime
+import SimulatedRuntime
 import StoreModel
 import TestSupport
 import Testing
@@ -102,14 +104,16 @@ struct CombiningTests {
         try TestCluster.run(countsRoundTrips: true) { cluster in
             let node = cluster[0]
             try await withThrowingTaskGroup(of: Void.self) { group in
-                let first = Task { try await node.put(object("a"), content(100, seed: 1)) }
+                let first = cluster.simulator.environment().background.run {
+                    _ = try? await node.put(object("a"), content(100, seed: 1))
+                }
                 for number in 2...5 {
                     group.addTask {
                         try await node.put(object("a"), content(100, seed: UInt64(number)))
                     }
                 }
                 await cluster.wait(.milliseconds(250))
-                first.cancel()
+                try #require(first).cancel()
                 try await group.waitForAll()
             }
         }

@@ -29,7 +29,7 @@ final class DelayedFailpoints: Sendable {
                 return passing == 0
             }
             guard isDelayed else { return }
-            while self.isDelayed(step) { await self.pause() }
+            while self.isDelayed(step), !self.simulator.isOver { await self.pause() }
         }
     }
 

@@ -50,6 +50,7 @@ struct TestCluster: Sendable {
     var settings: CoordinatorSettings
     /// Records what the coordinators log; nil if nothing is recorded.
     let log: NodeLog?
+    let teardown: Teardown
 
     /// Runs `body` on a cluster of `count` nodes that has formed, with a bucket "photos".
     ///
@@ -60,13 +61,18 @@ struct TestCluster: Sendable {
         disks: Int = 0,
         seed: UInt64 = 1,
         countsRoundTrips: Bool = false,
-
         bugs: Set<InjectedBug> = [],
         log: NodeLog? = nil,
         settings change: @escaping @Sendable (inout CoordinatorSettings) -> Void = { _ in },
         _ body: @escaping @Sendable (TestCluster) async throws -> Void
     ) throws {
-        try Simulator.run(seed: seed) { simulator in
+        let simulator = Simulator(seed: seed)
+        let teardown = Teardown()
+        defer {
+            let leaked = teardown.end(simulator)
+            #expect(leaked == [], "A task or a reference cycle keeps these nodes in memory.")
+        }
+        try simulator.run {
             var settings = CoordinatorSettings()
             settings.maintenance.releaseGrace = .zero
             // Counts must not depend on how much time passes.
@@ -86,16 +92,15 @@ struct TestCluster: Sendable {
                 faults.delayMicroseconds = 100_000...100_000
                 network.setFaults(faults)
             }
-            let cluster = try await Self.open(
-                count,
-                on: network,
-                in: simulator,
-                settings,
-                rows,
-                log,
-                zones: zones,
-                disks: disks
+            var cluster = TestCluster(
+                simulator: simulator,
+                network: network,
+                nodes: [],
+                settings: settings,
+                log: log,
+                teardown: teardown
             )
+            try await cluster.open(count, rows: rows, zones: zones, disks: disks)
             try await cluster.form()
             try await cluster[0].createBucket(photos)
             for node in cluster.nodes { _ = try await node.coordinator.bucket(photos) }
@@ -106,50 +111,38 @@ struct TestCluster: Sendable {
 
     /// Forms a further cluster, without a bucket, on a network of its own.
     func another(_ count: Int) async throws -> TestCluster {
-        let cluster = try await Self.open(
-            count,
-            on: SimulatedNetwork(self.simulator),
-            in: self.simulator,
-            self.settings,
-            RowSettings(),
-            nil
+        var cluster = TestCluster(
+            simulator: self.simulator,
+            network: SimulatedNetwork(self.simulator),
+            nodes: [],
+            settings: self.settings,
+            log: nil,
+            teardown: self.teardown
         )
+        try await cluster.open(count, rows: RowSettings())
         try await cluster.form()
         return cluster
     }
 
-    private static func open(
+    private mutating func open(
         _ count: Int,
-        on network: SimulatedNetwork,
-        in simulator: Simulator,
-        _ settings: CoordinatorSettings,
-        _ rows: RowSettings,
-        _ log: NodeLog?,
+        rows: RowSettings,
         zones: String? = nil,
         disks: Int = 0
-    ) async throws -> TestCluster {
-        var nodes: [Node] = []
+    )
+        async throws
+    {
         for number in 1...count {
-            let machine = simulator.machine("n\(number)")
+            let machine = self.simulator.machine("n\(number)")
             machine.addDisks(disks)
             let zone = zones.map { "\(Array($0)[number - 1])" }
-            nodes.append(try await Self.open(machine, on: network, settings, log, rows, zone: zone))
+            self.nodes.append(try await self.open(machine, rows: rows, zone: zone))
         }
-        return TestCluster(
-            simulator: simulator,
-            network: network,
-            nodes: nodes,
-            settings: settings,
-            log: log
-        )
     }
 
-    private static func open(
+    private func open(
         _ machine: SimulatedMachine,
-        on network: SimulatedNetwork,
-        _ settings: CoordinatorSettings,
-        _ log: NodeLog?,
-        _ rows: RowSettings = RowSettings(),
+        rows: RowSettings = RowSettings(),
         zone: String? = nil
     ) async throws -> Node {
         var own = StorageNodeSettings(
@@ -159,8 +152,8 @@ struct TestCluster: Sendable {
             address: "\(machine.name):7332"
         )
         own.rows = rows
-        own.rows.newestFormat = settings.membership.newestFormat
-        own.rows.detachedListBytes = settings.metadata.detachedListBytes
+        own.rows.newestFormat = self.settings.membership.newestFormat
+        own.rows.detachedListBytes = self.settings.metadata.detachedListBytes
         // Little space is preallocated, so that a disk without space is full at once.
         own.chunks.preallocationBytes = 1 << 20
         own.addsDisks = true
@@ -174,7 +167,8 @@ struct TestCluster: Sendable {
             settings: own,
             logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
         )
-        return Self.join(network, machine, storage, settings, log)
+        self.teardown.add(storage, of: machine, on: self.network)
+        return Self.join(self.network, machine, storage, self.settings, self.log)
     }
 
     /// Restarts a crashed node; does not wait until it serves.
@@ -182,12 +176,7 @@ struct TestCluster: Sendable {
         let machine = self.nodes[index].machine
         machine.restart(skewMicroseconds: skewSeconds * 1_000_000)
         var cluster = self
-        cluster.nodes[index] = try await Self.open(
-            machine,
-            on: self.network,
-            self.settings,
-            self.log
-        )
+        cluster.nodes[index] = try await self.open(machine)
         return cluster
     }
 
@@ -195,7 +184,7 @@ struct TestCluster: Sendable {
     /// until it serves.
     func adding(_ machine: SimulatedMachine) async throws -> TestCluster {
         var cluster = self
-        let node = try await Self.open(machine, on: self.network, self.settings, self.log)
+        let node = try await self.open(machine)
         let seeds = self.nodes.map(\.storage.settings.address).filter {
             $0 != node.storage.settings.address
         }
