@@ -89,7 +89,7 @@ struct BackPressureTests {
         #expect(try await eventually { raw.isClosed })
         #expect(pair.log.lines.count == 1)
         #expect(pair.log.lines.first?.contains("did not arrive in time") == true)
-        #expect(pair.server.budget.left == pair.server.budget.total)
+        #expect(try await eventually { pair.server.budget.left == pair.server.budget.total })
         await pair.shutdown()
     }
 

@@ -34,7 +34,7 @@ struct HostileBytesTests {
         #expect(pair.log.lines.count == 1)
         #expect(pair.log.lines.first?.contains(text) == true, "\(pair.log.lines)")
         #expect(!calls.isSet)
-        #expect(pair.server.budget.left == pair.server.budget.total)
+        #expect(try await eventually { pair.server.budget.left == pair.server.budget.total })
         if hasShortHandshakeTimeout {
             // On a busy machine that timeout may also end the handshake of another node.
             #expect(try await eventually { (try? await pair.call(message("x"))) != nil })
