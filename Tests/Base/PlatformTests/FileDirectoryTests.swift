@@ -40,7 +40,8 @@ struct FileDirectoryTests {
         let file = try await self.disk.open("passing")
         try await file.preallocate(to: 8 << 20)
         let head = ByteBuffer(string: "head of odd length")
-        let body = ByteBuffer(bytes: (0..<(4 << 20)).map { UInt8(truncatingIfNeeded: $0 * 31) })
+        var body = ByteBuffer(bytes: (0..<256).map { UInt8(truncatingIfNeeded: $0 * 31) })
+        while body.readableBytes < 4 << 20 { body.writeImmutableBuffer(body) }
         try await file.write([head, body], at: 4_096, .passing)
         try await file.sync()
         let start = UInt64(4_096 + head.readableBytes)

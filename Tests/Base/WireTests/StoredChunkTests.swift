@@ -8,21 +8,23 @@ import Testing
 extension SplitMix64 {
     /// Bytes of which none foretells another.
     mutating func bytes(_ count: Int) -> ByteBuffer {
-        var buffer = ByteBufferAllocator().buffer(capacity: count + 8)
-        while buffer.readableBytes < min(count, Self.drawnBytes) {
-            buffer.writeInteger(self.next())
+        // A write to a buffer for each number would take most of the time of these tests.
+        var numbers: [UInt64] = []
+        while numbers.count * 8 < min(count, Self.drawnBytes) {
+            numbers.append(self.next().bigEndian)
         }
+        let buffer = unsafe numbers.withUnsafeBytes { unsafe ByteBuffer(bytes: $0) }
         return Self.repeating(buffer, to: count)
     }
 
     /// Bytes that deflate well: words of a small vocabulary.
     mutating func text(_ count: Int) -> ByteBuffer {
         let words = ["copy ", "source ", "target ", "ring ", "block ", "chunk ", "hold ", "\n"]
-        var buffer = ByteBufferAllocator().buffer(capacity: count + 8)
-        while buffer.readableBytes < min(count, Self.drawnBytes) {
-            buffer.writeString(words[Int(self.next() % UInt64(words.count))])
+        var text = ""
+        while text.utf8.count < min(count, Self.drawnBytes) {
+            text += words[Int(self.next() % UInt64(words.count))]
         }
-        return Self.repeating(buffer, to: count)
+        return Self.repeating(ByteBuffer(string: text), to: count)
     }
 
     /// Bytes that are drawn; longer content repeats them, which zstd sees and deflate does not.

@@ -17,11 +17,12 @@ struct StripeCoderTests {
 
     private static func noise(_ count: Int, seed: UInt64) -> ByteBuffer {
         var state = seed &+ 0x9E37_79B9_7F4A_7C15
-        var bytes = ByteBuffer()
-        while bytes.readableBytes < count {
+        var numbers: [UInt32] = []
+        while numbers.count * 4 < count {
             state = state &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
-            bytes.writeInteger(UInt32(state >> 32))
+            numbers.append(UInt32(truncatingIfNeeded: state >> 32).bigEndian)
         }
+        var bytes = unsafe numbers.withUnsafeBytes { unsafe ByteBuffer(bytes: $0) }
         bytes.moveWriterIndex(to: count)
         return bytes
     }

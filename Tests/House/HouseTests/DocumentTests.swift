@@ -24,7 +24,9 @@ struct DocumentTests {
         let instrument = /(?:Counter|Gauge|Meter|Recorder|Timer)\(\s*label:\s*"([a-z0-9_]+)"/
         let sampled = /(?:set|replace)Gauge\(\s*"([a-z0-9_]+)"/
         var names: Set<String> = []
-        for file in try SourceFile.all(in: "Sources") {
+        for file in try SourceFile.all(in: "Sources")
+        where ["Counter(", "Gauge(", "Meter(", "Recorder(", "Timer("].contains(where: file.text.has)
+        {
             names.formUnion(file.text.matches(of: instrument).map { String($0.1) })
             names.formUnion(file.text.matches(of: sampled).map { String($0.1) })
         }
@@ -90,7 +92,8 @@ struct DocumentTests {
         files += try SourceFile.all(in: "Tests").filter { !$0.path.contains("HouseTests") }
         files += try self.pages()
         for file in files {
-            for (index, line) in file.lines.enumerated() {
+            for (index, line) in file.lines.enumerated() where line.has(".md") || line.has(".swift")
+            {
                 let named =
                     line.matches(of: page).map { String($0.0) }
                     + line.matches(of: code).map { String($0.0) }

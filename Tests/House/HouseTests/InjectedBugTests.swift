@@ -20,7 +20,7 @@ struct InjectedBugTests {
         let names = self.names(in: files)
         #expect(names.count > 60)
         let types: Set = ["InjectedBug", "InjectedBugs", "injectedBugs"]
-        for file in files {
+        for file in files where names.union(types).contains(where: file.text.has) {
             for (number, line) in file.lines(without: Self.condition) {
                 let words = line.split { !$0.isLetter && !$0.isNumber }.map(String.init)
                 for word in words where names.contains(word) || types.contains(word) {

@@ -6,7 +6,7 @@ struct OnePathTests {
     /// The names of the files in which a line of code has the text, outside of the layer Core.
     private func files(with text: String) throws -> Set<String> {
         let found = try SourceFile.all(in: "Sources").filter { file in
-            file.layer != "Core" && file.code.contains { $0.text.contains(text) }
+            file.layer != "Core" && file.code.contains { $0.text.has(text) }
         }
         return Set(found.map { ($0.path as NSString).lastPathComponent })
     }

@@ -1,9 +1,13 @@
 import Foundation
+import Synchronization
 
 /// One text file of the repository.
 struct SourceFile: Sendable {
     /// Relative to the repository's root: "Sources/Base/Wire/FrameHeader.swift".
     let path: String
+    /// The module or test target: "Wire" for "Sources/Base/Wire/FrameHeader.swift".
+    let target: String
+    let text: String
     let lines: [String]
     /// The lines without comments and the contents of string literals; Swift only.
     let code: [(number: Int, text: String)]
@@ -38,7 +42,9 @@ struct SourceFile: Sendable {
 
     struct NoFiles: Error { let directory: String }
 
-    /// All Swift files, cached: removing their comments is slow.
+    /// The files that were read, by path: removing their comments is slow.
+    private static let cache = Mutex<[String: SourceFile]>([:])
+
     private static let swift: [SourceFile] =
         ["Sources", "Tests"].flatMap { (try? Self.read($0, ["swift"])) ?? [] }
 
@@ -65,12 +71,19 @@ struct SourceFile: Sendable {
     }
 
     init(_ path: String) throws {
-        let file = Self.root.appendingPathComponent(path)
-        self.init(path: path, text: try String(contentsOf: file, encoding: .utf8))
+        self = try Self.cache.withLock { cache in
+            if let known = cache[path] { return known }
+            let url = Self.root.appendingPathComponent(path)
+            let file = SourceFile(path: path, text: try String(contentsOf: url, encoding: .utf8))
+            cache[path] = file
+            return file
+        }
     }
 
     init(path: String, text: String) {
         self.path = path
+        self.target = Self.folder(2, of: path)
+        self.text = text
         self.lines = text.split(separator: "\n", omittingEmptySubsequences: false).map(String.init)
         self.code = path.hasSuffix(".swift") ? Self.code(of: self.lines) : []
     }
@@ -80,28 +93,25 @@ struct SourceFile: Sendable {
     }
 
     /// The layer: "Base" for "Sources/Base/Wire/FrameHeader.swift".
-    var layer: String { self.folder(1) }
+    var layer: String { Self.folder(1, of: self.path) }
 
-    /// The module or test target: "Wire" for "Sources/Base/Wire/FrameHeader.swift".
-    var target: String { self.folder(2) }
-
-    private func folder(_ depth: Int) -> String {
-        self.path.split(separator: "/").dropFirst(depth).first.map(String.init) ?? ""
+    private static func folder(_ depth: Int, of path: String) -> String {
+        path.split(separator: "/").dropFirst(depth).first.map(String.init) ?? ""
     }
-
-    var text: String { self.lines.joined(separator: "\n") }
 
     private static func code(of lines: [String]) -> [(number: Int, text: String)] {
         var isInText = false
         return lines.enumerated().map { index, line in
-            defer { if line.components(separatedBy: "\"\"\"").count == 2 { isInText.toggle() } }
+            let quotes = "\"\"\""
+            let isBorder = line.has(quotes) && line.components(separatedBy: quotes).count == 2
+            defer { if isBorder { isInText.toggle() } }
             return (index + 1, isInText ? "" : Self.code(of: line))
         }
     }
 
     private static func code(of line: String) -> String {
         let (quote, escape, slash) = (UInt8(ascii: "\""), UInt8(ascii: "\\"), UInt8(ascii: "/"))
-        guard line.utf8.contains(where: { $0 == quote || $0 == slash }) else { return line }
+        guard line.has("\"") || line.has("//") else { return line }
         var code: [UInt8] = []
         var isInString = false
         var previous = UInt8(ascii: " ")
@@ -141,6 +151,7 @@ struct SourceFile: Sendable {
     /// Imported modules.
     var imports: [String] {
         self.code.compactMap { _, line in
+            guard line.has("import") else { return nil }
             let words = line.split(separator: " ").map(String.init)
             guard let place = words.firstIndex(of: "import"), place <= 2, words.count > place + 1
             else { return nil }
@@ -158,4 +169,9 @@ struct SourceFile: Sendable {
             line.range(of: "//").map { String(line[$0.upperBound...]) }
         }.joined(separator: " ")
     }
+}
+
+extension String {
+    /// Whether the bytes of a text occur in this one; many times as fast as `contains`.
+    func has(_ text: String) -> Bool { unsafe strstr(self, text) != nil }
 }

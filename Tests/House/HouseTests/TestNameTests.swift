@@ -18,7 +18,7 @@ struct TestNameTests {
         var suites: [String: Set<String>] = [:]
         for file in files {
             var suite = ""
-            for (_, line) in file.code {
+            for (_, line) in file.code where line.has("func ") || line.has("Tests") {
                 let words = line.split(separator: " ")
                 for (word, next) in zip(words, words.dropFirst()) {
                     let name = String(next.prefix(while: isName))
@@ -38,7 +38,7 @@ struct TestNameTests {
     private static func references(in lines: [String]) -> [Reference] {
         var references: [Reference] = []
         var suite = ""
-        for (index, line) in lines.enumerated() {
+        for (index, line) in lines.enumerated() where line.has("`") {
             let parts = line.split(separator: "`", omittingEmptySubsequences: false)
             for (place, code) in parts.enumerated() where place % 2 == 1 {
                 let words = code.split(separator: ".", omittingEmptySubsequences: false)

@@ -10,8 +10,8 @@ struct TidyTests {
         unless isAllowed: (SourceFile, String) -> Bool = { _, _ in false }
     ) {
         for file in files {
-            for (number, line) in file.code {
-                for word in words where line.contains(word) && !isAllowed(file, line) {
+            for word in words {
+                for (number, line) in file.code where line.has(word) && !isAllowed(file, line) {
                     Issue.record("\(file.path):\(number): \(word)")
                 }
             }
@@ -25,7 +25,8 @@ struct TidyTests {
         files.append(try SourceFile("Package.swift"))
         #expect(files.count > 100)
         for file in files {
-            for (index, line) in file.lines.enumerated() where line.count > 100 {
+            for (index, line) in file.lines.enumerated()
+            where line.utf8.count > 100 && line.count > 100 {
                 Issue.record("\(file.path):\(index + 1): \(line.count) columns")
             }
         }
@@ -39,7 +40,7 @@ struct TidyTests {
             + SourceFile.all(in: "Tests")
         {
             for (index, line) in file.lines.enumerated() {
-                for mark in marks where line.contains(mark) {
+                for mark in marks where line.has(mark) {
                     Issue.record("\(file.path):\(index + 1): \(mark)")
                 }
             }
@@ -77,7 +78,7 @@ struct TidyTests {
     )
     func reasons(word: String, reason: String) throws {
         for file in try SourceFile.all(in: "Sources") + SourceFile.all(in: "Tests") {
-            for (number, line) in file.code where line.contains(word) {
+            for (number, line) in file.code where line.has(word) {
                 let comments = file.comments(around: number, above: 8, below: 4)
                 #expect(
                     comments.contains(reason),
@@ -114,6 +115,7 @@ struct TidyTests {
         let names = ["minio", "seaweed", "ceph", "aws s3", "rclone", "s3cmd", "boto3", "awscli"]
         // Commands and error responses name other programs for their users.
         for file in files where !["Program", "API"].contains(file.layer) {
+            guard names.contains(where: file.text.lowercased().has) else { continue }
             for (index, line) in file.lines.enumerated() {
                 let code = line.range(of: "//").map { String(line[..<$0.lowerBound]) } ?? line
                 for name in names where code.lowercased().contains(name) {
