@@ -29,8 +29,28 @@ require_privileges() {
 
 # check NAME COMMAND...: runs a command that counts as one test. If it is a function, `set -e` does not apply in it.
 check() {
+    local started=$SECONDS
     "${@:2}" || return
-    echo "passed: $1"
+    echo "passed: $1 ($((SECONDS - started)) s)"
+}
+
+# in_parallel COUNT FUNCTION: calls a function with the words of each line of standard input, COUNT calls at a time.
+# The output of a call is printed in one piece when it ends. Fails if any call has failed.
+in_parallel() {
+    # shellcheck disable=SC2016
+    xargs -P "$1" -L 1 bash -o pipefail -c "$(declare -f; declare -p logs)"'
+        status=0
+        output=$("$@" 2>&1) || status=1
+        flock "$logs" cat <<<"$output"
+        exit $status' - "$2"
+}
+
+# Prints the 20 slowest tests in a log of `check` and Swift Testing. pytest prints its own (.pytest.ini).
+print_slowest() {
+    sed -nE -e 's/^passed: (.*) \(([0-9]+) s\)$/\2 \1/p' -e '/ Test (run with|case) /d' \
+        -e 's/^[^ ]+ +Test (.*) passed after ([0-9.]+) seconds.*/\2 \1/p' "$1" |
+        LC_ALL=C sort -rn |
+        awk 'NR == 1 { print "The slowest:" } NR <= 20 { time = $1; $1 = ""; printf "%7.1f s %s\n", time, $0 }'
 }
 
 # Prints the numbers of passed and of failed tests in a log of `check`, Swift Testing and pytest.
@@ -50,7 +70,8 @@ count_tests() {
 # The arguments of a test case may have line breaks.
 hide_passed_tests() {
     sed --unbuffered -E -e '/^[^ ]+ +Test case passing .* started\.$/d' -e '/^◇ Test case passing /,/ started\.$/d' \
-        -e '/ Test run /b' -e '/^[^ ]+ +(Test|Suite) .*( started\.$| skipped| passed after )/d'
+        -e '/^↳ (Testing Library Version|Target Platform): /d' \
+        -e '/ Test run with /b' -e '/^[^ ]+ +(Test|Suite) .*( started\.$| skipped| passed after )/d'
 }
 
 # Succeeds if this run has passed the named step. Even a build that has nothing to do takes many seconds.
@@ -60,6 +81,11 @@ has_passed() {
 
 build_debug() {
     has_passed build || cluster/swift build --build-tests
+}
+
+# `swift test` runs this program, but first compiles all manifests again for each new set of variables.
+swift_tests() {
+    NO_COLOR=1 .build/debug/trioletPackageTests.xctest --testing-library swift-testing "$@"
 }
 
 build_release() {
