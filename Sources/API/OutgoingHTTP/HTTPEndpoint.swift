@@ -169,6 +169,16 @@ package struct HTTPEndpoint: Sendable {
             settings.connectionPool.idleTimeout = .seconds(3)
             settings.connectionPool.retryConnectionEstablishment = false
             settings.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = 1_024
+            // One read of up to 256 KiB costs less than the library's four reads of 64 KiB.
+            settings.http1_1ConnectionDebugInitializer = { channel in
+                let buffers = AdaptiveRecvByteBufferAllocator(
+                    minimum: 2_048,
+                    initial: 2_048,
+                    maximum: 256 << 10
+                )
+                return channel.setOption(.recvAllocator, value: buffers)
+                    .flatMap { channel.setOption(.maxMessagesPerRead, value: 1) }
+            }
             let client = HTTPClient(configuration: settings)
             clients[key] = client
             return client
