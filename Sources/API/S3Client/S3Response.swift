@@ -54,7 +54,7 @@ package struct S3Failure: Error, Hashable, Sendable, CustomStringConvertible {
         self.requestID = requestID
     }
 
-    fileprivate init(unreadable status: Int) {
+    init(unreadable status: Int) {
         self.init(status: status, code: "MalformedXML", message: "The response is not valid XML.")
     }
 

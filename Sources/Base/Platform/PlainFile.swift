@@ -14,9 +14,12 @@ package struct SystemError: Error, Hashable, CustomStringConvertible {
 package final class PlainFile: Sendable {
     package let descriptor: Int32
 
-    /// Opens a file; `mode` is for a new one.
-    package init(_ path: String, _ flags: Int32, mode: mode_t = 0o600) throws(SystemError) {
-        self.descriptor = unsafe open(path, flags | O_CLOEXEC, mode)
+    /// Opens a file; `mode` is for a new one, and a relative path starts at `folder`.
+    package init(_ path: String, _ flags: Int32, mode: mode_t = 0o600, in folder: PlainFile? = nil)
+        throws(SystemError)
+    {
+        let start = folder?.descriptor ?? AT_FDCWD
+        self.descriptor = unsafe openat(start, path, flags | O_CLOEXEC, mode)
         guard self.descriptor >= 0 else { throw SystemError() }
     }
 

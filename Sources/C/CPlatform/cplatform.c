@@ -19,6 +19,7 @@
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/xattr.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -327,4 +328,13 @@ int cplatform_bound_allocator(int arenas, int kept)
     (void)arenas; (void)kept;
     return 0;
 #endif
+}
+
+int cplatform_copy_acl(const char *source, int target) {
+    const char *name = "system.posix_acl_access";
+    char value[XATTR_SIZE_MAX];
+    ssize_t bytes = lgetxattr(source, name, value, sizeof value);
+    if (bytes >= 0) return fsetxattr(target, name, value, (size_t)bytes, 0) == 0 ? 0 : errno;
+    if (errno == ENODATA && fremovexattr(target, name) == 0) return 0;
+    return errno == ENODATA || errno == EOPNOTSUPP ? 0 : errno;
 }

@@ -68,6 +68,9 @@ uint64_t cplatform_wall_microseconds(void);
 // Fills `bytes`, at most 256, with random ones; 0, or -1 if the system has none to give.
 int cplatform_random(void *bytes, size_t count);
 
+// Gives an open file the POSIX ACL of the file at a path, or none if that has none; 0 or an errno.
+int cplatform_copy_acl(const char *source, int target);
+
 int cplatform_errno_not_found(void);
 int cplatform_errno_full(void);
 int cplatform_errno_over_quota(void);

@@ -61,46 +61,38 @@ struct BucketTarget: SalvageTarget {
             { try await body.next() }
             return
         }
-        var request = S3Request("POST", self.bucket, name)
-        request.query = [("uploads", "")]
-        request.headers = headers
-        let upload = try await self.client.send(request).document()["UploadId"] ?? ""
-        request.query = [("uploadId", upload)]
-        request.headers = []
+        let upload = try await MultipartUpload(to: name, in: self.bucket, headers: headers) {
+            try await self.client.send($0)
+        }
         do {
-            request.body = ByteBuffer(
-                string: try await self.putParts(of: upload, name, version.size, body)
-            )
-            _ = try await self.client.send(request)
+            let parts = try await self.putParts(of: upload, name, version.size, body)
+            _ = try await self.client.send(upload.completionRequest(of: parts))
         } catch {
-            request.method = "DELETE"
-            request.body = nil
-            _ = try? await self.client.send(request)
+            _ = try? await self.client.send(upload.abortRequest)
             throw error
         }
     }
 
-    /// - Returns: the document that completes the upload.
-    private func putParts(of upload: String, _ name: String, _ size: UInt64, _ body: any BodySource)
-        async throws -> String
-    {
+    private func putParts(
+        of upload: MultipartUpload,
+        _ name: String,
+        _ size: UInt64,
+        _ body: any BodySource
+    ) async throws -> [MultipartUpload.Part] {
         let partBytes = max(self.partBytes, (size + UInt64(Limit.parts) - 1) / UInt64(Limit.parts))
-        var list = ""
+        var parts: [MultipartUpload.Part] = []
         let slices = BodySlices(body)
         for (index, start) in stride(from: 0, to: size, by: Int(partBytes)).enumerated() {
             let end = min(start + partBytes, size)
-            let query = [("partNumber", "\(index + 1)"), ("uploadId", upload)]
             let response = try await self.client.put(
                 name,
                 in: self.bucket,
-                query: query,
+                query: upload.query(ofPart: index + 1),
                 count: end - start
             ) { try await slices.next(before: end) }
-            list +=
-                "<Part><PartNumber>\(index + 1)</PartNumber>"
-                + "<ETag>\(response.etag ?? "")</ETag></Part>"
+            parts.append((etag: response.etag ?? "", crc64: nil))
         }
-        return "<CompleteMultipartUpload>\(list)</CompleteMultipartUpload>"
+        return parts
     }
 }
 
