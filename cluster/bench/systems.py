@@ -137,6 +137,7 @@ class Triolet(Store):
     name, syncs = "triolet", True
 
     def __init__(self, directory, nodes=3, all_nodes=False, binary=BINARY):
+        subprocess.run([REPOSITORY / "deploy/check-program", binary], check=True)
         self.binary = binary
         self.directory = Path(directory) / f"{self.name}-{nodes}"
         self.nodes = nodes

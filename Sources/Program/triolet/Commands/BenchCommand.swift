@@ -91,6 +91,7 @@ struct BenchCommand: AsyncParsableCommand {
             return workload
         }
         let settings = try self.settings()
+        ProductVersion.warnIfUnoptimized()
         if !self.json { Terminal.print(BenchText.head) }
         var errorCount = 0
         do {

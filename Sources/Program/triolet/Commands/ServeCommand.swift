@@ -37,6 +37,9 @@ struct ServeCommand: AsyncParsableCommand {
         self.prepareProcess()
         var configuration = try load()
         configuration.log.bootstrap(node: configuration.node.name)
+        if !ProductVersion.isOptimized {
+            configuration.startupLog.append(.warning(ProductVersion.unoptimizedWarning, [:]))
+        }
         for entry in configuration.startupLog { entry.write(to: Logger(label: "triolet.node")) }
         #if INJECTED_BUGS
         let environment = ProcessInfo.processInfo.environment

@@ -7,5 +7,8 @@ struct VersionCommand: AsyncParsableCommand {
         abstract: "Print the version."
     )
 
-    func run() async throws { print("triolet \(ProductVersion.text)") }
+    func run() async throws {
+        Terminal.print("triolet \(ProductVersion.text)")
+        ProductVersion.warnIfUnoptimized()
+    }
 }
