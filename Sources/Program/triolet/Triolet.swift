@@ -21,6 +21,9 @@ enum Program {
 }
 
 /// The root command: one program for nodes, local clusters and administration.
+///
+/// Every command states its `commandName`. ArgumentParser would otherwise derive the names by
+/// reflection, which slows down each start.
 struct Triolet: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "triolet",
@@ -102,6 +105,7 @@ struct Triolet: AsyncParsableCommand {
             if !message.isEmpty {
                 code.isSuccess ? Terminal.print(message) : Terminal.printError(message)
             }
+            if message == self.configuration.version { ProductVersion.warnIfUnoptimized() }
             return code == .validationFailure ? Failure.Kind.usage.rawValue : code.rawValue
         }
     }

@@ -52,6 +52,7 @@ struct EventsCommand: AsyncParsableCommand {
 
     struct Status: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "status",
             abstract: "Show each subscription, with its undelivered events."
         )
 
@@ -76,6 +77,7 @@ struct EventsCommand: AsyncParsableCommand {
 
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "list",
             abstract: "List the dead letters of a subscription."
         )
 
@@ -98,6 +100,7 @@ struct EventsCommand: AsyncParsableCommand {
 
     struct Resend: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "resend",
             abstract: "Send the dead letters again, and remove those that the receiver confirms."
         )
 
@@ -110,6 +113,7 @@ struct EventsCommand: AsyncParsableCommand {
 
     struct Discard: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "discard",
             abstract: "Delete the dead letters of a subscription for good."
         )
 

@@ -12,6 +12,7 @@ struct WebhookCommand: AsyncParsableCommand {
 
     struct Add: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "add",
             abstract: "Create a webhook, or change the given values of one.",
             aliases: ["set"]
         )
@@ -67,7 +68,10 @@ struct WebhookCommand: AsyncParsableCommand {
     }
 
     struct List: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "List all webhooks.")
+        static let configuration = CommandConfiguration(
+            commandName: "list",
+            abstract: "List all webhooks."
+        )
 
         @OptionGroup var port: AdminOption
 
@@ -89,6 +93,7 @@ struct WebhookCommand: AsyncParsableCommand {
 
     struct Delete: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "delete",
             abstract: "Forget a webhook and its secrets."
         )
 

@@ -66,7 +66,10 @@ struct PolicyCommand: IdentityCommand {
     }
 
     struct Show: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Print the JSON of a policy.")
+        static let configuration = CommandConfiguration(
+            commandName: "show",
+            abstract: "Print the JSON of a policy."
+        )
 
         @Argument(help: "Its name.")
         var name: String
@@ -117,6 +120,7 @@ struct PolicyCommand: IdentityCommand {
 
     struct Attach: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "attach",
             abstract: "Give policies to a user, group or role."
         )
 
@@ -132,6 +136,7 @@ struct PolicyCommand: IdentityCommand {
 
     struct Detach: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "detach",
             abstract: "Take policies from a user, group or role."
         )
 
@@ -147,6 +152,7 @@ struct PolicyCommand: IdentityCommand {
 
     struct Explain: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "explain",
             abstract: "Name the statement that allows or denies a request."
         )
 

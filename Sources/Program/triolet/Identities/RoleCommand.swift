@@ -61,6 +61,7 @@ struct IssuerCommand: IdentityCommand {
 
     struct Check: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "check",
             abstract: "Let a node fetch the keys of an issuer."
         )
 

@@ -84,6 +84,7 @@ struct GroupCommand: IdentityCommand {
 
     struct Add: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "add",
             abstract: "Add users to a group, and create that if needed."
         )
 
@@ -102,7 +103,10 @@ struct GroupCommand: IdentityCommand {
     }
 
     struct Remove: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Remove users from a group.")
+        static let configuration = CommandConfiguration(
+            commandName: "remove",
+            abstract: "Remove users from a group."
+        )
 
         @OptionGroup var members: Members
         @OptionGroup var port: AdminOption

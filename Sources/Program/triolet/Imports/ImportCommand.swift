@@ -16,6 +16,7 @@ struct ImportCommand: AsyncParsableCommand {
 
     struct Finish: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "finish",
             abstract: "Copy the last changes, and end a move; no run follows.",
             discussion: "Stop the writers of the other store first. It refuses while keys fail."
         )
@@ -61,6 +62,7 @@ struct ImportCommand: AsyncParsableCommand {
 
     struct Status: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "status",
             abstract: "List all moves, or show the progress or the report of one."
         )
 
@@ -99,6 +101,7 @@ struct ImportCommand: AsyncParsableCommand {
 
     struct Cancel: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "cancel",
             abstract: "Stop the run of a move; what has arrived stays, and another run goes on."
         )
 
@@ -119,6 +122,7 @@ struct ImportCommand: AsyncParsableCommand {
 
     struct Abandon: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "abandon",
             abstract: "End a move without asking its source; the bucket keeps what has arrived."
         )
 

@@ -12,6 +12,7 @@ struct RemoteCommand: AsyncParsableCommand {
 
     struct Add: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "add",
             abstract: "Try the key of a store, and keep it under a name; this replaces an old key."
         )
 
@@ -46,7 +47,10 @@ struct RemoteCommand: AsyncParsableCommand {
     }
 
     struct List: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "List all remotes.")
+        static let configuration = CommandConfiguration(
+            commandName: "list",
+            abstract: "List all remotes."
+        )
 
         @OptionGroup var port: AdminOption
 
@@ -63,6 +67,7 @@ struct RemoteCommand: AsyncParsableCommand {
 
     struct Delete: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "delete",
             abstract: "Forget a remote and its key; what uses it fails until it is added again."
         )
 

@@ -23,7 +23,10 @@ struct ReplicationCommand: AsyncParsableCommand {
     }
 
     struct Status: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Show what the targets lack.")
+        static let configuration = CommandConfiguration(
+            commandName: "status",
+            abstract: "Show what the targets lack."
+        )
 
         @Argument(help: "Only this bucket.")
         var bucket: String?
@@ -73,6 +76,7 @@ struct ReplicationCommand: AsyncParsableCommand {
 
     struct Failed: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "failed",
             abstract: "List the keys that cannot be sent, such as conflicts."
         )
 
@@ -100,6 +104,7 @@ struct ReplicationCommand: AsyncParsableCommand {
 
     struct Compare: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "compare",
             abstract: "Start a comparison that sends what is missing or stale; it never deletes."
         )
 
@@ -109,7 +114,10 @@ struct ReplicationCommand: AsyncParsableCommand {
     }
 
     struct Pause: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Send nothing; changes wait.")
+        static let configuration = CommandConfiguration(
+            commandName: "pause",
+            abstract: "Send nothing; changes wait."
+        )
 
         @OptionGroup var selection: Selection
 
@@ -118,6 +126,7 @@ struct ReplicationCommand: AsyncParsableCommand {
 
     struct Resume: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "resume",
             abstract: "Send again. Not after a failover: clients use the target then."
         )
 
@@ -128,6 +137,7 @@ struct ReplicationCommand: AsyncParsableCommand {
 
     struct Stop: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "stop",
             abstract: "Forget the target, and what waits for it; its objects stay."
         )
 

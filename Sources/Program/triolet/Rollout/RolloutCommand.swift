@@ -39,6 +39,7 @@ struct RolloutCommand: AsyncParsableCommand {
 
     struct Check: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "check",
             abstract: "Refuse fewer pods than members, and a degraded cluster."
         )
 
@@ -78,6 +79,7 @@ struct RolloutCommand: AsyncParsableCommand {
 
     struct Finish: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "finish",
             abstract:
                 "Forget removed nodes whose pods are gone, so that their names may join again."
         )

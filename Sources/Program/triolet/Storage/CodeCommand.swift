@@ -12,6 +12,7 @@ struct CodeCommand: AsyncParsableCommand {
 
     struct Show: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "show",
             abstract: "List the enabled codes, and the losses that they survive."
         )
 
@@ -25,6 +26,7 @@ struct CodeCommand: AsyncParsableCommand {
 
     struct Enable: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "enable",
             abstract: "Allow buckets to use a code; it needs three nodes from then on.",
             discussion: "No content moves. Choose the code for a bucket with triolet bucket set."
         )

@@ -14,6 +14,7 @@ struct DiskCommand: AsyncParsableCommand {
 
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "list",
             abstract: "List the disks of the nodes that are up. Exit code 3 if one has failed."
         )
 
@@ -30,6 +31,7 @@ struct DiskCommand: AsyncParsableCommand {
 
     struct Add: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "add",
             abstract: "Begin to use empty directories of the setting node.disks; mount them first."
         )
 
@@ -40,6 +42,7 @@ struct DiskCommand: AsyncParsableCommand {
 
     struct Drain: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "drain",
             abstract: "Start to move all chunks of disks to the other disks of their node."
         )
 
@@ -50,6 +53,7 @@ struct DiskCommand: AsyncParsableCommand {
 
     struct Forget: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "forget",
             abstract: "Give up disks that have failed or are drained."
         )
 
