@@ -4,13 +4,14 @@ import contextlib
 import fcntl
 import os
 import re
+import shutil
 import socket
 import subprocess
 import zlib
 from pathlib import Path
 
 import pytest
-from lib.cluster import BINARY, HANG_SECONDS, Cluster, wait_until
+from lib.cluster import BINARY, HANG_SECONDS, REPOSITORY, Cluster, wait_until
 from lib.ports import are_free
 
 WORKLOADS = """
@@ -21,14 +22,51 @@ WORKLOADS = """
 """
 
 
+def run_demo(cluster, *options):
+    return cluster.run("demo", "--directory", str(cluster.directory), "--base-port", str(cluster.base_port), *options)
+
+
 @pytest.mark.quick
-def test_the_demo_ends_with_equal_copies_of_a_real_file(tmp_path):
-    cluster = Cluster(tmp_path)
-    demo = cluster.run("demo", "--once", "--directory", str(tmp_path), "--base-port", str(cluster.base_port))
+def test_the_demo_ends_with_equal_copies_of_a_real_file_and_a_folder(tmp_path):
+    folder = REPOSITORY / "docs/tutorials"
+    demo = run_demo(Cluster(tmp_path), "--once", "--folder", str(folder))
     assert "All 4 copies equal the original." in demo.stdout
+    compared = re.findall(rf"^(\w+) .* {len(os.listdir(folder))} files equal +[\d.]+ s$", demo.stdout, re.MULTILINE)
+    assert compared == ["COPY", "SNAPSHOT", "ROLLBACK"] and "0 files left" in demo.stdout
+    # Four lines follow without --once, and a screen has 24.
+    lines = (demo.stderr + demo.stdout).replace(str(tmp_path), ".triolet").splitlines()
+    assert len(lines) <= 20 and max(map(len, lines)) <= 80
     # Zstandard and zlib compress a program about equally. The lower bound allows for a node whose replicas are late.
     shown = float(re.search(r"compressed to ([\d.]+) MiB", demo.stdout)[1]) * 2**20
     assert 0.62 < shown / len(zlib.compress(Path(BINARY).read_bytes(), 1)) < 1.5, demo.stdout
+
+
+def test_a_second_demo_runs_its_own_program_and_keeps_what_the_user_has_stored(tmp_path):
+    cluster = Cluster(tmp_path / "cluster", binary=shutil.copy(BINARY, tmp_path))
+    try:
+        run_demo(cluster, "--nodes", "1", "--size", "1MiB")
+        cluster.s3(1).put_object(Bucket="demo-1", Key="folder/mine", Body=b"mine")
+        cluster.binary = BINARY
+        assert "ROLLBACK  demo-2/" in run_demo(cluster, "--size", "1MiB").stdout
+        assert (cluster.process(1) / "exe").samefile(BINARY)
+        assert cluster.s3(1).get_object(Bucket="demo-1", Key="folder/mine")["Body"].read() == b"mine"
+    finally:
+        cluster.down()
+
+
+# The first tier runs the debug program, and the tier full the release program.
+@pytest.mark.parametrize("tier", [pytest.param("first", marks=pytest.mark.quick), "full"])
+def test_only_an_unoptimized_program_says_so_and_is_not_packaged(cluster, tier):
+    is_debug = b"UNSAFE_TRIOLET_LOSES_DATA" in Path(BINARY).read_bytes()
+    bench = ["bench", "--directory", str(cluster.directory), "--bucket", "one-put", "put:1KiB:1:1"]
+    demo = ["demo", "--directory", "/dev/null/cannot-start"]
+    for command in ["version"], ["--version"], bench, demo:
+        assert cluster.run(*command, check=command != demo).stderr.count("unoptimized") == is_debug
+    assert any("unoptimized" in line["msg"] for line in cluster.log(1)) == is_debug
+    assert subprocess.run([REPOSITORY / "deploy/check-program", BINARY]).returncode == is_debug
+    for script in ("package", "release") if is_debug else ():
+        result = subprocess.run([REPOSITORY / "deploy" / script, "--program", BINARY], capture_output=True, text=True)
+        assert result.returncode == 1 and "not a release build" in result.stderr
 
 
 def test_after_a_taken_port_another_base_port_works(tmp_path):

@@ -24,8 +24,7 @@ struct AdminAddress: ParsableArguments {
         if let admin { return admin }
         let directory = ClusterDirectory(self.directory ?? ClusterDirectory.standard)
         if let cluster = try? LocalCluster.open(directory) {
-            let running = cluster.plan.numbers.first { cluster.process($0) != nil }
-            return "\(cluster.plan.admin(running ?? 1))"
+            return "\(cluster.plan.admin(cluster.runningNode ?? 1))"
         }
         var reader = SettingReader.ofThisMachine(ProcessInfo.processInfo.environment)
         guard let listen = reader.address("admin.listen") as SocketName? else {

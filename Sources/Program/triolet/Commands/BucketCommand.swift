@@ -13,6 +13,7 @@ struct BucketCommand: AsyncParsableCommand {
 
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "list",
             abstract: "List all buckets with their sizes."
         )
 
@@ -26,6 +27,7 @@ struct BucketCommand: AsyncParsableCommand {
 
     struct Create: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "create",
             abstract: "Create a bucket, owned by the root user or another."
         )
 
@@ -53,6 +55,7 @@ struct BucketCommand: AsyncParsableCommand {
 
     struct Info: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "info",
             abstract: "Show the owner, the settings and the grants of a bucket."
         )
 
@@ -68,6 +71,7 @@ struct BucketCommand: AsyncParsableCommand {
 
     struct Set: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "set",
             abstract: "Choose how a bucket stores new content; existing objects stay as they are."
         )
 
@@ -92,6 +96,7 @@ struct BucketCommand: AsyncParsableCommand {
 
     struct Locks: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "locks",
             abstract:
                 "Count the versions and bytes that object lock protects; lists the whole bucket."
         )
@@ -114,6 +119,7 @@ struct BucketCommand: AsyncParsableCommand {
 
     struct Delete: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "delete",
             abstract: "Delete an empty bucket and its settings."
         )
 

@@ -7,6 +7,7 @@ extension ClusterCommand {
     /// Runs a cluster in the foreground, as a container needs it.
     struct Run: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "run",
             abstract: "Start all nodes, and stop them at SIGTERM or Ctrl+C."
         )
 
@@ -22,11 +23,14 @@ extension ClusterCommand {
             let signals = await UnixSignalsSequence(trapping: .sigterm, .sigint)
             let directory = ClusterDirectory(self.location.directory)
             let cluster = try self.shape.openOrCreate(directory, host: self.host)
+            ProductVersion.warnIfUnoptimized()
             try await cluster.up()
             for line in cluster.addressLines() { Terminal.print(line) }
             Terminal.print("Sign in to the console with: \(try cluster.consoleLink())")
-            Terminal.print("export AWS_ACCESS_KEY_ID=\(cluster.root.accessKey)")
-            Terminal.print("export AWS_SECRET_ACCESS_KEY=\(cluster.root.secretKey.text)")
+            let access = ClientSettings.shellWord(cluster.root.accessKey)
+            let secret = ClientSettings.shellWord(cluster.root.secretKey.text)
+            Terminal.print("export AWS_ACCESS_KEY_ID=\(access)")
+            Terminal.print("export AWS_SECRET_ACCESS_KEY=\(secret)")
             for await _ in signals { break }
             await cluster.down()
         }

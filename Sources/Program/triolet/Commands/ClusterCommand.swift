@@ -63,6 +63,7 @@ struct ClusterCommand: AsyncParsableCommand {
 
     struct Up: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "up",
             abstract: "Start all nodes and wait until they are ready."
         )
 
@@ -71,6 +72,7 @@ struct ClusterCommand: AsyncParsableCommand {
 
         func run() async throws {
             let cluster = try self.shape.openOrCreate(ClusterDirectory(self.location.directory))
+            ProductVersion.warnIfUnoptimized()
             try await cluster.up()
             for line in cluster.addressLines() { Terminal.print(line) }
             Terminal.print("Sign in to the console with: \(try cluster.consoleLink())")
@@ -79,7 +81,10 @@ struct ClusterCommand: AsyncParsableCommand {
     }
 
     struct Down: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Stop all nodes.")
+        static let configuration = CommandConfiguration(
+            commandName: "down",
+            abstract: "Stop all nodes."
+        )
 
         @OptionGroup var location: Location
 
@@ -97,6 +102,7 @@ struct ClusterCommand: AsyncParsableCommand {
 
     struct Status: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "status",
             abstract: "Show the state of all nodes. Exit code 3 unless all are ready."
         )
 
@@ -129,6 +135,7 @@ struct ClusterCommand: AsyncParsableCommand {
 
     struct Kill: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "kill",
             abstract: "Kill a node (SIGKILL), as a crash does."
         )
 
@@ -150,6 +157,7 @@ struct ClusterCommand: AsyncParsableCommand {
 
     struct Restart: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "restart",
             abstract: "Restart a node and wait until it is ready."
         )
 
@@ -167,6 +175,7 @@ struct ClusterCommand: AsyncParsableCommand {
 
     struct Logs: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "logs",
             abstract: "Print the last log lines of one or all nodes."
         )
 

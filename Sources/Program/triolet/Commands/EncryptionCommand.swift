@@ -14,6 +14,7 @@ struct EncryptionCommand: AsyncParsableCommand {
 
     struct NewKey: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "new-key",
             abstract: "Add a random key to a key file, as the next version of its name.",
             discussion: """
                 The file is created if it does not exist. Copy it to encryption.key_file on all \

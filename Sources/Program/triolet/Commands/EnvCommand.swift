@@ -72,20 +72,29 @@ struct ClientSettings: Sendable {
 
     private var origin: String { (self.hasTLS ? "https://" : "http://") + "\(self.address)" }
 
+    /// Quotes a value unless a shell takes it literally: users pass the output to `eval`.
+    static func shellWord(_ text: String) -> String {
+        let isPlain = text.allSatisfy {
+            $0.isASCII && ($0.isLetter || $0.isNumber || "+-./:=_".contains($0))
+        }
+        if isPlain { return text }
+        return "'" + text.unicodeScalars.map { $0 == "'" ? #"'\''"# : String($0) }.joined() + "'"
+    }
+
     /// nil for an unknown client.
     func text(for client: String) -> String? {
         let access = self.key.accessKey
         let secret = self.key.secretKey.text
         let keys = """
-            export AWS_ACCESS_KEY_ID=\(access)
-            export AWS_SECRET_ACCESS_KEY=\(secret)
+            export AWS_ACCESS_KEY_ID=\(Self.shellWord(access))
+            export AWS_SECRET_ACCESS_KEY=\(Self.shellWord(secret))
             """
         switch client {
         case "aws":
             return """
                 \(keys)
-                export AWS_REGION=\(self.region)
-                export AWS_DEFAULT_REGION=\(self.region)
+                export AWS_REGION=\(Self.shellWord(self.region))
+                export AWS_DEFAULT_REGION=\(Self.shellWord(self.region))
                 export AWS_ENDPOINT_URL=\(self.origin)
                 """
         case "rclone":
@@ -93,7 +102,7 @@ struct ClientSettings: Sendable {
                 ("TYPE", "s3"), ("PROVIDER", "Other"), ("ENDPOINT", "\(self.origin)"),
                 ("ACCESS_KEY_ID", access), ("SECRET_ACCESS_KEY", secret), ("REGION", self.region),
             ]
-            return values.map { "export RCLONE_CONFIG_TRIOLET_\($0.0)=\($0.1)" }
+            return values.map { "export RCLONE_CONFIG_TRIOLET_\($0.0)=\(Self.shellWord($0.1))" }
                 .joined(separator: "\n") + "\n# then: rclone ls triolet:BUCKET"
         case "s3cmd":
             return """

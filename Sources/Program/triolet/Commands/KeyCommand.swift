@@ -17,6 +17,7 @@ struct KeyCommand: AsyncParsableCommand {
 
     struct Create: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "create",
             abstract: "Create a key, and its user if needed. Only this output shows the secret."
         )
 
@@ -66,6 +67,7 @@ struct KeyCommand: AsyncParsableCommand {
 
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "list",
             abstract: "List all keys, including those of the node's settings."
         )
 
@@ -79,6 +81,7 @@ struct KeyCommand: AsyncParsableCommand {
 
     struct Info: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "info",
             abstract: "Show the user and the grants of a key."
         )
 
@@ -94,6 +97,7 @@ struct KeyCommand: AsyncParsableCommand {
 
     struct Delete: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "delete",
             abstract: "Delete a key. Every node refuses it within 5 seconds."
         )
 
@@ -120,6 +124,7 @@ struct KeyCommand: AsyncParsableCommand {
 
     struct Grant: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "grant",
             abstract: "Grant the user of a key further permissions on a bucket."
         )
 
@@ -139,6 +144,7 @@ struct KeyCommand: AsyncParsableCommand {
 
     struct Revoke: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "revoke",
             abstract: "Revoke granted permissions. An owner keeps all permissions."
         )
 

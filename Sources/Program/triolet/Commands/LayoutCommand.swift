@@ -15,6 +15,7 @@ struct LayoutCommand: AsyncParsableCommand {
 
     struct Show: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "show",
             abstract: "List all nodes. Exit code 3 while a layout change is in progress."
         )
 
@@ -31,6 +32,7 @@ struct LayoutCommand: AsyncParsableCommand {
 
     struct Replace: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "replace",
             abstract: "Replace a member by a waiting node."
         )
 
@@ -62,7 +64,10 @@ struct LayoutCommand: AsyncParsableCommand {
     }
 
     struct Add: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Add a waiting node.")
+        static let configuration = CommandConfiguration(
+            commandName: "add",
+            abstract: "Add a waiting node."
+        )
 
         @Argument(
             help: "The waiting node: name, prefix of its id or peer address. None lists them."
@@ -85,6 +90,7 @@ struct LayoutCommand: AsyncParsableCommand {
 
     struct Set: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "set",
             abstract: "Change a member in place; only the partitions that must move do so."
         )
 
@@ -126,6 +132,7 @@ struct LayoutCommand: AsyncParsableCommand {
 
     struct Forget: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "forget",
             abstract: "Remove the row of a node that has left."
         )
 
@@ -139,6 +146,7 @@ struct LayoutCommand: AsyncParsableCommand {
 
     struct Remove: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "remove",
             abstract: "Remove a member; other nodes take over its partitions."
         )
 

@@ -7,8 +7,8 @@ import Synchronization
 final class ProgressLine: Sendable {
     private static let width = 20
 
+    let isTerminal = isatty(STDERR_FILENO) == 1
     private let started = ContinuousClock.now
-    private let isTerminal = isatty(STDERR_FILENO) == 1
     private let shown = Mutex<ContinuousClock.Instant?>(nil)
 
     /// "[#####---------------]  25 %"; `fraction` is from 0 to 1.

@@ -27,6 +27,7 @@ struct QuotaCommand: AsyncParsableCommand {
 
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "list",
             abstract: "List sizes and quotas of all buckets and of their owners."
         )
 
@@ -61,6 +62,7 @@ struct QuotaCommand: AsyncParsableCommand {
 
     struct Set: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "set",
             abstract: "Replace a quota; a limit that is not given is removed."
         )
 
@@ -106,7 +108,10 @@ struct QuotaCommand: AsyncParsableCommand {
     }
 
     struct Remove: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Remove a quota.")
+        static let configuration = CommandConfiguration(
+            commandName: "remove",
+            abstract: "Remove a quota."
+        )
 
         @OptionGroup var subject: Subject
         @OptionGroup var port: AdminOption

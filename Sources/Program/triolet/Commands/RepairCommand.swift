@@ -16,6 +16,7 @@ struct RepairCommand: AsyncParsableCommand {
 
     struct Start: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "start",
             abstract: "Start a repair round: each node checks the chunks of its share."
         )
 
@@ -29,6 +30,7 @@ struct RepairCommand: AsyncParsableCommand {
 
     struct Status: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "status",
             abstract: "Show the last repair round. Exit code 3 if replicas are or may be missing."
         )
 
@@ -55,6 +57,7 @@ struct RepairCommand: AsyncParsableCommand {
 
     struct Lost: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "lost",
             abstract:
                 "List the objects and parts whose content is lost. Exit code 3 if there are any.",
             discussion: "Content that only nodes have which are down is listed, too."
@@ -102,6 +105,7 @@ struct ScrubCommand: AsyncParsableCommand {
 
     struct Start: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "start",
             abstract: "Start a new scrub pass at full speed."
         )
 
@@ -115,6 +119,7 @@ struct ScrubCommand: AsyncParsableCommand {
 
     struct Status: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "status",
             abstract: "Show the progress of the scrub pass."
         )
 

@@ -83,7 +83,7 @@ struct SalvageCommand: AsyncParsableCommand {
         }
 
         return BucketTarget(
-            client: try S3Client(endpoint: self.s3.endpoint, profile: self.s3.profile),
+            client: try self.s3.client(),
             bucket: String(bucket),
             prefix: path.dropFirst().map { $0 + "/" }.joined(),
             partBytes: min(

@@ -12,6 +12,7 @@ struct SecretCommand: AsyncParsableCommand {
 
     struct Rotate: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "rotate",
             abstract:
                 "Make the secrets in the files of all nodes the valid ones, without a restart.",
             discussion: """

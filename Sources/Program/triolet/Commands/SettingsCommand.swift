@@ -14,6 +14,7 @@ struct SettingsCommand: AsyncParsableCommand {
 
     struct Export: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "export",
             abstract: "Write them to a file that only its owner can read: it has secret keys."
         )
 
@@ -38,6 +39,7 @@ struct SettingsCommand: AsyncParsableCommand {
 
     struct Import: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "import",
             abstract: "Create missing keys and buckets, and replace settings that differ."
         )
 

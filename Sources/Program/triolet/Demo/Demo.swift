@@ -10,7 +10,7 @@ import StoreModel
 import Synchronization
 
 /// Stores an object, copies it by reference and independently, reads all back, and measures it;
-/// then does so again with a killed node.
+/// then runs the ``FolderDemo``, and copies the object again with a killed node.
 ///
 /// The steps use different nodes. Times are measured here; bytes are differences of the nodes'
 /// metrics.
@@ -19,32 +19,36 @@ struct Demo: Sendable {
 
     let cluster: LocalCluster
     let content: DemoContent
+    /// The path of the folder to store; nil if there is none.
+    let folder: String?
     /// The cluster's directory, for the headline.
     let title: String
 
     /// - Throws: if a step fails, wrong bytes are read, or a copy moves bytes that it should not.
     func run() async throws {
-        let nodes = self.cluster.plan.numbers.map { "n\($0) \(self.cluster.plan.s3($0)) up" }
         let count = self.cluster.plan.nodes
         Terminal.print(
             "triolet demo: \(count) nodes, replicas \(min(3, count)), write quorum"
                 + " \(min(3, count) / 2 + 1), data in \(self.title)"
         )
-        Terminal.print("  " + nodes.joined(separator: "   "))
         try await self.client(1).createBucket(Self.bucket)
         let hash = try self.content.hash()
-        if case .file(let path, _) = self.content { Terminal.print("  the file is \(path)") }
-        let stored = try await self.put(hash)
+        try await self.put(hash)
         try await self.copyByReference(to: "copy", isClusterIdle: true)
-        try await self.copyIndependently(to: "own", stored: stored)
+        try await self.copyIndependently(to: "own")
         var copies = ["copy", "own"]
         for key in copies { try await self.get(key, hash) }
+        if let folder {
+            try await FolderDemo(cluster: self.cluster, path: folder).run()
+        } else {
+            Terminal.print("To copy and roll back a folder, too, name one with --folder.")
+        }
         if count >= 3, let process = self.cluster.process(count) {
             process.send(SIGKILL)
             _ = await process.ended(within: .seconds(5))
             Terminal.print("kill -9 n\(count)")
             try await self.copyByReference(to: "copy2", isClusterIdle: false)
-            try await self.copyIndependently(to: "own2", stored: stored)
+            try await self.copyIndependently(to: "own2")
             copies += ["copy2", "own2"]
             for key in copies.suffix(2) { try await self.get(key, hash) }
         }
@@ -53,8 +57,7 @@ struct Demo: Sendable {
 
     // MARK: Steps
 
-    /// - Returns: the bytes of one replica, after compression.
-    private func put(_ hash: [UInt8]) async throws -> UInt64 {
+    private func put(_ hash: [UInt8]) async throws {
         let source = Mutex(try self.content.reader())
         let (moved, time) = try await self.measured {
             try await self.client(1).put(
@@ -71,10 +74,10 @@ struct Demo: Sendable {
         self.say(
             "PUT",
             "original",
-            "compressed to \(ByteSize.text(bytes: stored)), x \(replicas) replicas",
+            ByteSize.text(bytes: self.content.bytes)
+                + ", compressed to \(ByteSize.text(bytes: stored)) x \(replicas)",
             time
         )
-        return stored
     }
 
     /// `isClusterIdle` is false if the loss of a node may cause traffic that is not the copy's.
@@ -93,7 +96,7 @@ struct Demo: Sendable {
         }
     }
 
-    private func copyIndependently(to key: String, stored: UInt64) async throws {
+    private func copyIndependently(to key: String) async throws {
         let (moved, time) = try await self.measured {
             try await self.client(1).copy(
                 "original",
@@ -109,21 +112,14 @@ struct Demo: Sendable {
         self.say(
             "COPY",
             key,
-            "independent: compressed \(ByteSize.text(bytes: stored)), "
-                + "\(ByteSize.text(bytes: moved.onTheWire)) from node to node",
+            "independent: \(ByteSize.text(bytes: moved.onTheWire)) from node to node",
             time
         )
     }
 
     private func get(_ key: String, _ hash: [UInt8]) async throws {
         let started = ContinuousClock.now
-        let received = try await self.client(2).get(key, in: Self.bucket) { _, body in
-            var received = Digest(.sha256)
-            while let part = try await body.next() {
-                received.update(part)
-            }
-            return received.finalize()
-        }
+        let received = try await self.client(2).sha256(of: key, in: Self.bucket)
         guard received == hash else { throw Failure("wrong content: SHA-256 of \(key) differs") }
         self.say("GET", key, "sha256 equal", ContinuousClock.now - started)
     }
@@ -190,25 +186,30 @@ struct Demo: Sendable {
     }
 
     private func say(_ verb: String, _ key: String, _ what: String, _ time: Duration) {
+        Self.say(verb, "\(Self.bucket)/\(key)", what, in: time)
+    }
+
+    /// Prints the line of one step, which fits into 80 columns.
+    static func say(_ verb: String, _ address: String, _ what: String, in time: Duration) {
         func column(_ text: String, _ width: Int) -> String {
             text + String(repeating: " ", count: max(1, width - text.count))
         }
-        let size = ByteSize.text(bytes: self.content.bytes)
         Terminal.print(
-            column(verb, 6) + column("\(Self.bucket)/\(key)", 16) + column(size, 11)
-                + column(what, 62) + DurationText.text(time)
+            column(verb, 10) + column(address, 17) + column(what, 43) + DurationText.text(time)
         )
     }
 }
 
-extension LocalCluster {
-    /// An S3 client of one node with the root key.
-    func client(_ number: Int) -> S3Client {
-        S3Client(self.plan.s3(number), self.root, region: ClientSettings.defaultRegion)
-    }
-}
-
 extension S3Client {
+    /// Reads an object, and returns the SHA-256 of its content.
+    func sha256(of key: String, in bucket: String) async throws -> [UInt8] {
+        try await self.get(key, in: bucket) { _, body in
+            var received = Digest(.sha256)
+            while let part = try await body.next() { received.update(part) }
+            return received.finalize()
+        }
+    }
+
     init(
         _ address: SocketName,
         _ key: NodeConfiguration.RootKey,

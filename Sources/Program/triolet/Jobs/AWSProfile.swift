@@ -37,6 +37,14 @@ struct AWSProfile {
 
     subscript(_ name: String) -> String? { self.values[name] }
 
+    /// Whether the profile has a key, or names a way to get one.
+    var hasCredentials: Bool {
+        [
+            "aws_access_key_id", "aws_secret_access_key", "credential_process", "role_arn",
+            "sso_session", "sso_start_url",
+        ].contains { self[$0] != nil }
+    }
+
     private static func sections(of text: String) -> [String: Section] {
         var sections: [String: Section] = [:]
         var title = ""

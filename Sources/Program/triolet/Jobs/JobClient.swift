@@ -1,18 +1,17 @@
 import AdminAPI
-import ArgumentParser
 import Cryptography
 import NIOCore
 import NodeSettings
 import S3Client
 import S3Protocol
 
-/// The options of commands on jobs, and their requests to the S3 port.
-struct JobClient: ParsableArguments {
+/// Sends the requests on jobs to the S3 port.
+struct JobClient {
     /// How long a watched job may be out of reach.
     private static let outageMax = Duration.seconds(60)
     private static let subresource = "triolet-job"
 
-    @OptionGroup var s3: S3Options
+    let s3: S3Client
 
     /// Starts a job on a bucket; `elements` are those of the document `Job`.
     ///
@@ -29,7 +28,7 @@ struct JobClient: ParsableArguments {
         request.bodyHash = Digest.sha256(of: body)
         request.query = [(Self.subresource, "")]
         let doubt = "; `triolet job list` shows whether the job runs"
-        return try Self.job(try await self.s3.send(request, about: subject, doubt: doubt))
+        return try Self.job(try await self.s3.document(for: request, about: subject, doubt: doubt))
     }
 
     /// Waits a few seconds at most until a job has counted its first keys, or knows it has none.
@@ -70,6 +69,14 @@ struct JobClient: ParsableArguments {
     /// Shows the progress of a job until it ends, and then its result.
     @discardableResult
     func watch(_ id: String, asJSON: Bool) async throws -> JobStatus {
+        let job = try await self.follow(id)
+        for text in job.report where !asJSON { Terminal.printError("triolet: \(text)") }
+        Terminal.print(asJSON ? try AdminOption.encode(job) : job.result)
+        return job
+    }
+
+    /// Shows the progress and the warnings of a job, and returns its last status.
+    func follow(_ id: String) async throws -> JobStatus {
         let line = ProgressLine()
         defer { line.clear() }
         var pause = Duration.milliseconds(20)
@@ -86,13 +93,9 @@ struct JobClient: ParsableArguments {
                     shownWarnings += 1
                 }
                 line.show("\(id.prefix(8)) \(job.progress)")
-                if job.hasEnded {
-                    line.clear()
-                    for text in job.report where !asJSON { Terminal.printError("triolet: \(text)") }
-                    Terminal.print(asJSON ? try AdminOption.encode(job) : job.result)
-                    return job
-                }
-            } catch let failure as Failure where failure.kind == .degraded {
+                if job.hasEnded { return job }
+            } catch let failure {
+                guard failure.kind == .degraded else { throw failure }
                 guard .now - answered < Self.outageMax else {
                     throw Failure("\(failure); the job goes on: triolet job watch \(id)", .degraded)
                 }
@@ -115,6 +118,6 @@ struct JobClient: ParsableArguments {
     private func send(_ request: S3Request, job id: String) async throws(Failure) -> XMLNode {
         var request = request
         request.query = [(Self.subresource, id)]
-        return try await self.s3.send(request)
+        return try await self.s3.document(for: request)
     }
 }

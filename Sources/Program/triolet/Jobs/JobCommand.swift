@@ -12,7 +12,7 @@ struct JobCommand: AsyncParsableCommand {
 
     /// Where `list` and `watch` get their subject.
     struct Subject: ParsableArguments {
-        @OptionGroup var client: JobClient
+        @OptionGroup var s3: S3Options
 
         @Flag(help: "Instead of jobs: single copies that move content, from the admin port.")
         var copies = false
@@ -22,6 +22,7 @@ struct JobCommand: AsyncParsableCommand {
 
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "list",
             abstract: "List active jobs, and the last ended ones."
         )
 
@@ -29,7 +30,7 @@ struct JobCommand: AsyncParsableCommand {
 
         func run() async throws {
             guard !self.subject.copies else { return try await self.subject.port.listCopies() }
-            let jobs = try await self.subject.client.jobs()
+            let jobs = try await JobClient(s3: self.subject.s3.client()).jobs()
             try self.subject.port.print(
                 jobs,
                 [JobStatus.columns] + jobs.map(\.row),
@@ -40,6 +41,7 @@ struct JobCommand: AsyncParsableCommand {
 
     struct Watch: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "watch",
             abstract: "Follow a job until it ends. Exit code 1 if it fails, 4 if it is unknown."
         )
 
@@ -52,7 +54,7 @@ struct JobCommand: AsyncParsableCommand {
             guard !self.subject.copies else {
                 return try await self.subject.port.watchCopy(self.id)
             }
-            let client = self.subject.client
+            let client = JobClient(s3: try self.subject.s3.client())
             let job = try await client.watch(
                 try await client.id(beginningWith: self.id),
                 asJSON: self.subject.port.json
@@ -63,6 +65,7 @@ struct JobCommand: AsyncParsableCommand {
 
     struct Cancel: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "cancel",
             abstract: "Stop a job, and wait until it has ended. What it has done stays."
         )
 
@@ -72,12 +75,13 @@ struct JobCommand: AsyncParsableCommand {
         @Flag(help: "Print JSON.")
         var json = false
 
-        @OptionGroup var client: JobClient
+        @OptionGroup var s3: S3Options
 
         func run() async throws {
-            let id = try await self.client.id(beginningWith: self.id)
-            try await self.client.cancel(id)
-            try await self.client.watch(id, asJSON: self.json)
+            let client = JobClient(s3: try self.s3.client())
+            let id = try await client.id(beginningWith: self.id)
+            try await client.cancel(id)
+            try await client.watch(id, asJSON: self.json)
         }
     }
 }

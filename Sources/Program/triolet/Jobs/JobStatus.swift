@@ -4,9 +4,20 @@ import S3Protocol
 
 /// A job as the S3 port reports it; its JSON is the output of `--json`.
 struct JobStatus: Encodable {
-    struct Count: Encodable {
-        let keys: UInt64
-        let bytes: UInt64
+    struct Count: Encodable, CustomStringConvertible {
+        var keys: UInt64 = 0
+        var bytes: UInt64 = 0
+
+        /// "1000 keys (4 MiB)".
+        var description: String {
+            "\(self.keys) \(self.keys == 1 ? "key" : "keys") (\(ByteSize.text(bytes: self.bytes)))"
+        }
+
+        /// Counts one key; a server may claim any size, so the sum wraps instead of trapping.
+        mutating func add(bytes: UInt64) {
+            self.keys += 1
+            self.bytes &+= bytes
+        }
     }
 
     struct Problem: Encodable {
@@ -87,7 +98,7 @@ struct JobStatus: Encodable {
 
     /// "[#####---------------] 25 %, 250 of 1000 keys, 1 MiB of 4 MiB, 500 keys/s, 2 s left".
     var progress: String {
-        guard self.state != "counting" else { return "counting: \(Self.text(self.total))" }
+        guard self.state != "counting" else { return "counting: \(self.total)" }
         let counts = [self.done, self.skipped, self.failed]
         let keys = counts.reduce(0) { $0 &+ $1.keys }
         let bytes = counts.reduce(0) { $0 &+ $1.bytes }
@@ -99,13 +110,13 @@ struct JobStatus: Encodable {
 
     /// "copied 1000 keys (4 MiB) in 1.2 s, 3 skipped".
     var result: String {
-        guard !self.isDryRun else { return "would \(self.operation) \(Self.text(self.total))" }
+        guard !self.isDryRun else { return "would \(self.operation) \(self.total)" }
         let verbs = [
             "copy": "copied", "fork": "copied", "rollback": "restored", "import": "imported",
         ]
         let verb = verbs[self.operation] ?? self.operation + "d"
         let hundredths = Int((self.elapsedSeconds * 100).rounded())
-        var text = "\(verb) \(Self.text(self.done)) in \(Double(hundredths) / 100) s"
+        var text = "\(verb) \(self.done) in \(Double(hundredths) / 100) s"
         if self.skipped.keys > 0 { text += ", \(self.skipped.keys) skipped" }
         if self.failed.keys > 0 { text += ", \(self.failed.keys) failed" }
         return text
@@ -134,9 +145,5 @@ struct JobStatus: Encodable {
             self.source, self.target ?? "",
             self.hasEnded ? self.result : self.progress,
         ].map(LogRecord.printable)
-    }
-
-    private static func text(_ count: Count) -> String {
-        "\(count.keys) \(count.keys == 1 ? "key" : "keys") (\(ByteSize.text(bytes: count.bytes)))"
     }
 }

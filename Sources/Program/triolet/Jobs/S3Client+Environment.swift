@@ -8,7 +8,8 @@ extension S3Client {
     ///
     /// Options take precedence over variables, and those over the profile; only the key of a
     /// `profile` that is given here precedes that of the variables. With HTTPS the certificates of
-    /// `AWS_CA_BUNDLE` are trusted, or else those of the system.
+    /// `AWS_CA_BUNDLE` are trusted, or else those of the system. With neither an endpoint nor
+    /// a key, the client is that of the trial cluster.
     init(
         endpoint: String?,
         profile given: String?,
@@ -32,6 +33,19 @@ extension S3Client {
             let text = endpoint ?? variable("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL")
                 ?? profile?["endpoint_url"]
         else {
+            // A user who has any key means another store, even if this program cannot read the key.
+            let hasKey =
+                profileName != nil || profile?.hasCredentials == true
+                || variable(
+                    "AWS_ACCESS_KEY_ID",
+                    "AWS_SECRET_ACCESS_KEY",
+                    "AWS_SESSION_TOKEN",
+                    "AWS_WEB_IDENTITY_TOKEN_FILE"
+                ) != nil
+            if !hasKey, let trial = try LocalCluster.trialClient() {
+                self = trial
+                return
+            }
             throw Failure(
                 "no S3 endpoint: set AWS_ENDPOINT_URL or pass --endpoint-url (\(cure))",
                 .usage

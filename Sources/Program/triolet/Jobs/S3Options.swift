@@ -6,7 +6,7 @@ import OutgoingHTTP
 import S3Client
 import S3Protocol
 
-/// The options of all commands on `s3://` addresses, and their requests to the S3 port.
+/// The options of all commands on `s3://` addresses.
 struct S3Options: ParsableArguments {
     static let otherServer = Failure(
         "unexpected response: is the endpoint one of Triolet 0.3.0 or later?"
@@ -24,6 +24,13 @@ struct S3Options: ParsableArguments {
     @Option(help: "The profile in ~/.aws with the key and the endpoint. Default: AWS_PROFILE.")
     var profile: String?
 
+    /// A client with the configured key and endpoint, or one of the trial cluster.
+    func client() throws(Failure) -> S3Client {
+        try S3Client(endpoint: self.endpoint, profile: self.profile)
+    }
+}
+
+extension S3Client {
     /// Sends a request, and returns the document of its response.
     ///
     /// - Parameters:
@@ -32,43 +39,50 @@ struct S3Options: ParsableArguments {
     ///   - doubt: Ends an error after which the request may have taken effect.
     /// - Returns: the root element.
     /// - Throws: a failure whose exit code follows from the status.
-    func send(_ request: S3Request, about subject: String? = nil, doubt: String = "")
+    func document(for request: S3Request, about subject: String? = nil, doubt: String = "")
         async throws(Failure) -> XMLNode
     {
-        var client = try S3Client(endpoint: self.endpoint, profile: self.profile)
+        var client = self
         client.http.idleTimeout = .seconds(30)
         let response: S3Response
-        do {
-            response = try await client.send(request)
-        } catch let failure as S3Failure {
-            if failure.code.isEmpty, failure.status == 404 { throw Self.otherServer }
+        do { response = try await client.send(request) } catch {
+            throw self.failure(error, about: subject, doubt: doubt)
+        }
+        guard let node = try? response.document() else { throw S3Options.otherServer }
+        return node
+    }
+
+    /// Describes the error of a request; see ``document(for:about:doubt:)``.
+    func failure(_ error: any Error, about subject: String? = nil, doubt: String = "") -> Failure {
+        switch error {
+        case let failure as S3Failure:
+            if failure.code.isEmpty, failure.status == 404 { return S3Options.otherServer }
             let kind: Failure.Kind =
                 switch failure.status {
                 case 404: .notFound
-                case 403 where failure.code == "RollbackInProgress": .failed
+                case 403 where ["QuotaExceeded", "RollbackInProgress"].contains(failure.code):
+                    .failed
                 case 400, 403: .usage
                 case 500, 502...504: .degraded
                 default: .failed
                 }
             let place = (failure.bucket.map { "s3://\($0)" } ?? subject).map { "\($0): " } ?? ""
-            throw Failure(
+            return Failure(
                 LogRecord.printable(place) + "\(failure)\(failure.status == 500 ? doubt : "")",
                 kind
             )
-        } catch HTTPFailure.notConnected(let origin, let reason) {
-            throw Failure("cannot connect to \(origin): \(reason)", .degraded)
-        } catch HTTPFailure.untrusted {
-            throw Failure(
-                "no TLS connection to \(client.origin); for a private authority set AWS_CA_BUNDLE",
+        case HTTPFailure.notConnected(let origin, let reason):
+            return Failure("cannot connect to \(origin): \(reason)", .degraded)
+        case HTTPFailure.untrusted:
+            return Failure(
+                "no TLS connection to \(self.origin); for a private authority set AWS_CA_BUNDLE",
                 .usage
             )
-        } catch {
-            throw Failure(
-                "no response from \(client.origin): \(PlainError.text(error))\(doubt)",
+        default:
+            return Failure(
+                "no response from \(self.origin): \(PlainError.text(error))\(doubt)",
                 .degraded
             )
         }
-        guard let node = try? response.document() else { throw Self.otherServer }
-        return node
     }
 }

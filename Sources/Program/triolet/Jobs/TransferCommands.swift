@@ -14,16 +14,16 @@ struct S3Address: CustomStringConvertible {
             maxSplits: 1,
             omittingEmptySubsequences: false
         ).map { String(decoding: $0, as: UTF8.self) }
-        guard text.utf8.starts(with: "s3://".utf8), BucketName(parts[0]) != nil else {
-            throw Failure(
-                "invalid address \"\(text)\" (expected s3://BUCKET/KEY; "
-                    + "for local files use an S3 client)",
-                .usage
-            )
+        guard Self.isAddress(text), BucketName(parts[0]) != nil else {
+            let hint = Self.isAddress(text) ? "" : "; only cp takes a local path, on one side"
+            throw Failure("invalid address \"\(text)\" (expected s3://BUCKET/KEY\(hint))", .usage)
         }
         self.bucket = parts[0]
         self.key = parts.count > 1 ? parts[1] : ""
     }
+
+    /// Whether an argument is meant as an address, and not as a local path.
+    static func isAddress(_ text: String) -> Bool { text.utf8.starts(with: "s3://".utf8) }
 
     /// Whether the address names a bucket, or ends with a slash.
     var isFolder: Bool { self.key.isEmpty || self.key.utf8.last == 0x2F }
@@ -56,7 +56,7 @@ struct JobOptions: ParsableArguments {
     @Flag(help: "Print JSON.")
     var json = false
 
-    @OptionGroup var client: JobClient
+    @OptionGroup var s3: S3Options
 
     /// Starts a job and follows it; `elements` are those about its target.
     func run(
@@ -73,18 +73,19 @@ struct JobOptions: ParsableArguments {
             self.recursive ? ("Prefix", source.prefix) : ("Key", source.key),
             ("Versions", String(self.versions)), ("DryRun", String(self.dryRun)),
         ]
-        let started = try await self.client.start(
+        let client = JobClient(s3: try self.s3.client())
+        let started = try await client.start(
             in: source.bucket,
             elements: own + elements,
             about: "\(source)" + (target.map { " to \($0)" } ?? "")
         )
         let job: JobStatus
         if self.detach {
-            job = try await self.client.counted(started)
+            job = try await client.counted(started)
             job.warnings.forEach(Terminal.warn)
             Terminal.print(self.json ? try AdminOption.encode(job) : job.id)
         } else {
-            job = try await self.client.watch(started.id, asJSON: self.json)
+            job = try await client.watch(started.id, asJSON: self.json)
             guard job.isSuccess else { throw ExitCode(Failure.Kind.failed.rawValue) }
         }
         guard job.isSuccess, job.total.keys == 0, job.done.keys == 0 else { return }
@@ -104,10 +105,12 @@ struct TransferOptions: ParsableArguments {
         case replaceIfDifferent = "replace-if-different"
     }
 
-    @Argument(help: "s3://BUCKET/KEY, or a folder with --recursive.")
+    @Argument(help: "s3://BUCKET/KEY, or a folder with --recursive. For cp also a local path.")
     var source: String
 
-    @Argument(help: "s3://BUCKET/KEY, or a folder that receives the keys.")
+    @Argument(
+        help: "s3://BUCKET/KEY, or a folder that receives the keys. For cp also a local path."
+    )
     var target: String
 
     @Option(help: "What happens to objects that the target has.")
@@ -140,24 +143,38 @@ struct TransferOptions: ParsableArguments {
 }
 
 private let jobDiscussion = """
-    The cluster does the work as a job, which goes on if this command is interrupted. Needs \
-    AWS_ENDPOINT_URL, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or a profile. Exit code 1 if \
-    a key is left undone, 4 if the source has none.
+    Without a local path the cluster does the work as a job, which goes on if this command is \
+    interrupted. Exit code 1 if a key is left undone, 4 if the source has none.
+
+    Needs AWS_ENDPOINT_URL, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or a profile. Without \
+    any of them it uses the trial cluster in .triolet.
     """
 
 struct CopyCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "cp",
-        abstract: "Copy an object, a folder or a bucket.",
-        discussion: jobDiscussion
+        abstract: "Upload, download or copy a file, an object or a folder.",
+        discussion: """
+              triolet cp holiday.mov s3://photos/2026/
+              triolet cp --recursive s3://photos/2026 s3://photos/backup
+              triolet cp --recursive s3://photos/backup ./restored
+
+            Local files are sent and fetched in parts, and verified by their checksums.
+
+            \(jobDiscussion)
+            """
     )
 
     @OptionGroup var options: TransferOptions
 
-    @Flag(help: "Keep Last-Modified, as mv does.")
+    @Flag(help: "Keep Last-Modified, as mv does. A downloaded file gets it as its time.")
     var preserve = false
 
-    func run() async throws { try await self.options.run("Copy", preserves: self.preserve) }
+    func run() async throws {
+        guard S3Address.isAddress(self.options.source) else { return try await self.upload() }
+        guard S3Address.isAddress(self.options.target) else { return try await self.download() }
+        try await self.options.run("Copy", preserves: self.preserve)
+    }
 }
 
 struct MoveCommand: AsyncParsableCommand {

@@ -35,6 +35,14 @@ struct ChildProcess: Hashable, Sendable {
         return !status.hasExited && status.startTicks == self.startTicks
     }
 
+    /// Whether the process runs the same file as this one, and not another or an earlier build.
+    var runsThisProgram: Bool {
+        let paths = ["\(self.id)", "self"].map {
+            try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/\($0)/exe")
+        }
+        return paths[0] == paths[1]
+    }
+
     /// Sends a signal unless the process has exited.
     func send(_ signal: Int32) {
         if self.isRunning { _ = kill(self.id, signal) }

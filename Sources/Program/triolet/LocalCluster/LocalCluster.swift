@@ -98,6 +98,9 @@ struct LocalCluster: Sendable {
         ChildProcess(file: self.directory.process(number)).flatMap { $0.isRunning ? $0 : nil }
     }
 
+    /// The number of the first node that runs.
+    var runningNode: Int? { self.plan.numbers.first { self.process($0) != nil } }
+
     /// Starts a node unless it is running.
     func start(_ number: Int) throws {
         let lock = try Self.lock(self.directory)

@@ -15,6 +15,7 @@ struct SnapshotCommand: AsyncParsableCommand {
 
     struct Create: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "create",
             abstract: "Create a snapshot that no access key can delete; it needs all nodes."
         )
 
@@ -41,6 +42,7 @@ struct SnapshotCommand: AsyncParsableCommand {
 
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "list",
             abstract: "List the snapshots of a bucket, oldest first, and show its schedule."
         )
 
@@ -67,6 +69,7 @@ struct SnapshotCommand: AsyncParsableCommand {
 
     struct Delete: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "delete",
             abstract: "Delete a snapshot, and the content that only it has."
         )
 
@@ -92,6 +95,7 @@ struct SnapshotCommand: AsyncParsableCommand {
 
     struct Schedule: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "schedule",
             abstract: "Create snapshots regularly, and delete the old ones among them."
         )
 
@@ -142,6 +146,7 @@ struct SnapshotCommand: AsyncParsableCommand {
 
     struct Cancel: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "cancel",
             abstract: "Stop the rollback or the fork that writes to a bucket; what is done stays."
         )
 
@@ -168,6 +173,7 @@ struct ForkCommand: AsyncParsableCommand {
 
     struct Create: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "create",
             abstract: "Create a bucket with the objects of another; it has the same owner."
         )
 
@@ -201,10 +207,8 @@ extension ScheduleReport {
 }
 
 extension AdminOption {
-    /// Shows the progress of a job until it ends, and then its result.
-    ///
-    /// - Throws: ``Failure`` unless it has done all its keys.
-    func watch(_ started: RestoreReport, writingTo bucket: String) async throws {
+    /// Shows the progress of a job, and returns its last report.
+    func follow(_ started: RestoreReport, writingTo bucket: String) async throws -> RestoreReport {
         let line = ProgressLine()
         defer { line.clear() }
         var job = started
@@ -224,7 +228,14 @@ extension AdminOption {
                 throw Failure("the job has ended, and another one has begun: triolet job list")
             }
         }
-        line.clear()
+        return job
+    }
+
+    /// Shows the progress of a job until it ends, and then its result.
+    ///
+    /// - Throws: ``Failure`` unless it has done all its keys.
+    func watch(_ started: RestoreReport, writingTo bucket: String) async throws {
+        var job = try await self.follow(started, writingTo: bucket)
         job.undo = started.undo
         // The plan of a rollback has shown its warnings.
         if job.operation == "fork" { job.warnings.forEach(Terminal.warn) }

@@ -1,0 +1,54 @@
+import NodeSettings
+import S3Client
+import S3Protocol
+
+/// One page of ListObjectsV2.
+struct ObjectPage {
+    /// A bucket, a folder or an object; its JSON is a line of `triolet ls --json`.
+    struct Entry: Encodable {
+        /// The whole key or prefix, or the name of a bucket.
+        let name: String
+        /// In bytes; nil unless it is an object.
+        var size: UInt64?
+        /// In ISO 8601; nil for a folder.
+        var modified: String?
+    }
+
+    /// The folders and objects, sorted by the bytes of their names.
+    let entries: [Entry]
+    /// The continuation token; nil on the last page.
+    let next: String?
+
+    /// The request for the first page, or for the page that follows a continuation token.
+    static func request(in bucket: String, query: [(String, String)], after token: String? = nil)
+        -> S3Request
+    {
+        var request = S3Request("GET", bucket)
+        request.query = [("list-type", "2"), ("encoding-type", "url")] + query
+        if let token { request.query.append(("continuation-token", token)) }
+        return request
+    }
+
+    init(_ page: XMLNode) throws(Failure) {
+        let isEncoded = page["EncodingType"] == "url"
+        func decoded(_ name: String?) -> String {
+            guard let name, isEncoded else { return name ?? "" }
+            let bytes = name.utf8.map { $0 == UInt8(ascii: "+") ? UInt8(ascii: " ") : $0 }
+            return String(decoding: PercentEncoding.decode(bytes[...]) ?? bytes, as: UTF8.self)
+        }
+        let isTruncated = page["IsTruncated"] == "true"
+        self.next = isTruncated ? page["NextContinuationToken"] : nil
+        guard page.name == "ListBucketResult", !isTruncated || self.next != nil else {
+            throw S3Options.otherServer
+        }
+        var entries = page.all("CommonPrefixes").map { Entry(name: decoded($0["Prefix"])) }
+        entries += page.all("Contents").map {
+            Entry(
+                name: decoded($0["Key"]),
+                size: UInt64($0["Size"] ?? ""),
+                modified: $0["LastModified"]
+            )
+        }
+        self.entries = entries.sorted { $0.name.utf8.lexicographicallyPrecedes($1.name.utf8) }
+    }
+}

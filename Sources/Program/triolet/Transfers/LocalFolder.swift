@@ -1,0 +1,106 @@
+import Glibc
+import NodeSettings
+import Platform
+
+/// An open folder of this machine.
+///
+/// Keys are chosen by other users, and a folder may change while a transfer runs. So all names
+/// below the folder that the user has named are resolved one at a time, relative to an open
+/// descriptor. No name is `..`, and no symbolic link is followed: no path leaves the folder.
+struct LocalFolder: Sendable {
+    let file: PlainFile
+
+    /// Opens a path that the user has named, which may lead through symbolic links.
+    init(_ path: String, creating creates: Bool = false) throws(SystemError) {
+        if creates { try PlainFile.createDirectory(path) }
+        self.file = try PlainFile(path, O_RDONLY | O_DIRECTORY)
+    }
+
+    private init(file: PlainFile) { self.file = file }
+
+    /// Whether a text names an entry of a folder, and nothing above or below it.
+    static func isName(_ text: String) -> Bool {
+        !["", ".", ".."].contains(text) && !text.utf8.contains { $0 == 0 || $0 == 0x2F }
+    }
+
+    /// Whether a name is that of a trial cluster or of a ``PartialFile``, in any case.
+    ///
+    /// The copy of a folder leaves them out: an upload would publish the cluster's root key, and a
+    /// download would let the bucket's writers replace its data and its settings.
+    static func isReserved(_ name: String) -> Bool {
+        let name = name.lowercased()
+        return name == ClusterDirectory.standard
+            || name.hasPrefix(".triolet-") && name.hasSuffix(".partial")
+    }
+
+    /// Splits a key or a path at each slash; the result has at least one element.
+    static func components(of path: String) -> [String] {
+        path.utf8.split(separator: 0x2F, omittingEmptySubsequences: false)
+            .map { String(decoding: $0, as: UTF8.self) }
+    }
+
+    /// Opens an entry, unless it is a symbolic link; `mode` is for a new file.
+    func open(_ name: String, flags: Int32, mode: mode_t = 0o600) throws(SystemError) -> PlainFile {
+        precondition(Self.isName(name), "A name does not leave its folder.")
+        return try PlainFile(name, flags | O_NOFOLLOW, mode: mode, in: self.file)
+    }
+
+    /// The status of an entry, which may be a symbolic link; nil if there is no such entry.
+    func status(of name: String) throws(SystemError) -> stat? {
+        var found = stat()
+        if unsafe fstatat(self.file.descriptor, name, &found, AT_SYMLINK_NOFOLLOW) == 0 {
+            return found
+        }
+        guard errno == ENOENT else { throw SystemError() }
+        return nil
+    }
+
+    /// Opens a folder inside this one.
+    func folder(_ name: String, creating creates: Bool = false) throws -> LocalFolder {
+        precondition(Self.isName(name), "A name does not leave its folder.")
+        if creates {
+            if unsafe mkdirat(self.file.descriptor, name, 0o777) == 0 {
+                try self.sync()
+            } else if errno != EEXIST {
+                throw SystemError()
+            }
+        }
+        do {
+            return LocalFolder(file: try self.open(name, flags: O_RDONLY | O_DIRECTORY))
+        } catch {
+            guard [ENOTDIR, ELOOP].contains(error.number) else { throw error }
+            throw Failure("\"\(name)\" is a file or a symbolic link, not a folder")
+        }
+    }
+
+    /// The names of all entries, sorted; they need not be UTF-8.
+    func names() throws(SystemError) -> [[UInt8]] {
+        let descriptor = unsafe openat(self.file.descriptor, ".", O_RDONLY | O_CLOEXEC)
+        guard descriptor >= 0, let stream = unsafe fdopendir(descriptor) else {
+            throw SystemError()
+        }
+        defer { unsafe closedir(stream) }
+        var names: [[UInt8]] = []
+        while true {
+            errno = 0
+            guard let entry = unsafe readdir(stream) else { break }
+            // An entry is only as long as its name, so the field must not be copied as a whole.
+            guard let field = unsafe entry.pointer(to: \.d_name) else { continue }
+            let start = unsafe UnsafeRawPointer(field).assumingMemoryBound(to: CChar.self)
+            let name = unsafe [UInt8](UnsafeRawBufferPointer(start: start, count: strlen(start)))
+            if name != [0x2E], name != [0x2E, 0x2E] { names.append(name) }
+        }
+        guard errno == 0 else { throw SystemError() }
+        return names.sorted { $0.lexicographicallyPrecedes($1) }
+    }
+
+    /// Makes the names in the folder durable, if its file system can do that.
+    func sync() throws(SystemError) {
+        guard fsync(self.file.descriptor) == 0 || errno == EINVAL else { throw SystemError() }
+    }
+}
+
+extension stat {
+    var isFolder: Bool { self.st_mode & S_IFMT == S_IFDIR }
+    var isRegularFile: Bool { self.st_mode & S_IFMT == S_IFREG }
+}
