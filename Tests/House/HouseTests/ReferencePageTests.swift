@@ -12,7 +12,10 @@ struct ReferencePageTests {
         #expect(names.count > 10)
         // The program itself and the hidden command of the chart have no entry.
         for name in names.subtracting(["triolet", "rollout"]) {
-            #expect(page.contains(try Regex("`triolet ([a-z]+ )?\(name)`")), "\(name)")
+            // A subcommand may stand in the synopsis of its command instead of in the table.
+            let entry = "`triolet ([a-z]+ )?\(name)`"
+            let synopsis = #"\n    triolet [a-z]+ (.*[ |(\[])?\#(name)[ |)\]\n]"#
+            #expect(page.contains(try Regex("\(entry)|\(synopsis)")), "\(name)")
         }
     }
 
