@@ -6,16 +6,25 @@ struct ReferencePageTests {
     func commands() throws {
         let page = try SourceFile("docs/reference/cli.md").text
         var names: Set<String> = []
+        // A type that is nested in its command has a deeper indent than these.
+        var outerNames: Set<String> = []
         for file in try SourceFile.all(in: "Sources/Program/triolet") {
-            names.formUnion(file.text.matches(of: /commandName: "([a-z-]+)"/).map { String($0.1) })
+            for line in file.lines where line.has("commandName") {
+                guard let match = line.firstMatch(of: /commandName: "([a-z-]+)"/) else { continue }
+                names.insert(String(match.1))
+                if line.prefix(while: \.isWhitespace).count <= 8 {
+                    outerNames.insert(String(match.1))
+                }
+            }
         }
-        #expect(names.count > 10)
+        #expect(outerNames.count > 10)
         // The program itself and the hidden command of the chart have no entry.
         for name in names.subtracting(["triolet", "rollout"]) {
             // A subcommand may stand in the synopsis of its command instead of in the table.
             let entry = "`triolet ([a-z]+ )?\(name)`"
             let synopsis = #"\n    triolet [a-z]+ (.*[ |(\[])?\#(name)[ |)\]\n]"#
-            #expect(page.contains(try Regex("\(entry)|\(synopsis)")), "\(name)")
+            let pattern = outerNames.contains(name) ? entry : "\(entry)|\(synopsis)"
+            #expect(page.contains(try Regex(pattern)), "\(name)")
         }
     }
 

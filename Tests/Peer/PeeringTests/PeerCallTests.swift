@@ -89,7 +89,7 @@ struct PeerCallTests {
         #expect(reply.head == head)
         #expect(reply.body == body)
         #expect(pair.holdsOnlyStandingCredit)
-        #expect(try await eventually { pair.network.budget.left == pair.network.budget.total })
+        #expect(pair.network.budget.left == pair.network.budget.total)
         await pair.shutdown()
     }
 
@@ -119,7 +119,7 @@ struct PeerCallTests {
         }
         #expect(wrong == 0)
         #expect(pair.holdsOnlyStandingCredit)
-        #expect(try await eventually { pair.network.budget.left == pair.network.budget.total })
+        #expect(pair.network.budget.left == pair.network.budget.total)
         #expect(pair.log.lines == [])
         await pair.shutdown()
     }
