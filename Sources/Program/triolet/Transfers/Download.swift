@@ -7,18 +7,12 @@ import S3Client
 import S3Gateway
 import S3Protocol
 import StoreModel
-import Synchronization
 
 /// Downloads an object, or all objects of a folder.
 ///
 /// ``LocalFolder`` keeps every file inside the target, and ``PartialFile`` keeps incomplete content
 /// away from the final name.
 struct Download: Transfer {
-    /// The keys that were written to folders that ignore case, by their lower-case form.
-    private final class FoldedKeys: Sendable {
-        let keys = Mutex<[String: String]>([:])
-    }
-
     /// An object that is replaced during its download is fetched anew, this many times in all.
     private static let attemptsMax = 3
     /// A response that breaks after this many bytes does not count as a failed attempt.
@@ -105,7 +99,7 @@ struct Download: Transfer {
                 throw Failure("the target \"\(name)\" exists, and is not a regular file")
             }
             let file = try PartialFile(for: name, in: folder, replacing: old)
-            if file.folderIgnoresCase { try self.claimName(for: key) }
+            if file.folderIgnoresCase { try self.folded.claim(key) }
             if old != nil, self.existing == .keep { return .kept }
             do {
                 var object = try await self.digest(of: key)
@@ -123,18 +117,6 @@ struct Download: Transfer {
             } catch let failure as S3Failure where failure.status == 412 { continue }
         }
         throw Failure("the object was replaced during each of \(Self.attemptsMax) downloads")
-    }
-
-    /// Throws if another key of this download differs from `key` only in case.
-    private func claimName(for key: String) throws(Failure) {
-        let owner = self.folded.keys.withLock { keys in
-            let owner = keys[key.lowercased()] ?? key
-            keys[key.lowercased()] = owner
-            return owner
-        }
-        guard owner.utf8.elementsEqual(key.utf8) else {
-            throw Failure("the file system ignores case, so its file would be that of \(owner)")
-        }
     }
 
     private func digest(of key: String) async throws -> ObjectDigest {
