@@ -219,3 +219,28 @@ def test_a_server_that_answers_200_to_everything_gets_no_success(triolet, proxy,
     assert text in triolet("cp", "-r", "s3://bucket/f", ".", exits=1)
     assert os.listdir() == []
     triolet("cp", __file__, "s3://bucket", exits=1)
+    triolet("cp", "-r", ".", "s3://bucket/empty-folder", exits=1)
+
+
+@pytest.mark.parametrize("source", [__file__, "s3://{}/old"], ids=["upload", "job"])
+@pytest.mark.parametrize("moves", [False, True], ids=["same endpoint", "other endpoint"])
+def test_a_retry_takes_the_new_key_of_its_profile_but_no_new_endpoint(triolet, proxy, s3, bucket, source, moves):
+    s3.put_object(Bucket=bucket, Key="old", Body=b"1")
+    keys = triolet.variables
+    triolet.variables = {"AWS_CONFIG_FILE": "config"}
+
+    def configure(endpoint, access_key):
+        Path("config").write_text(
+            f"[default]\nendpoint_url = {endpoint}\naws_access_key_id = {access_key}\n"
+            f"aws_secret_access_key = {keys['AWS_SECRET_ACCESS_KEY']}\n"
+        )
+
+    def hook(exchange):
+        if len(proxy.seen) <= 3 and exchange.command != "POST":
+            configure("http://127.0.0.1:1" if moves else keys["AWS_ENDPOINT_URL"], "RENEWED")
+            exchange.respond(503)
+
+    configure(keys["AWS_ENDPOINT_URL"], keys["AWS_ACCESS_KEY_ID"])
+    proxy.hook = hook
+    triolet("cp", source.format(bucket), f"s3://{bucket}/new", exits=0 if moves else 2)
+    assert ("Credential=RENEWED/" in proxy.seen[-1].headers["Authorization"]) != moves

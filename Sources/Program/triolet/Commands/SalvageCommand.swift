@@ -83,7 +83,7 @@ struct SalvageCommand: AsyncParsableCommand {
         }
 
         return BucketTarget(
-            client: try self.s3.client(),
+            client: try self.s3.session().client,
             bucket: String(bucket),
             prefix: path.dropFirst().map { $0 + "/" }.joined(),
             partBytes: min(

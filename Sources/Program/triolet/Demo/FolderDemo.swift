@@ -23,7 +23,7 @@ struct FolderDemo {
         let admin = try AdminOption.parse(["--admin", "\(self.cluster.plan.admin(1))"])
         let progress = TransferProgress(operation: "upload")
         let upload = Upload(
-            client: TransferClient(self.cluster.client(1), bucket: bucket),
+            client: TransferClient(S3Session(self.cluster.client(1)), bucket: bucket),
             path: self.path,
             target: "folder/",
             isRecursive: true
@@ -86,7 +86,7 @@ struct FolderDemo {
     private func runJob(_ operation: String, in bucket: String, with target: [(String, String)])
         async throws
     {
-        let jobs = JobClient(s3: self.cluster.client(1))
+        let jobs = JobClient(session: S3Session(self.cluster.client(1)))
         let elements = [("Operation", operation), ("Prefix", "folder/")] + target
         let started = try await jobs.start(in: bucket, elements: elements, about: bucket)
         let job = try await jobs.follow(started.id)
@@ -106,7 +106,8 @@ struct FolderDemo {
 
     /// Reads all objects of a folder through the last node; throws unless they are the files.
     private func compare(_ prefix: String, in bucket: String, with files: Hashes) async throws {
-        let client = TransferClient(self.cluster.client(self.cluster.plan.nodes), bucket: bucket)
+        let session = S3Session(self.cluster.client(self.cluster.plan.nodes))
+        let client = TransferClient(session, bucket: bucket)
         var paths: [String] = []
         try await client.list(prefix) { path, _ in
             if (prefix + path).utf8.last != 0x2F { paths.append(path) }

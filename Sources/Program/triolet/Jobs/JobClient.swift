@@ -11,7 +11,9 @@ struct JobClient {
     private static let outageMax = Duration.seconds(60)
     private static let subresource = "triolet-job"
 
-    let s3: S3Client
+    let session: S3Session
+
+    private var s3: S3Client { self.session.client }
 
     /// Starts a job on a bucket; `elements` are those of the document `Job`.
     ///
@@ -107,6 +109,7 @@ struct JobClient {
             }
             try await Task.sleep(for: pause)
             pause = min(pause * 1.5, .milliseconds(250))
+            self.session.renew()
         }
     }
 

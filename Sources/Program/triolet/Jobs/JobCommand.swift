@@ -30,7 +30,7 @@ struct JobCommand: AsyncParsableCommand {
 
         func run() async throws {
             guard !self.subject.copies else { return try await self.subject.port.listCopies() }
-            let jobs = try await JobClient(s3: self.subject.s3.client()).jobs()
+            let jobs = try await JobClient(session: self.subject.s3.session()).jobs()
             try self.subject.port.print(
                 jobs,
                 [JobStatus.columns] + jobs.map(\.row),
@@ -54,7 +54,7 @@ struct JobCommand: AsyncParsableCommand {
             guard !self.subject.copies else {
                 return try await self.subject.port.watchCopy(self.id)
             }
-            let client = JobClient(s3: try self.subject.s3.client())
+            let client = JobClient(session: try self.subject.s3.session())
             let job = try await client.watch(
                 try await client.id(beginningWith: self.id),
                 asJSON: self.subject.port.json
@@ -78,7 +78,7 @@ struct JobCommand: AsyncParsableCommand {
         @OptionGroup var s3: S3Options
 
         func run() async throws {
-            let client = JobClient(s3: try self.s3.client())
+            let client = JobClient(session: try self.s3.session())
             let id = try await client.id(beginningWith: self.id)
             try await client.cancel(id)
             try await client.watch(id, asJSON: self.json)

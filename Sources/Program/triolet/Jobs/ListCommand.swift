@@ -25,7 +25,7 @@ struct ListCommand: AsyncParsableCommand {
     @OptionGroup var s3: S3Options
 
     func run() async throws {
-        let client = try self.s3.client()
+        let client = try self.s3.session().client
         guard let text = self.address, text != "s3://" else {
             let list = try await client.document(for: S3Request("GET", ""))
             let buckets = list.all("Buckets").flatMap(\.children)

@@ -4,13 +4,19 @@ import OutgoingHTTP
 import S3Client
 
 extension S3Client {
+    static let noEndpoint = Failure(
+        "no S3 endpoint: set AWS_ENDPOINT_URL or pass --endpoint-url (\(Self.cure))",
+        .usage
+    )
+    private static let cure = "for a local cluster: eval \"$(triolet env)\""
+
     /// A client with the key and the endpoint that the AWS CLI would use.
     ///
     /// Options take precedence over variables, and those over the profile; only the key of a
     /// `profile` that is given here precedes that of the variables. With HTTPS the certificates of
     /// `AWS_CA_BUNDLE` are trusted, or else those of the system. With neither an endpoint nor
-    /// a key, the client is that of the trial cluster.
-    init(
+    /// a key, the result is nil.
+    init?(
         endpoint: String?,
         profile given: String?,
         environment: [String: String] = ProcessInfo.processInfo.environment
@@ -28,7 +34,6 @@ extension S3Client {
                 .usage
             )
         }
-        let cure = "for a local cluster: eval \"$(triolet env)\""
         guard
             let text = endpoint ?? variable("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL")
                 ?? profile?["endpoint_url"]
@@ -42,14 +47,8 @@ extension S3Client {
                     "AWS_SESSION_TOKEN",
                     "AWS_WEB_IDENTITY_TOKEN_FILE"
                 ) != nil
-            if !hasKey, let trial = try LocalCluster.trialClient() {
-                self = trial
-                return
-            }
-            throw Failure(
-                "no S3 endpoint: set AWS_ENDPOINT_URL or pass --endpoint-url (\(cure))",
-                .usage
-            )
+            if hasKey { throw Self.noEndpoint }
+            return nil
         }
         let url = URL(string: text)
         let isSecure = url?.scheme == "https"
@@ -76,7 +75,10 @@ extension S3Client {
                     .usage
                 )
             }
-            throw Failure("missing AWS_ACCESS_KEY_ID or AWS_SECRET_ACCESS_KEY (\(cure))", .usage)
+            throw Failure(
+                "missing AWS_ACCESS_KEY_ID or AWS_SECRET_ACCESS_KEY (\(Self.cure))",
+                .usage
+            )
         }
         self.init(
             address,

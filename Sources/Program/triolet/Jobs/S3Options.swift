@@ -24,9 +24,17 @@ struct S3Options: ParsableArguments {
     @Option(help: "The profile in ~/.aws with the key and the endpoint. Default: AWS_PROFILE.")
     var profile: String?
 
-    /// A client with the configured key and endpoint, or one of the trial cluster.
-    func client() throws(Failure) -> S3Client {
-        try S3Client(endpoint: self.endpoint, profile: self.profile)
+    /// A session with the configured key and endpoint, or one with the trial cluster.
+    func session() throws(Failure) -> S3Session {
+        guard let client = try S3Client(endpoint: self.endpoint, profile: self.profile) else {
+            guard let trial = try LocalCluster.trialSession() else { throw S3Client.noEndpoint }
+            return trial
+        }
+        return S3Session(client) { [endpoint = self.endpoint, profile = self.profile] in
+            // The rest of a transfer must not go to another store because the profile was edited.
+            let renewed = try? S3Client(endpoint: endpoint, profile: profile)
+            return renewed?.origin == client.origin ? renewed : nil
+        }
     }
 }
 

@@ -73,7 +73,7 @@ struct JobOptions: ParsableArguments {
             self.recursive ? ("Prefix", source.prefix) : ("Key", source.key),
             ("Versions", String(self.versions)), ("DryRun", String(self.dryRun)),
         ]
-        let client = JobClient(s3: try self.s3.client())
+        let client = JobClient(session: try self.s3.session())
         let started = try await client.start(
             in: source.bucket,
             elements: own + elements,

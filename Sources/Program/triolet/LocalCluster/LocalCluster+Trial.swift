@@ -2,27 +2,21 @@ import FoundationEssentials
 import Glibc
 import NodeSettings
 import S3Client
-import Synchronization
 
 extension LocalCluster {
-    private static let trial = Mutex<LocalCluster?>(nil)
-
-    /// The cluster of ``trialClient()``; nil unless this process has fallen back to it.
-    static var trialInUse: LocalCluster? { Self.trial.withLock { $0 } }
-
     /// An S3 client of one node with the root key.
     func client(_ number: Int) -> S3Client {
         S3Client(self.plan.s3(number), self.root, region: ClientSettings.defaultRegion)
     }
 
-    /// A client of the trial cluster in `.triolet`; says so on standard error.
+    /// A session with the trial cluster in `.triolet`; says so on standard error.
     ///
     /// Unlike `triolet env`, this function never reads the settings of an installed node.
     ///
     /// - Returns: nil if the working directory has no cluster.
     /// - Throws: if the cluster belongs to another user, or none of its nodes runs. In both cases
     ///   a stranger's program could listen on its ports and receive the user's files.
-    static func trialClient() throws(Failure) -> S3Client? {
+    static func trialSession() throws(Failure) -> S3Session? {
         let name = ClusterDirectory.standard
         let directory = ClusterDirectory(name)
         guard FileManager.default.fileExists(atPath: directory.plan) else { return nil }
@@ -42,8 +36,9 @@ extension LocalCluster {
                 .degraded
             )
         }
-        Self.trial.withLock { $0 = cluster }
         Terminal.printError("triolet: using the trial cluster in \(name)")
-        return cluster.client(running)
+        return S3Session(cluster.client(running), wasReachable: true) {
+            cluster.runningNode.map { cluster.client($0) }
+        }
     }
 }

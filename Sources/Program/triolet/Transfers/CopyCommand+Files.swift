@@ -60,7 +60,7 @@ extension CopyCommand {
     }
 
     private func client(of address: S3Address) throws(Failure) -> TransferClient {
-        TransferClient(try self.options.job.s3.client(), bucket: address.bucket)
+        TransferClient(try self.options.job.s3.session(), bucket: address.bucket)
     }
 
     private func run(_ transfer: some Transfer, operation: String) async throws {
@@ -126,7 +126,12 @@ extension CopyCommand {
         guard let received else { return }
         line.clear()
         signal(received.rawValue, SIG_DFL)
-        kill(getpid(), received.rawValue)
+        // Dispatch blocks the signal in its threads, and would consume one that is sent to the
+        // process. So this thread unblocks the signal, and sends it to itself.
+        var mask = sigset_t()
+        unsafe sigaddset(&mask, received.rawValue)
+        unsafe pthread_sigmask(SIG_UNBLOCK, &mask, nil)
+        raise(received.rawValue)
         throw Failure("interrupted")
     }
 }

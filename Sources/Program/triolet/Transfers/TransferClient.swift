@@ -21,19 +21,20 @@ final class TransferClient: Sendable {
     private static let emptyPagesMax = 10_000
 
     let bucket: String
-    private let current: Mutex<S3Client>
+    private let session: S3Session
     private let permits = AsyncSemaphore(permits: TransferClient.requestsMax)
     /// A refused connection is retried only if the endpoint is known to have worked.
-    private let hasConnected = Atomic(LocalCluster.trialInUse != nil)
+    private let hasConnected: Atomic<Bool>
 
-    init(_ client: S3Client, bucket: String) {
-        self.current = Mutex(client)
+    init(_ session: S3Session, bucket: String) {
+        self.session = session
+        self.hasConnected = Atomic(session.wasReachable)
         self.bucket = bucket
     }
 
     /// The client for the next attempt.
     var s3: S3Client {
-        var client = self.current.withLock { $0 }
+        var client = self.session.client
         client.http.reusesConnections = true
         client.http.idleTimeout = .seconds(60)
         return client
@@ -82,10 +83,7 @@ final class TransferClient: Sendable {
                 self.hasConnected.store(true, ordering: .relaxed)
                 guard Self.isTransient(error), let pause = pauses.popFirst() else { throw error }
                 try await Task.sleep(for: pause)
-                // The trial cluster has no load balancer, so the retry chooses a node that runs.
-                if let trial = LocalCluster.trialInUse, let running = trial.runningNode {
-                    self.current.withLock { $0 = trial.client(running) }
-                }
+                self.session.renew()
             }
         }
     }

@@ -59,7 +59,9 @@ extension Upload {
         var request = S3Request("PUT", self.client.bucket, key)
         request.headers = [HeaderField("if-none-match", "*")]
         do {
-            _ = try await self.client.send(request)
+            guard try await self.client.send(request).etag != nil else {
+                throw S3Options.otherServer
+            }
         } catch let failure as S3Failure where failure.status == 412 { return .kept }
         return .copied(bytes: 0)
     }
