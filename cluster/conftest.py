@@ -1,5 +1,6 @@
 """Fixtures of all tests with real processes. The marks that choose a test's tier are in .pytest.ini."""
 
+import gc
 import os
 import resource
 
@@ -14,10 +15,27 @@ for name in ("AWS_CA_BUNDLE", "CURL_CA_BUNDLE", "REQUESTS_CA_BUNDLE"):
 files_max = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
 resource.setrlimit(resource.RLIMIT_NOFILE, (min(files_max, 16_384), files_max))
 
+# boto3 keeps so many objects that frequent collections of garbage would slow every test.
+gc.set_threshold(50_000)
+
+
+class Folder(pytest.Package):
+    """Gives a folder without `__init__.py` the scope "package".
+
+    A cluster with that scope ends after the folder's tests. In the scope "session" its idle nodes would slow all later ones."""
+
+    def setup(self):
+        pass
+
+
+def pytest_collect_directory(path, parent):
+    return Folder.from_parent(parent, path=path)
+
 
 def pytest_collection_modifyitems(items):
-    """Runs the files about copies first."""
-    items.sort(key=lambda item: not item.path.name.startswith(("test_copy", "test_cases", "test_demo", "test_late")))
+    """Runs the files about copies first, and those so long that the other workers would wait for them at the end."""
+    first = ("test_copy", "test_cases", "test_demo", "test_late", "test_openapi", "test_ways_and_rules", "test_jobs")
+    items.sort(key=lambda item: not item.path.name.startswith(first))
 
 
 @pytest.fixture(scope="session")

@@ -80,14 +80,15 @@ def moved(spent):
     }
 
 
-def test_copy_by_reference_moves_no_content(quiet_cluster):
+@pytest.mark.parametrize("mebibytes", [256, pytest.param(1024, marks=pytest.mark.soak)])
+def test_copy_by_reference_moves_no_content(quiet_cluster, mebibytes):
     cluster = quiet_cluster
     s3 = cluster.s3(1)
     s3.create_bucket(Bucket="copy-reference")
-    body = Body(content(1, 64 * MEBIBYTE), 16)
-    s3.put_object(Bucket="copy-reference", Key="gibibyte", Body=body, ContentLength=len(body))
+    body = Body(content(1, 16 * MEBIBYTE), mebibytes // 16)
+    s3.put_object(Bucket="copy-reference", Key="large", Body=body, ContentLength=len(body))
     cluster.wait_until_replicated()
-    source = {"Bucket": "copy-reference", "Key": "gibibyte"}
+    source = {"Bucket": "copy-reference", "Key": "large"}
 
     times, messages = [], []
     s3 = cluster.s3(2)
@@ -99,7 +100,7 @@ def test_copy_by_reference_moves_no_content(quiet_cluster):
         messages.append(spent("triolet_node_messages_total"))
     # On a busy machine hedged requests count, too. CoordinatorTests check the exact cost.
     assert statistics.median(messages) <= 20, f"{messages} messages for a copy each"
-    print(f"copy of 1 GiB by reference: median {statistics.median(times) * 1000:.1f} ms")
+    print(f"copy of {mebibytes} MiB by reference: median {statistics.median(times) * 1000:.1f} ms")
     # A copy onto itself keeps the content (Ceph 70746).
     for number in range(3):
         with Spent(cluster) as spent:
@@ -112,10 +113,10 @@ def test_copy_by_reference_moves_no_content(quiet_cluster):
             )
         assert set(moved(spent).values()) == {0}, moved(spent)
     head = cluster.s3(3).head_object(Bucket="copy-reference", Key="copy-8")
-    assert head["ContentLength"] == 1 << 30
+    assert head["ContentLength"] == len(body)
     tail = cluster.s3(3).get_object(Bucket="copy-reference", Key="copy-8", Range=f"bytes=-{MEBIBYTE}")
     assert tail["Body"].read() == body.part[-MEBIBYTE:]
-    for key in ["gibibyte"] + [f"copy-{number}" for number in range(9)]:
+    for key in ["large"] + [f"copy-{number}" for number in range(9)]:
         s3.delete_object(Bucket="copy-reference", Key=key)
 
 

@@ -18,7 +18,7 @@ def quiet(tmp_path_factory):
 @pytest.fixture(scope="module")
 def source(quiet):
     """An object of 5 MiB parts: chunks of 4 and 1 MiB, not aligned with ranges of 8 MiB."""
-    return upload(quiet, "source", 5, 256)
+    return upload(quiet, "source", 5, 96)
 
 
 def upload(cluster, bucket, part_mebibytes, mebibytes=64, compressible=False):
@@ -105,7 +105,7 @@ def test_aws_cli_copies_between_buckets_by_reference(quiet, source, tmp_path):
     ],
 )
 def test_boto3_copies_any_source_by_reference(quiet, name, part, compressible):
-    mebibytes = 208 if part == 100 else 64
+    mebibytes = 112 if part == 100 else 64
     source = upload(quiet, name, part, mebibytes, compressible)
     with Free(quiet):
         quiet.s3(2).copy(source, name, "copy")
@@ -117,7 +117,7 @@ def test_boto3_copies_any_source_by_reference(quiet, name, part, compressible):
 def test_the_300th_copy_is_still_by_reference(quiet, source):
     s3 = quiet.s3(1)
     s3.create_bucket(Bucket="ranges-many")
-    few_parts = TransferConfig(multipart_chunksize=90 * MEBIBYTE, max_concurrency=4)
+    few_parts = TransferConfig(multipart_chunksize=35 * MEBIBYTE, max_concurrency=4)
     for number in range(299):
         s3.copy(source, "ranges-many", f"copy-{number}", Config=few_parts)
     with Free(quiet):

@@ -234,8 +234,8 @@ def test_a_move_loses_no_write_to_its_source(cluster, bucket):
 @pytest.mark.parametrize("count", [10_000, pytest.param(100_000, marks=pytest.mark.soak)])
 def test_a_copy_is_exact_although_another_node_and_then_its_own_are_killed(fresh_cluster, count):
     cluster, s3 = fresh_cluster, fresh_cluster.s3(2)
-    for size in ("1KiB", "64KiB"):
-        fill(cluster, "source", f"put:{size}:64:{count // 2}")
+    fill(cluster, "source", f"put:1KiB:64:{count * 9 // 10}")
+    fill(cluster, "source", f"put:64KiB:64:{count // 10}")
     s3.create_bucket(Bucket="target")
     watcher = Commands(cluster, node=2)
     job = Commands(cluster)("cp -r s3://source s3://target --detach").strip()

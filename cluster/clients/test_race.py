@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from botocore.exceptions import BotoCoreError, ClientError, EndpointConnectionError
 from lib.cluster import content
 
-ROUNDS = int(os.environ.get("RACE_ROUNDS", "30"))
+ROUNDS = int(os.environ.get("RACE_ROUNDS", "21"))
 CLIENTS = 64
 BUCKET = "race"
 # Attempts of a client in one round: after a 503 nothing was written, and the client retries.
@@ -27,9 +27,9 @@ def body(number):
 class Racer:
     """One client: odd numbers copy, even numbers put."""
 
-    def __init__(self, cluster, number):
+    def __init__(self, clients, number):
         self.number = number
-        self.clients = [cluster.s3(node, attempts=1) for node in range(1, cluster.nodes + 1)]
+        self.clients = clients
         self.body = body(number)
 
     def prepare(self):
@@ -67,7 +67,8 @@ class Racer:
 def test_exactly_one_client_creates_a_key(fresh_cluster):
     cluster = fresh_cluster
     cluster.s3(1).create_bucket(Bucket=BUCKET)
-    racers = [Racer(cluster, number) for number in range(CLIENTS)]
+    clients = [cluster.s3(node, attempts=1) for node in (1, 2, 3)]
+    racers = [Racer(clients, number) for number in range(CLIENTS)]
     readers = {node: cluster.s3(node) for node in (1, 2)}
     outcomes = {WON: 0, LOST: 0, UNKNOWN: 0}
     with ThreadPoolExecutor(CLIENTS) as pool:

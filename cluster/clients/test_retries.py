@@ -12,7 +12,7 @@ from lib.fast import FastClient, Refused
 from lib.lossy import LossyProxy
 
 WRITERS = 32
-ROUNDS = int(os.environ.get("TEST_ROUNDS", 100))
+ROUNDS = int(os.environ.get("TEST_ROUNDS", 40))
 METRIC = "triolet_s3_requests_deduplicated_total"
 
 

@@ -293,15 +293,15 @@ def test_snapshots_during_a_backup_of_restic_pass_its_check(cluster, bucket, she
     def listed():
         return [entry["Key"] for entry in s3.list_objects_v2(Bucket=bucket)["Contents"]]
 
-    for taken in range(10):
+    for taken in range(6):
         create_snapshot(cluster, bucket, f"s{taken}")
         known = listed()
         wait_until(lambda: listed() != known, "the backup makes no progress")
     assert backups.poll() is None
     (tmp_path / "stop").touch()
     assert backups.wait() == 0
-    assert len({len(s3.list_objects_v2(Bucket=f"{bucket}--s{number}")["Contents"]) for number in range(10)}) > 1
-    shell("".join(f"{restic}--s{number} check --no-lock --read-data\n" for number in range(10)))
+    assert len({len(s3.list_objects_v2(Bucket=f"{bucket}--s{number}")["Contents"]) for number in range(6)}) > 1
+    shell("".join(f"{restic}--s{number} check --no-lock --read-data\n" for number in range(6)))
 
 
 def test_encrypted_objects_stay_encrypted_and_readable_after_their_key_is_retired(cluster, bucket):

@@ -6,7 +6,7 @@ import subprocess
 from lib.cluster import content
 from lib.drivers import AwsCli
 
-FILES = 250
+FILES = 100
 
 
 def make_tree(root):

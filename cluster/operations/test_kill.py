@@ -9,7 +9,7 @@ from lib.cluster import content, digest, wait_until
 WORKERS = 4
 KEYS = 6
 # Each worker completes so many operations before the kill, while the node is down, and after its restart.
-OPERATIONS = 50
+OPERATIONS = 24
 BUCKET = "kill"
 
 

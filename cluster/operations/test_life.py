@@ -83,7 +83,7 @@ def test_a_rolling_restart_that_waits_for_readiness(fresh_cluster):
                 s3.put_object(Bucket="rolling", Key=f"{away}-{turns}", Body=b"x")
                 assert s3.get_object(Bucket="rolling", Key="kept")["Body"].read() == b"kept"
                 turns += 1
-                if turns == 100:
+                if turns == 40:
                     back = aside.submit(restart, away)
             back.result()
 

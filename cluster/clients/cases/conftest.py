@@ -6,7 +6,7 @@ import pytest
 from world import World, cases_cluster
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def cases(tmp_path_factory):
     """The cluster of all cases that leave it intact."""
     yield from cases_cluster(tmp_path_factory.mktemp("cases"))

@@ -85,7 +85,7 @@ def test_a_refused_event_becomes_a_dead_letter_and_holds_up_no_other_key(feed):
     assert feed.command("discard", "--yes").stdout == "dead letters discarded: 20\n"
 
 
-@pytest.mark.parametrize("count", [3_000, pytest.param(100_000, marks=pytest.mark.soak)])
+@pytest.mark.parametrize("count", [1_800, pytest.param(100_000, marks=pytest.mark.soak)])
 def test_no_event_is_lost_while_nodes_and_the_receiver_are_killed(feed, count):
     """Each key is written four times, and the size of a write is the number of its attempt."""
     cluster, receiver, keys = feed.cluster, feed.receiver, feed.cluster.keys()

@@ -14,7 +14,7 @@ from lib.identities import server
 from store import Store
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def secure_cluster(tmp_path_factory):
     """Three nodes with TLS, a certificate of a private CA, and a key for encryption at rest."""
     files = tmp_path_factory.mktemp("authority")
