@@ -1,9 +1,12 @@
 # Functions that `cluster/test` and the files of cluster/steps share.
 #
 # A step has its description in the first line, adds its Debian packages to `packages`, and defines `run`.
+# It may enter a Python environment in `requirements`, to have it installed while earlier steps run.
 
 # Clients connect to localhost, not through a proxy with its own certificates.
 unset AWS_CA_BUNDLE CURL_CA_BUNDLE REQUESTS_CA_BUNDLE
+# Many images set this variable, with which each start of aws-cli would compile its sources again.
+unset PYTHONDONTWRITEBYTECODE
 
 passed_steps=()
 logs=.build-clients/logs
