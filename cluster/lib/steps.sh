@@ -59,6 +59,8 @@ print_slowest() {
 # Prints the numbers of passed and of failed tests in a log of `check`, Swift Testing and pytest.
 count_tests() {
     awk '/^passed: / { passed++ }
+        # Swift Testing cuts a line at a zero byte in an argument, so the next line continues it.
+        { sub(/^◇ .*✔ Test /, "✔ Test ") }
         /^[^ ]+ +Test / && !/ Test (run with|case) / { passed += / passed after /; failed += / failed after / }
         /^(=+ )?[0-9]+ (passed|failed|error|deselected|skipped).* in [0-9.]+s/ {
             for (i = 2; i <= NF; i++) {
