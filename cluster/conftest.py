@@ -34,7 +34,8 @@ def pytest_collect_directory(path, parent):
 
 def pytest_collection_modifyitems(items):
     """Runs the files about copies first, and those so long that the other workers would wait for them at the end."""
-    first = ("test_copy", "test_cases", "test_demo", "test_late", "test_openapi", "test_ways_and_rules", "test_jobs")
+    first = ("test_copy", "test_cases", "test_demo", "test_late")
+    first += ("test_backup", "test_jobs", "test_layout", "test_lifecycle", "test_openapi", "test_ways_and_rules")
     items.sort(key=lambda item: not item.path.name.startswith(first))
 
 

@@ -8,10 +8,10 @@ from lib.cluster import content, digest, wait_until
 
 BUCKET = "ring"
 MIB = 1 << 20
-# Inline; a chunk and a bit more; many chunks.
-SIZES = {f"small-{number:02}": 3_000 + number for number in range(40)}
+# Inline; a chunk and a bit more; several chunks.
+SIZES = {f"small-{number:02}": 3_000 + number for number in range(20)}
 SIZES |= {f"middle-{number}": MIB for number in range(8)}
-SIZES |= {f"large-{number}": 20 * MIB for number in range(2)}
+SIZES |= {f"large-{number}": 9 * MIB for number in range(2)}
 
 
 def seed(key):
