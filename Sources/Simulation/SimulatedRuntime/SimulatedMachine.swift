@@ -80,7 +80,8 @@ package final class SimulatedMachine: Sendable {
     ///
     /// Each `await` that suspends is followed by a job.
     package func crash(beforeJob count: Int) {
-        self.life.interrupt(beforeJob: count) { self.crash() }
+        // If that job never comes, the action must not keep the machine in memory.
+        self.life.interrupt(beforeJob: count) { [weak self] in self?.crash() }
     }
 
     /// Jobs of the present life that have become ready.

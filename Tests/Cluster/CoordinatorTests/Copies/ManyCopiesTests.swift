@@ -79,9 +79,9 @@ struct ManyCopiesTests {
             let source = Int(random.next() % UInt64(number))
             let request = CopyRequest(source: object("\(source)"), target: object("\(number)"))
             if random.next() % 8 == 0 {
-                let coordinator = cluster[Int(random.next() % 3)]
-                cluster.simulator.environment().background.run {
-                    _ = try? await coordinator.copy(request)
+                let node = cluster.nodes[Int(random.next() % 3)]
+                node.machine.environment.background.run {
+                    _ = try? await node.coordinator.copy(request)
                 }
                 await cluster.wait(.microseconds(Int(random.next() % 3_000)))
                 try await crashNow()
@@ -94,10 +94,10 @@ struct ManyCopiesTests {
         }
         for (index, name) in names.dropLast().enumerated() {
             if index % 10 == 9 {
-                let coordinator = cluster[index]
-                cluster.simulator.environment().background.run {
-                    try? await coordinator.delete(object("\(name)"))
-                    _ = await coordinator.maintenance.garbage.collect()
+                let node = cluster.nodes[index % 3]
+                node.machine.environment.background.run {
+                    try? await node.coordinator.delete(object("\(name)"))
+                    _ = await node.coordinator.maintenance.garbage.collect()
                 }
                 await cluster.wait(.microseconds(Int(random.next() % 3_000)))
                 try await crashNow()

@@ -187,7 +187,8 @@ struct ArchiveTests {
                         key,
                         generation: generation
                     )
-                    isFinished.withLock { $0 = true }
+                    // The teardown also resumes a task that the crash has stopped.
+                    isFinished.withLock { $0 = !cluster.simulator.isOver }
                 }
                 victim.machine.crash(beforeJob: job)
                 await cluster.wait(.seconds(1))
