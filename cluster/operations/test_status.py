@@ -37,7 +37,9 @@ def test_status_names_what_the_cluster_withstands_and_the_cure(fresh_cluster):
     assert "triolet layout replace n3" in warnings(cluster)["n3 is down"]
     wait_until(lambda: cluster.node_total(1, "triolet_cluster_nodes_up") == 2, "the metric follows")
     assert cluster.node_total(1, "triolet_cluster_tolerated_failures") == 0
-    assert cluster.node_total(1, "triolet_ready") == 1
+    assert cluster.readiness(1) == "ready"
+    # This gauge is sampled, so it may still have its value from the start of the node.
+    wait_until(lambda: cluster.node_total(1, "triolet_ready") == 1, "the metric of readiness follows")
     scrub = cluster.command("scrub", "start", check=False)
     assert scrub.returncode == 3 and "n2  scrub started" in scrub.stdout and "n3 does not respond" in scrub.stderr
 

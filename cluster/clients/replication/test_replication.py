@@ -175,7 +175,8 @@ def test_a_dead_target_blocks_no_write_and_its_objects_expire_only_here(pair, fi
     for number in range(260):
         pair.put("busy", str(number))
     wait_until(lambda: first.total("triolet_replication_lag_seconds", bucket=pair.bucket) >= 6, "no lag is reported")
-    assert first.total("triolet_replication_lag_bytes", bucket=pair.bucket) == 3
+    # On a slow machine that sample may be older than the last write.
+    wait_until(lambda: first.total("triolet_replication_lag_bytes", bucket=pair.bucket) == 3, "the lag is not 3 bytes")
     assert pair.header("busy") == "PENDING" and pair.status().error
     assert re.search(f"target: +{pair.bucket} .* s, 3 bytes", first.command("status", check=False).stdout)
     pair.link.is_cut = False
