@@ -223,11 +223,14 @@ def test_a_server_that_answers_200_to_everything_gets_no_success(triolet, proxy,
 
 
 @pytest.mark.parametrize("source", [__file__, "s3://{}/old"], ids=["upload", "job"])
-@pytest.mark.parametrize("moves", [False, True], ids=["same endpoint", "other endpoint"])
-def test_a_retry_takes_the_new_key_of_its_profile_but_no_new_endpoint(triolet, proxy, s3, bucket, source, moves):
+@pytest.mark.parametrize("edit", ["only the key", "scheme", "port"])
+def test_a_retry_takes_the_new_key_of_its_profile_but_no_new_endpoint(triolet, proxy, s3, bucket, source, edit):
     s3.put_object(Bucket=bucket, Key="old", Body=b"1")
     keys = triolet.variables
     triolet.variables = {"AWS_CONFIG_FILE": "config"}
+    url = keys["AWS_ENDPOINT_URL"]
+    edited = {"only the key": url, "scheme": url.replace("http:", "https:"), "port": "http://127.0.0.1:1"}[edit]
+    moves = edit == "port"
 
     def configure(endpoint, access_key):
         Path("config").write_text(
@@ -237,10 +240,10 @@ def test_a_retry_takes_the_new_key_of_its_profile_but_no_new_endpoint(triolet, p
 
     def hook(exchange):
         if len(proxy.seen) <= 3 and exchange.command != "POST":
-            configure("http://127.0.0.1:1" if moves else keys["AWS_ENDPOINT_URL"], "RENEWED")
+            configure(edited, "RENEWED")
             exchange.respond(503)
 
-    configure(keys["AWS_ENDPOINT_URL"], keys["AWS_ACCESS_KEY_ID"])
+    configure(url, keys["AWS_ACCESS_KEY_ID"])
     proxy.hook = hook
     triolet("cp", source.format(bucket), f"s3://{bucket}/new", exits=0 if moves else 2)
     assert ("Credential=RENEWED/" in proxy.seen[-1].headers["Authorization"]) != moves

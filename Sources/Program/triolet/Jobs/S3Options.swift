@@ -31,9 +31,13 @@ struct S3Options: ParsableArguments {
             return trial
         }
         return S3Session(client) { [endpoint = self.endpoint, profile = self.profile] in
-            // The rest of a transfer must not go to another store because the profile was edited.
-            let renewed = try? S3Client(endpoint: endpoint, profile: profile)
-            return renewed?.origin == client.origin ? renewed : nil
+            // An edit of the profile must not send the rest of a transfer to another store, or
+            // change its TLS settings.
+            guard var renewed = try? S3Client(endpoint: endpoint, profile: profile),
+                renewed.origin == client.origin
+            else { return nil }
+            renewed.http = client.http
+            return renewed
         }
     }
 }

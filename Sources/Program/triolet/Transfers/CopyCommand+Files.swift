@@ -126,8 +126,8 @@ extension CopyCommand {
         guard let received else { return }
         line.clear()
         signal(received.rawValue, SIG_DFL)
-        // Dispatch blocks the signal in its threads, and would consume one that is sent to the
-        // process. So this thread unblocks the signal, and sends it to itself.
+        // A signal that is sent to the whole process may fail to end it before the command
+        // exits. So this thread unblocks the signal, and sends it to itself.
         var mask = sigset_t()
         unsafe sigaddset(&mask, received.rawValue)
         unsafe pthread_sigmask(SIG_UNBLOCK, &mask, nil)
