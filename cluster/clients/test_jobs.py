@@ -231,11 +231,11 @@ def test_a_move_loses_no_write_to_its_source(cluster, bucket):
     assert {key: client.get(bucket, f"{'a' if key in left else 'b'}/{key}") for key in keys} == last
 
 
-@pytest.mark.parametrize("count", [10_000, pytest.param(100_000, marks=pytest.mark.soak)])
-def test_a_copy_is_exact_although_another_node_and_then_its_own_are_killed(fresh_cluster, count):
+@pytest.mark.parametrize("count, large", [(10_000, 1_000), pytest.param(100_000, 50_000, marks=pytest.mark.soak)])
+def test_a_copy_is_exact_although_another_node_and_then_its_own_are_killed(fresh_cluster, count, large):
     cluster, s3 = fresh_cluster, fresh_cluster.s3(2)
-    fill(cluster, "source", f"put:1KiB:64:{count * 9 // 10}")
-    fill(cluster, "source", f"put:64KiB:64:{count // 10}")
+    fill(cluster, "source", f"put:1KiB:64:{count - large}")
+    fill(cluster, "source", f"put:64KiB:64:{large}")
     s3.create_bucket(Bucket="target")
     watcher = Commands(cluster, node=2)
     job = Commands(cluster)("cp -r s3://source s3://target --detach").strip()
