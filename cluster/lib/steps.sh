@@ -108,9 +108,9 @@ pytest() {
     $venv/bin/pytest "$@"
 }
 
-# Runs the program named by `simulator` as one test.
+# Runs the program named by `simulator` as one test. For `in_parallel` the variable must be exported.
 simulate() {
-    check "triolet-sim $*" "$simulator" --jobs "$(nproc)" "$@"
+    check "triolet-sim $*" "$simulator" "$@"
 }
 
 # Downloads MinIO's client, which Debian 12 lacks, from the mirror that apt uses.
