@@ -1,14 +1,18 @@
-"""Start, stop and restart of clusters."""
+"""Start, stop, crash and restart of clusters."""
 
+import contextlib
 import json
 import os
+import resource
+import signal
 import stat
+import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from botocore.exceptions import ClientError
-from lib.cluster import Cluster, content, digest, wait_until
+from lib.cluster import Cluster, content, digest, started, wait_until
 
 
 @pytest.fixture
@@ -119,3 +123,55 @@ def test_reports_of_the_admin_port(cluster):
     assert all(sorted(nodes) == [0, 1, 2] for nodes in layout["partitions"])
     names = sorted(node["name"] for node in json.loads(cluster.admin(1, "/v1/nodes"))["nodes"])
     assert names == ["n1", "n2", "n3"]
+
+
+# Crashes (docs/operate/troubleshoot.md)
+
+
+@pytest.fixture
+def node(tmp_path):
+    """A stopped node, with the variable that the systemd unit sets."""
+    for node in started(tmp_path / "crash", nodes=1, environment={"SWIFT_BACKTRACE": "enable=no"}):
+        node.kill(1)
+        yield node
+
+
+def serve(node):
+    process = node.serve(1)
+    resource.prlimit(process.pid, resource.RLIMIT_CORE, (0, 0))
+    wait_until(lambda: node.readiness(1) == "ready", "the node does not serve")
+    return process
+
+
+def test_a_crash_logs_its_signal_and_addresses(node, time_limit):
+    for number in signal.SIGILL, signal.SIGSEGV, signal.SIGABRT:
+        process = serve(node)
+        process.send_signal(number)
+        assert process.wait(time_limit(1)) == -number
+        report = [line for line in node.log(1) if line["msg"] == "the node has crashed"][-1]
+        assert report["signal"] == number.name
+    # The first address is that of the handler, and the others are behind the signal's frame.
+    first, *others = report["addresses"].split()
+    symbols = subprocess.check_output(["nm", "--print-size", node.binary], text=True).splitlines()
+    start, size = next(
+        [int(word, 16) for word in line.split()[:2]] for line in symbols if line.endswith(" report_crash")
+    )
+    assert start < int(first, 16) < start + size and len(others) >= 2
+
+
+def test_a_crash_ends_the_process_although_its_log_takes_nothing(node, time_limit):
+    log = node.directory / "n1" / "log"
+    log.unlink()
+    os.mkfifo(log)
+    pipe = os.open(log, os.O_RDWR | os.O_NONBLOCK)
+    try:
+        process = serve(node)
+        with contextlib.suppress(BlockingIOError):
+            while os.write(pipe, b"\n"):
+                pass
+        process.send_signal(signal.SIGILL)
+        assert process.wait(time_limit(1)) == -signal.SIGKILL
+    finally:
+        os.close(pipe)
+        log.unlink()
+        log.touch()

@@ -71,6 +71,9 @@ int cplatform_random(void *bytes, size_t count);
 // Gives an open file the POSIX ACL of the file at a path, or none if that has none; 0 or an errno.
 int cplatform_copy_acl(const char *source, int target);
 
+// Makes each fatal signal write one line to the standard error before it ends the process.
+void cplatform_report_crashes(void);
+
 int cplatform_errno_not_found(void);
 int cplatform_errno_full(void);
 int cplatform_errno_over_quota(void);

@@ -27,7 +27,7 @@ struct ServeCommand: AsyncParsableCommand {
 
     /// Prepares the process for a node; call it before the first suspension.
     static func prepareProcess() {
-        CrashReports.disable(unlessSetIn: ProcessInfo.processInfo.environment)
+        CrashReports.install(environment: ProcessInfo.processInfo.environment)
         ProcessLimits.raiseOpenFiles()
         GlobalExecutor.useEventLoops()
     }
