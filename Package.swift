@@ -573,8 +573,8 @@ let package = Package(
             dependencies: [
                 "ChunkClient", "ChunkStore", "Content", "Coordinator", "HTTPServer", "Maintenance",
                 "Manifests", "Membership", "MetadataClient", "MetadataStore", "ObjectStore",
-                "PeerProtocol", "Peering", "Register", "Runtime", "S3Gateway", "S3Protocol",
-                "StoreModel", "Wire", .nioCore, .nioHTTP1,
+                "OutgoingHTTP", "PeerProtocol", "Peering", "Register", "Runtime", "S3Gateway",
+                "S3Protocol", "StoreModel", "TestSupport", "Wire", .nioCore, .nioHTTP1, .nioPosix,
             ],
             path: "Tests/Fuzz/FuzzTests",
             exclude: ["Corpus", "Runner.swift"]

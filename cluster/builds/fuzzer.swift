@@ -6,9 +6,11 @@ package.targets += [
     .target(name: "CFuzzer", path: "Tests/Fuzz/CFuzzer"),
     .executableTarget(
         name: "triolet-fuzz",
-        dependencies: fuzzTests.dependencies + ["CFuzzer"],
+        dependencies: fuzzTests.dependencies.filter {
+            if case .byNameItem("TestSupport", _) = $0 { false } else { true }
+        } + ["CFuzzer"],
         path: fuzzTests.path,
-        exclude: ["Corpus", "CorpusTests.swift"],
+        exclude: ["Corpus", "CorpusTests.swift", "ResponseGuardTests.swift"],
         swiftSettings: fuzzTests.swiftSettings,
         linkerSettings: [
             .unsafeFlags(["-sanitize=address", "-Xlinker", Context.environment["LIBFUZZER"] ?? ""]),

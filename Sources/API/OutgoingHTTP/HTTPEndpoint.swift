@@ -24,6 +24,9 @@ package struct HTTPEndpoint: Sendable {
         let reusesConnections: Bool
     }
 
+    /// The longest head of a request (60 KiB), which may repeat tokens and ids of the server.
+    static let headBytesMax = 60 << 10
+
     /// The library sets these per client, so each combination in the code has one, for good.
     private static let clients = Mutex<[ClientSettings: HTTPClient]>([:])
 
@@ -76,7 +79,7 @@ package struct HTTPEndpoint: Sendable {
     )
         async throws -> (head: HTTPResponseHead, body: HTTPResponseBody)
     {
-        var request = HTTPClientRequest(url: self.url(of: target))
+        var request = HTTPClientRequest(url: try self.url(of: target, headers: headers))
         request.method = method
         request.headers = headers
         request.tlsConfiguration = self.tls
@@ -128,7 +131,7 @@ package struct HTTPEndpoint: Sendable {
         let reader = StatusReader()
         do {
             let request = try HTTPClient.Request(
-                url: self.url(of: target),
+                url: self.url(of: target, headers: headers),
                 method: .POST,
                 headers: headers,
                 body: .byteBuffer(body),
@@ -145,7 +148,14 @@ package struct HTTPEndpoint: Sendable {
         return reader.status
     }
 
-    private func url(of target: String) -> String {
+    /// - Throws: if the head of the request exceeds ``headBytesMax``.
+    private func url(of target: String, headers: HTTPHeaders) throws(HTTPFailure) -> String {
+        let bytes = headers.reduce(target.utf8.count) {
+            $0 + $1.name.utf8.count + $1.value.utf8.count + 4
+        }
+        guard bytes <= Self.headBytesMax else {
+            throw .broken("the head of the request has more than \(Self.headBytesMax) bytes")
+        }
         precondition(target.utf8.first == UInt8(ascii: "/"), "A target cannot change the host.")
         return (self.tls == nil ? "http://" : "https://") + self.origin.description + target
     }
@@ -169,8 +179,12 @@ package struct HTTPEndpoint: Sendable {
             settings.connectionPool.idleTimeout = .seconds(3)
             settings.connectionPool.retryConnectionEstablishment = false
             settings.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = 1_024
-            // One read of up to 256 KiB costs less than the library's four reads of 64 KiB.
             settings.http1_1ConnectionDebugInitializer = { channel in
+                do { try ResponseGuard.install(in: channel, idleTimeout: key.idleTimeout) } catch {
+                    channel.close(promise: nil)
+                    return channel.eventLoop.makeFailedFuture(error)
+                }
+                // One read of up to 256 KiB costs less than the library's four reads of 64 KiB.
                 let buffers = AdaptiveRecvByteBufferAllocator(
                     minimum: 2_048,
                     initial: 2_048,
@@ -234,7 +248,7 @@ extension HTTPOrigin {
                 .notConnected(self, "timed out connecting")
             case .readTimeout, .writeTimeout, .deadlineExceeded:
                 .broken("timed out waiting for the server")
-            case .remoteConnectionClosed: .broken("the server closed the connection early")
+            case .remoteConnectionClosed: .closedEarly
             default: .broken(error.shortDescription)
             }
         case NIOSSLError.handshakeFailed, is NIOSSLExtraError: return .untrusted(self)
@@ -266,6 +280,7 @@ package struct HTTPResponseBody {
     /// Throws if the body ends early.
     package mutating func next() async throws -> ByteBuffer? {
         do { return try await self.parts.next(isolation: #isolation) } catch {
+            if error is ResponseGuard.EndOfRefusal { return nil }
             throw self.origin.failure(of: error) ?? error
         }
     }

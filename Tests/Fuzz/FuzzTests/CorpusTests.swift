@@ -17,21 +17,21 @@ struct CorpusTests {
     }
 
     @Test("Every corpus input passes its target's checks", arguments: FuzzTarget.all)
-    func replay(target: FuzzTarget) throws {
+    func replay(target: FuzzTarget) async throws {
         let inputs = try Self.inputs(target)
         #expect(inputs.count >= 3, "The fuzzer needs seed inputs.")
         for (name, bytes) in inputs {
             #expect(bytes.count <= Self.fileBytesMax, "\(name) is small")
-            #expect(throws: Never.self, "\(name)") { try target.check(bytes) }
+            await #expect(throws: Never.self, "\(name)") { try await target.replay(bytes) }
         }
     }
 
     @Test("So does every prefix of a corpus input", arguments: FuzzTarget.all)
-    func cutOff(target: FuzzTarget) throws {
+    func cutOff(target: FuzzTarget) async throws {
         for (name, bytes) in try Self.inputs(target) {
             for count in stride(from: 0, to: min(bytes.count, 4_096), by: 61) {
-                #expect(throws: Never.self, "\(name), \(count) bytes") {
-                    try target.check(Array(bytes.prefix(count)))
+                await #expect(throws: Never.self, "\(name), \(count) bytes") {
+                    try await target.replay(Array(bytes.prefix(count)))
                 }
             }
         }

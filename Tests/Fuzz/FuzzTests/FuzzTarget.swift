@@ -1,3 +1,6 @@
+import Dispatch
+import Synchronization
+
 /// A parser of external input, with properties that must hold for all inputs.
 struct FuzzTarget: Sendable {
     let name: String
@@ -5,6 +8,8 @@ struct FuzzTarget: Sendable {
     let bytesMax: Int
     /// Throws ``FuzzFailure`` if a property does not hold; traps count as failures, too.
     let check: @Sendable ([UInt8]) throws -> Void
+    /// The same for tests, which must not block a thread.
+    let replay: @Sendable ([UInt8]) async throws -> Void
 
     init(
         _ name: String,
@@ -14,6 +19,24 @@ struct FuzzTarget: Sendable {
         self.name = name
         self.bytesMax = bytesMax
         self.check = check
+        self.replay = { try check($0) }
+    }
+
+    /// Creates a target that uses sockets; the fuzzer's thread waits for it.
+    init(_ name: String, awaiting replay: @escaping @Sendable ([UInt8]) async throws -> Void) {
+        self.name = name
+        self.bytesMax = 1_024
+        self.replay = replay
+        self.check = { bytes in
+            let failure = Mutex<(any Error)?>(nil)
+            let done = DispatchSemaphore(value: 0)
+            Task { @Sendable in
+                do { try await replay(bytes) } catch { failure.withLock { $0 = error } }
+                done.signal()
+            }
+            done.wait()
+            if let error = failure.withLock({ $0 }) { throw error }
+        }
     }
 
     /// Input from clients.
@@ -31,6 +54,7 @@ struct FuzzTarget: Sendable {
         FuzzTarget("web-token", TokenTarget.checkWebToken),
         FuzzTarget("sts", TokenTarget.checkRequest),
         FuzzTarget("remote", RemoteTarget.check),
+        FuzzTarget("response", awaiting: ResponseTarget.check),
         FuzzTarget("slow-policy", bytesMax: 1_024, SlowRuleTarget.checkPolicy),
         FuzzTarget("slow-cors", bytesMax: 1_024, SlowRuleTarget.checkCORS),
         FuzzTarget("slow-lifecycle", bytesMax: 1_024, SlowRuleTarget.checkLifecycle),
