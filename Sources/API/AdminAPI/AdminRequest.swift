@@ -9,6 +9,8 @@ import StoreModel
 package struct AdminRequest: Sendable {
     /// Largest body in bytes (2 MiB).
     package static let bodyBytesMax = 2 << 20
+    /// The time for which the authorization of the head also covers the body.
+    private static let authorizationLifetime = Duration.milliseconds(500)
 
     package let method: HTTPMethod
     package let headers: HTTPHeaders
@@ -21,7 +23,10 @@ package struct AdminRequest: Sendable {
     /// The path segments that match a `{name}` of the route, in order.
     package var parameters: [String] = []
     package let audit: AuditNote
+    /// Authorizes the request again; ``decode(_:bytesMax:)`` calls it if the body has come late.
+    package var authorizeAgain: @Sendable () async throws -> Void = {}
     private let body: HTTPRequestBody
+    private let began = ContinuousClock.now
 
     /// - Throws: ``AdminError`` if the head is ambiguous, so that a proxy could parse it otherwise
     ///   (request smuggling).
@@ -58,6 +63,9 @@ package struct AdminRequest: Sendable {
         self.body = exchange.body
     }
 
+    /// The time since the head has arrived.
+    package var age: Duration { self.began.duration(to: .now) }
+
     /// Whether the client runs on this machine.
     var isLocal: Bool {
         guard let address = self.client.socket?.ipAddress else { return false }
@@ -79,6 +87,7 @@ package struct AdminRequest: Sendable {
                 throw AdminError(.tooLarge, "the body is too large (valid: at most \(limit))")
             }
         }
+        if self.age >= Self.authorizationLifetime { try await self.authorizeAgain() }
         try AdminJSON.checkText(Array(bytes))
         do { return try AdminJSON.decode(type, from: bytes) } catch let error as DecodingError {
             throw AdminError(.invalid, Self.text(error))

@@ -42,7 +42,12 @@ package struct AdminRouter: HTTPResponder {
                 note.event.action = description.id
                 isAudited = isAudited || description.revealsSecrets
             }
-            if route.access != .open { try await self.authorize(request, route.access) }
+            if route.access != .open {
+                request.authorizeAgain = { [request] in
+                    try await self.authorize(request, route.access)
+                }
+                try await self.authorize(request, route.access)
+            }
             response = try await route.handler(request)
         } catch let error as AdminError {
             // The message of an invalid request may quote a secret of its body.

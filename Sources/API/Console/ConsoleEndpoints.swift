@@ -90,7 +90,12 @@ struct ConsoleEndpoints: Sendable {
             request.audit.event.actor = session.credential.owner.displayName
             try self.sessions.beginRequest(of: session)
             defer { self.sessions.endRequest(of: session) }
-            return try await handler(request, session)
+            var guarded = request
+            guarded.authorizeAgain = {
+                try await self.sessions.session(in: request.headers, age: request.age)
+                    .checkConfirmed()
+            }
+            return try await handler(guarded, session)
         }
     }
 

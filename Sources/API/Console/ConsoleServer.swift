@@ -92,7 +92,7 @@ package struct ConsoleServer: Service, HTTPResponder {
         self.admin = AdminRouter(routes: adminRoutes, logger: logger, audit: tokens.audit) {
             request,
             access in
-            let session = try await sessions.session(in: request.headers)
+            let session = try await sessions.session(in: request.headers, age: request.age)
             request.audit.event.actor = session.credential.owner.displayName
             try sessions.checkAdmin(session)
             if request.method != .GET || access == .token { try session.checkConfirmed() }
@@ -189,6 +189,17 @@ package struct ConsoleServer: Service, HTTPResponder {
         if head.method == .HEAD { headers = ["Cache-Control": "no-store"] }
         try self.sessions.beginRequest(of: session)
         defer { self.sessions.endRequest(of: session) }
-        await self.s3.answer(exchange.forwarded(as: head, fixedHeaders: headers))
+        let arrival = min(self.sessions.now, self.sessions.expiry(of: session.token) - 1)
+        await self.s3.answer(exchange.forwarded(as: head, fixedHeaders: headers)) {
+            do throws(AdminError) {
+                try await self.sessions.verify(session.token, for: arrival).checkConfirmed()
+                return nil
+            } catch {
+                return S3Error(
+                    error.kind == .unavailable ? .serviceUnavailable : .accessDenied,
+                    error.message
+                )
+            }
+        }
     }
 }

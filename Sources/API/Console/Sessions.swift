@@ -171,18 +171,27 @@ final class Sessions: Sendable {
     }
 
     /// The session in the header `Authorization: Bearer TOKEN`; a cookie never counts.
-    func session(in headers: HTTPHeaders) async throws(AdminError) -> Session {
+    ///
+    /// `age` is the time since the request has arrived.
+    func session(in headers: HTTPHeaders, age: Duration = .zero) async throws(AdminError) -> Session
+    {
         guard let header = headers.first(name: "authorization"), header.hasPrefix("Bearer "),
             let token = SessionToken(parsing: header.dropFirst("Bearer ".count)),
             token.claims.download == nil
         else { throw AdminError(.unauthorized, "no session: sign in") }
-        return try await self.verify(token)
+        let arrival = (Duration.microseconds(self.time.wallMicroseconds) - age).components.seconds
+        return try await self.verify(token, for: arrival)
     }
 
+    /// Verifies a token; its expiry counts only if it precedes the `arrival` of the request.
+    ///
     /// - Throws: `unauthorized` if the token is wrong, or its session has ended.
-    func verify(_ token: SessionToken) async throws(AdminError) -> Session {
+    func verify(_ token: SessionToken, for arrival: Int64? = nil) async throws(AdminError)
+        -> Session
+    {
+        let arrival = arrival ?? self.now
         guard Int64(token.claims.issued) <= self.now + Self.skewMax,
-            self.now < self.expiry(of: token)
+            arrival < self.expiry(of: token)
         else { throw Self.ended }
         let credential = try await self.credential(
             for: token.claims.accessKey,
@@ -190,7 +199,8 @@ final class Sessions: Sendable {
         )
         let secret = credential?.secret ?? SecretKey("")
         guard token.isSigned(by: secret, in: self.tokens.keys.clusterSecrets()), let credential,
-            credential.refusal(at: CalendarTime(seconds: self.now)) == nil,
+            credential.refusal(at: CalendarTime(seconds: arrival)) == nil,
+            credential.revocation(at: CalendarTime(seconds: self.now)) == nil,
             credential.owner.role?.console != .off,
             token.claims.provider != nil || token.claims.generation == credential.status.generation
         else {

@@ -82,6 +82,9 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
     // Jobs.
     case moveIgnoresSourceChange = "a move deletes a source that has changed since its copy (JOB-4)"
     case jobReplacesLaterWrite = "a resumed job replaces a client's write to the target (JOB-2)"
+    case runnerNotConfirmed = "a runner writes without a read of its job (JOB-6)"
+    case interruptedPageNotDecided = "a job ends with the undecided writes of a page (JOB-7)"
+    case absenceNotCommitted = "a deletion of an absent key ignores undecided writes (JOB-8)"
 
     // Imports.
     case deletionNotRemembered = "a deletion during a move leaves a tombstone (UP-1)"
@@ -93,6 +96,7 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
     case listSurvivesOutage = "a list has only our keys while the source does not answer (UP-6)"
     case listPassesSourcePage = "a merged page goes beyond the end of the source's page (UP-6)"
     case deletionsForgottenEarly = "a finish forgets deletions before it cuts the link (UP-7)"
+    case finishWithoutAllNodes = "a finish forgets deletions while a node is absent (UP-7)"
     case renameDuringLiveMove = "a rename is allowed, and sees only what has arrived (UP-8)"
     case importTrustsList = "a finish deletes the keys that the source's list lacks (UP-9)"
 

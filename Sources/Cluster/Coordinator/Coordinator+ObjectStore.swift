@@ -33,8 +33,10 @@ extension Coordinator: ObjectStore {
         try await self.operations.buckets.create(name, settings: settings)
     }
 
-    package func set(_ setting: BucketSetting, of name: BucketName) async throws(ClusterError) {
-        try await self.operations.buckets.set(setting, of: name)
+    package func set(_ setting: BucketSetting, of bucket: some BucketSelector)
+        async throws(ClusterError)
+    {
+        try await self.operations.buckets.set(setting, of: bucket)
     }
 
     package func bucket(_ name: BucketName) async throws(ClusterError) -> BucketSummary {
@@ -47,16 +49,16 @@ extension Coordinator: ObjectStore {
         )
     }
 
-    package func usage(of name: BucketName) async throws(ClusterError) -> Usage {
-        let bucket =
-            if let cached = self.metadata.freshCachedBucket(of: name) { cached } else {
-                try await self.metadata.bucketRecord(name)
+    package func usage(of bucket: some BucketSelector) async throws(ClusterError) -> Usage {
+        let record =
+            if let cached = self.metadata.freshCachedBucket(of: bucket) { cached } else {
+                try await self.metadata.bucketRecord(bucket)
             }
-        return try await self.metadata.usage(of: [bucket.id]).buckets[0]
+        return try await self.metadata.usage(of: [record.id]).buckets[0]
     }
 
-    package func deleteBucket(_ name: BucketName) async throws(ClusterError) {
-        try await self.operations.buckets.deleteBucket(name)
+    package func deleteBucket(_ bucket: some BucketSelector) async throws(ClusterError) {
+        try await self.operations.buckets.deleteBucket(bucket.reference)
     }
 
     // MARK: - Encryption

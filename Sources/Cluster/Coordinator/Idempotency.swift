@@ -131,7 +131,7 @@ final class Idempotency: Sendable {
 
 extension ByteWriter {
     mutating func write(_ name: ObjectName) {
-        self.writeString(name.bucket.text)
+        self.writeString(name.bucket.name.text)
         self.writeBytes(name.key.bytes)
         if let snapshot = name.snapshot { self.write(snapshot) }
     }
@@ -180,7 +180,7 @@ extension ClusterError.Code {
             .outcomeUnknown, .dataUnavailable, .storageFull, .notReady, .internalError,
             .locked, .lockNotEnabled, .lockNeedsVersioning, .timeUnconfirmed, .olderRelease,
             .noClusterKeys, .unknownKey, .keyUnavailable, .snapshotConflict, .snapshotProtected,
-            .snapshotUnavailable, .forkInProgress, .invalidBucketName:
+            .snapshotUnavailable, .forkInProgress, .invalidBucketName, .notAuthorized:
             false
         }
     }

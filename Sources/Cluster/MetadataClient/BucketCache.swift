@@ -1,3 +1,4 @@
+package import ObjectStore
 package import Runtime
 package import StoreModel
 import Synchronization
@@ -27,8 +28,10 @@ package final class BucketCache: Sendable {
     package func name(of id: BucketID) -> BucketName? { self.names.withLock { $0.value(for: id) } }
 
     /// The bucket as last read, whatever its age and state.
-    package func value(for name: BucketName) -> BucketRecord? {
-        self.entries.withLock { $0.value(for: name)?.record }
+    package func value(for bucket: some BucketSelector) -> BucketRecord? {
+        let bucket = bucket.reference
+        let record = self.entries.withLock { $0.value(for: bucket.name)?.record }
+        return record.flatMap { bucket.matches($0.id) ? $0 : nil }
     }
 
     /// The bucket if it was last read from these bytes; each write would decode it again otherwise.

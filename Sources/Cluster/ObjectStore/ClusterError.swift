@@ -26,6 +26,8 @@ package struct ClusterError: Error, Sendable, CustomStringConvertible {
         case bucketNotEmpty
         /// A new bucket would have a dash beside a dot.
         case invalidBucketName
+        /// The request has waited, and its right has ended or cannot be confirmed.
+        case notAuthorized
         /// The user owns as many buckets as allowed.
         case tooManyBuckets
         /// The key has no version, or the newest one is a delete marker: ``ClusterError/marker``.
@@ -202,6 +204,7 @@ extension ClusterError.Code {
         case .bucketNotFound: "the bucket does not exist"
         case .bucketAlreadyOwned: "the bucket already exists"
         case .bucketNotEmpty: "the bucket has objects, versions or open uploads"
+        case .notAuthorized: "the request is not authorized any more"
         case .invalidBucketName: "the name of a bucket has no dash beside a dot"
         case .tooManyBuckets: "the user has too many buckets"
         case .objectNotFound: "the object does not exist"

@@ -10,7 +10,12 @@ package protocol JobStore: Sendable {
     ///
     /// - Throws: `sourceBucketNotFound`, `bucketNotFound`, `rollbackInProgress`; after
     ///   `outcomeUnknown` it may run.
-    func start(_ definition: JobDefinition, for sender: JobSender, following earlier: JobRecord?)
+    func start(
+        _ definition: JobDefinition,
+        in source: some BucketSelector,
+        for sender: JobSender,
+        following earlier: JobRecord?
+    )
         async throws(ClusterError)
         -> Result<JobRecord, JobRefusal>
 

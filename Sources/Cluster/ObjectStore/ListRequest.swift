@@ -1,7 +1,7 @@
 package import StoreModel
 
 package struct ListRequest: Hashable, Sendable {
-    package let bucket: BucketName
+    package let bucket: BucketReference
     /// The ``Snapshot/generation`` of the snapshot that is listed; nil for the bucket itself.
     package var snapshot: UInt64?
     package var prefix: [UInt8]
@@ -13,13 +13,13 @@ package struct ListRequest: Hashable, Sendable {
     package var limit: Int
 
     package init(
-        bucket: BucketName,
+        bucket: some BucketSelector,
         prefix: [UInt8] = [],
         delimiter: [UInt8]? = nil,
         after: [UInt8]? = nil,
         limit: Int = Limit.listEntries
     ) {
-        self.bucket = bucket
+        self.bucket = bucket.reference
         self.prefix = prefix
         self.delimiter = delimiter
         self.after = after

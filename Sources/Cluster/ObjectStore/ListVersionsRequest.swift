@@ -14,7 +14,7 @@ package struct ListVersionsRequest: Hashable, Sendable {
         }
     }
 
-    package let bucket: BucketName
+    package let bucket: BucketReference
     package var prefix: [UInt8]
     /// Nil lists all versions one by one.
     package var delimiter: [UInt8]?
@@ -23,13 +23,13 @@ package struct ListVersionsRequest: Hashable, Sendable {
     package var limit: Int
 
     package init(
-        bucket: BucketName,
+        bucket: some BucketSelector,
         prefix: [UInt8] = [],
         delimiter: [UInt8]? = nil,
         after: Marker? = nil,
         limit: Int = Limit.listEntries
     ) {
-        self.bucket = bucket
+        self.bucket = bucket.reference
         self.prefix = prefix
         self.delimiter = delimiter
         self.after = after

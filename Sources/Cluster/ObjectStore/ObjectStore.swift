@@ -5,7 +5,7 @@ package import StoreModel
 ///
 /// All operations on one key are linearizable. Errors: ``ClusterError``; all operations throw
 /// `quorumUnavailable`, `busy` and `notReady`, those on a bucket `bucketNotFound`, and those that
-/// write `outcomeUnknown`.
+/// write `outcomeUnknown` and `notAuthorized`.
 package protocol ObjectStore: Sendable {
     // MARK: - Buckets
 
@@ -19,21 +19,22 @@ package protocol ObjectStore: Sendable {
     ) async throws(ClusterError)
 
     /// Changes a setting of a bucket; it applies to every operation that starts after this returns.
-    func set(_ setting: BucketSetting, of name: BucketName) async throws(ClusterError)
+    func set(_ setting: BucketSetting, of bucket: some BucketSelector) async throws(ClusterError)
 
+    /// The bucket that has this name now; all other operations need its ``BucketReference``.
     func bucket(_ name: BucketName) async throws(ClusterError) -> BucketSummary
 
     /// The sizes of a bucket, with the writes that have reached all replicas.
     ///
     /// - Throws: `notReady` while all replicas of a partition count their rows after a crash.
-    func usage(of name: BucketName) async throws(ClusterError) -> Usage
+    func usage(of bucket: some BucketSelector) async throws(ClusterError) -> Usage
 
     /// Deletes an empty bucket.
     ///
     /// A concurrent put either keeps the bucket, or fails.
     ///
     /// - Throws: `bucketNotEmpty`.
-    func deleteBucket(_ name: BucketName) async throws(ClusterError)
+    func deleteBucket(_ bucket: some BucketSelector) async throws(ClusterError)
 
     /// The names of the webhooks to which a bucket may subscribe, sorted.
     func webhooks(allowedFor bucket: BucketName) async throws(ClusterError) -> [String]

@@ -2,15 +2,15 @@ package import StoreModel
 
 /// A bucket and a key.
 package struct ObjectName: Hashable, Sendable, CustomStringConvertible {
-    package let bucket: BucketName
+    package let bucket: BucketReference
     package let key: ObjectKey
     /// For reads and sources of copies: the ``Snapshot/generation`` of the snapshot that is read.
     package let snapshot: UInt64?
     /// For the same: whether an object that only the source of a live move has counts as absent.
     package var skipsUpstream = false
 
-    package init(_ bucket: BucketName, _ key: ObjectKey, snapshot: UInt64? = nil) {
-        self.bucket = bucket
+    package init(_ bucket: some BucketSelector, _ key: ObjectKey, snapshot: UInt64? = nil) {
+        self.bucket = bucket.reference
         self.key = key
         self.snapshot = snapshot
     }
@@ -20,6 +20,7 @@ package struct ObjectName: Hashable, Sendable, CustomStringConvertible {
 
 package struct BucketSummary: Hashable, Sendable {
     package let name: BucketName
+    package let id: BucketID
     package let created: HybridTime
     package let settings: BucketSettings
     /// The sealed ones, oldest first.
@@ -30,16 +31,18 @@ package struct BucketSummary: Hashable, Sendable {
 
     package init(
         name: BucketName,
+        id: BucketID = .unstored,
         created: HybridTime,
         settings: BucketSettings = BucketSettings()
     ) {
         self.name = name
+        self.id = id
         self.created = created
         self.settings = settings
     }
 
     package init(_ name: BucketName, _ record: BucketRecord) {
-        self.init(name: name, created: record.created, settings: record.settings)
+        self.init(name: name, id: record.id, created: record.created, settings: record.settings)
         self.snapshots = record.snapshots.filter(\.isSealed)
         self.origin = record.origin
         self.isFilling = record.state == .filling

@@ -2,7 +2,7 @@ package import StoreModel
 
 /// Moves an object to another key of the same bucket.
 package struct RenameRequest: Sendable {
-    package let bucket: BucketName
+    package let bucket: BucketReference
     package let source: ObjectKey
     package let target: ObjectKey
     package var token: ClientToken?
@@ -17,11 +17,11 @@ package struct RenameRequest: Sendable {
     package init(
         _ source: ObjectKey,
         to target: ObjectKey,
-        in bucket: BucketName,
+        in bucket: some BucketSelector,
         sourceCheck: @escaping @Sendable (ObjectSummary) throws(ClusterError) -> Void = { _ in },
         targetCheck: @escaping @Sendable (ObjectSummary?) -> WriteRefusal? = { _ in nil }
     ) {
-        self.bucket = bucket
+        self.bucket = bucket.reference
         self.source = source
         self.target = target
         self.sourceCheck = sourceCheck

@@ -19,7 +19,7 @@ package protocol SnapshotStore: Sendable {
     /// Deletes a snapshot by its name or version; a protected one only `asAdministrator`.
     ///
     /// - Throws: `snapshotNotFound`, `snapshotProtected`; `snapshotConflict` while a job reads it.
-    func delete(_ label: String, of bucket: BucketName, asAdministrator: Bool)
+    func delete(_ label: String, of bucket: some BucketSelector, asAdministrator: Bool)
         async throws(ClusterError)
 
     /// Creates a bucket, and starts the job that fills it from a snapshot.
@@ -28,12 +28,17 @@ package protocol SnapshotStore: Sendable {
     ///
     /// - Returns: the job; that of an earlier request if it fills this bucket, or just has.
     /// - Throws: `bucketAlreadyOwned`, `quotaExceeded`, `tooManyBuckets`, and as ``create(_:)``.
-    func fork(_ source: BucketName, at label: String?, as target: BucketName, for sender: JobSender)
+    func fork(
+        _ source: some BucketSelector,
+        at label: String?,
+        as target: BucketName,
+        for sender: JobSender
+    )
         async throws(ClusterError) -> JobRecord
 }
 
 package struct SnapshotRequest: Sendable {
-    package let bucket: BucketName
+    package let bucket: BucketReference
     package let name: SnapshotName?
     /// Whether no access key may delete the snapshot.
     package let isProtected: Bool
@@ -41,8 +46,12 @@ package struct SnapshotRequest: Sendable {
     /// The keys that a rollback freezes at the instant of the snapshot.
     package var freeze: WriteFreeze?
 
-    package init(of bucket: BucketName, name: SnapshotName? = nil, isProtected: Bool = false) {
-        self.bucket = bucket
+    package init(
+        of bucket: some BucketSelector,
+        name: SnapshotName? = nil,
+        isProtected: Bool = false
+    ) {
+        self.bucket = bucket.reference
         self.name = name
         self.isProtected = isProtected
     }

@@ -104,7 +104,7 @@ package struct ListUploadsRequest: Hashable, Sendable {
         }
     }
 
-    package let bucket: BucketName
+    package let bucket: BucketReference
     package var prefix: [UInt8]
     /// Nil lists all uploads one by one.
     package var delimiter: [UInt8]?
@@ -113,13 +113,13 @@ package struct ListUploadsRequest: Hashable, Sendable {
     package var limit: Int
 
     package init(
-        bucket: BucketName,
+        bucket: some BucketSelector,
         prefix: [UInt8] = [],
         delimiter: [UInt8]? = nil,
         after: Marker? = nil,
         limit: Int = Limit.listEntries
     ) {
-        self.bucket = bucket
+        self.bucket = bucket.reference
         self.prefix = prefix
         self.delimiter = delimiter
         self.after = after

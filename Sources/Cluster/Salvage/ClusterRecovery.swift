@@ -177,7 +177,7 @@ package final class ClusterRecovery: SalvageTarget {
                 settings: BucketSettings(versioning: .enabled)
             )
             try await self.retrying {
-                try await self.coordinator.restoreBucket(key.name.bucket, record: record)
+                try await self.coordinator.restoreBucket(key.name.bucket.name, record: record)
             }
         }
         var losses: [SalvageLoss] = []

@@ -15,11 +15,11 @@ package enum BucketChange: RegisterChange {
     /// Creates the bucket with this record if it does not exist.
     case create(BucketRecord)
     /// Starts the deletion of the bucket if it is active in that generation, without snapshots.
-    case beginDelete(generation: UInt64)
+    case beginDelete(BucketID, generation: UInt64)
     /// Cancels the deletion of the bucket in that generation.
-    case abortDelete(generation: UInt64)
+    case abortDelete(BucketID, generation: UInt64)
     /// Finishes the deletion of the bucket in that generation.
-    case finishDelete(generation: UInt64)
+    case finishDelete(BucketID, generation: UInt64)
     /// Changes a setting of the bucket with this id if it is active.
     case set(BucketID, BucketSetting)
 
@@ -55,19 +55,19 @@ package enum BucketChange: RegisterChange {
             try record.settings.assignSubscribers(after: nil, in: record.generation)
             record.settings.startReplication(in: record.generation)
             return try Self.write(record, after: current, outcome: .created)
-        case (.beginDelete(let generation), var record?)
-        where record.state == .active && record.generation == generation
+        case (.beginDelete(let id, let generation), var record?)
+        where record.id == id && record.state == .active && record.generation == generation
             && record.snapshots.isEmpty:
             record.state = .deleting
             record.generation += 1
             return try Self.write(record, after: current, outcome: .deleting(record))
-        case (.abortDelete(let generation), var record?)
-        where record.state == .deleting && record.generation == generation:
+        case (.abortDelete(let id, let generation), var record?)
+        where record.id == id && record.state == .deleting && record.generation == generation:
             record.state = .active
             record.generation += 1
             return try Self.write(record, after: current, outcome: .aborted)
-        case (.finishDelete(let generation), let record?)
-        where record.state == .deleting && record.generation == generation:
+        case (.finishDelete(let id, let generation), let record?)
+        where record.id == id && record.state == .deleting && record.generation == generation:
             return .write(body: nil, hasGarbage: false, .deleted)
         case (.set(let id, let setting), var record?)
         where record.state == .active && record.id == id:

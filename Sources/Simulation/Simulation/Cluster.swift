@@ -59,6 +59,7 @@ final class Cluster: Sendable {
         self.settings = settings
         self.runsJobs =
             scenario.hasJobs || scenario.hasLocks || scenario.hasSnapshots || scenario.hasImports
+            || !scenario.frozenJobs.isEmpty
         self.mixesEncryption = !scenario.seed.isMultiple(of: 3)
         self.log = log
         for member in self.all {

@@ -36,6 +36,7 @@ package struct World: Sendable {
     private let locks: LockClient?
     private let snapshots: SnapshotClient?
     private let drill: Drill
+    private let remote: SimulatedRemote
 
     private init(_ scenario: Scenario, _ simulator: Simulator, _ log: EventLog) {
         let remote = SimulatedRemote(simulator)
@@ -100,6 +101,7 @@ package struct World: Sendable {
                 history: history,
                 areClocksExact: scenario.hasExactClocks
             ) : nil
+        self.remote = remote
         self.drill = Drill(cluster, history: history, scenario: scenario)
         self.changer = scenario.layoutChanges.map { LayoutChanger($0, cluster, history) }
         let uses: @Sendable (Member) -> Bool = { [faults] in !faults.isIdle($0) }
@@ -331,10 +333,12 @@ package struct World: Sendable {
 
     /// Runs the drills, and then one more rotation, which meets the rows that they have left.
     private func runDrills() async {
-        guard !self.scenario.drills.isEmpty else { return }
+        guard !self.scenario.drills.isEmpty || !self.scenario.frozenJobs.isEmpty else { return }
         for _ in 0..<Int(Self.timeout.components.seconds) where self.changer?.isRunning == true {
             await self.simulator.sleep(nanoseconds: 1_000_000_000)
         }
+        await self.drill.freezeRunners(importingFrom: self.remote)
+        guard !self.scenario.drills.isEmpty else { return }
         await self.drill.run {
             self.keyOperator?.rotate(to: 3)
             await self.keyOperator?.retire(version: 2, self.inspection, keys: self.workload.allKeys)

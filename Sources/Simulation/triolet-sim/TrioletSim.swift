@@ -87,6 +87,9 @@ struct TrioletSim: AsyncParsableCommand {
     @Flag(help: "In every run, fail what the cluster allows, during long uploads and downloads.")
     var drills = false
 
+    @Flag(help: "In every run, freeze the runner of each kind of job until after the job's end.")
+    var frozenRunners = false
+
     @Flag(help: "Mostly renames in every run.")
     var renames = false
 
@@ -179,6 +182,7 @@ struct TrioletSim: AsyncParsableCommand {
         if self.coded { scenario.codeContent() }
         if self.disks { scenario.addDisks() }
         if self.zones { scenario.add(.zones) }
+        if self.frozenRunners { scenario.freezeRunners() }
         if self.drills {
             scenario.add(.longTransfers)
             scenario.drawDrills()

@@ -30,16 +30,31 @@ struct BucketChangeTests {
         )
         #expect(created.outcome == .created)
         let begun = try #require(
-            written(try Self.apply(.beginDelete(generation: 1), to: Self.bucket(.active, 1)))
+            written(
+                try Self.apply(
+                    .beginDelete(BucketID(7), generation: 1),
+                    to: Self.bucket(.active, 1)
+                )
+            )
         )
         #expect(begun.outcome == .deleting(Self.bucket(.deleting, 2)))
         let ended = try #require(
-            written(try Self.apply(.finishDelete(generation: 2), to: Self.bucket(.deleting, 2)))
+            written(
+                try Self.apply(
+                    .finishDelete(BucketID(7), generation: 2),
+                    to: Self.bucket(.deleting, 2)
+                )
+            )
         )
         #expect(ended.outcome == .deleted)
         #expect(ended.body == nil)
         let aborted = try #require(
-            written(try Self.apply(.abortDelete(generation: 2), to: Self.bucket(.deleting, 2)))
+            written(
+                try Self.apply(
+                    .abortDelete(BucketID(7), generation: 2),
+                    to: Self.bucket(.deleting, 2)
+                )
+            )
         )
         let body = try #require(aborted.body)
         #expect(try BucketRecord(decoding: body) == Self.bucket(.active, 3))
@@ -48,7 +63,10 @@ struct BucketChangeTests {
     @Test("A bucket with the highest generation is refused: a damaged record may have it")
     func lastGeneration() {
         #expect(throws: RecordError.invalid("generation")) {
-            try Self.apply(.beginDelete(generation: .max), to: Self.bucket(.active, .max))
+            try Self.apply(
+                .beginDelete(BucketID(7), generation: .max),
+                to: Self.bucket(.active, .max)
+            )
         }
     }
 
@@ -101,13 +119,23 @@ struct BucketChangeTests {
         let deleting = Self.bucket(.deleting, 4)
         for (change, record) in [
             (.create(active), active), (.create(active), deleting),
-            (.beginDelete(generation: 1), active), (.beginDelete(generation: 4), deleting),
-            (.finishDelete(generation: 3), active), (.finishDelete(generation: 2), deleting),
-            (.abortDelete(generation: 3), active), (.abortDelete(generation: 2), deleting),
+            (.beginDelete(BucketID(7), generation: 1), active),
+            (.beginDelete(BucketID(7), generation: 4), deleting),
+            (.finishDelete(BucketID(7), generation: 3), active),
+            (.finishDelete(BucketID(7), generation: 2), deleting),
+            // These steps belong to an earlier bucket of the same name.
+            (.beginDelete(BucketID(6), generation: 3), active),
+            (.finishDelete(BucketID(6), generation: 4), deleting),
+            (.abortDelete(BucketID(6), generation: 4), deleting),
+            (.abortDelete(BucketID(7), generation: 3), active),
+            (.abortDelete(BucketID(7), generation: 2), deleting),
         ] as [(BucketChange, BucketRecord)] {
             #expect(kept(try Self.apply(change, to: record)) == .unchanged(record))
         }
-        #expect(kept(try Self.apply(.finishDelete(generation: 1), to: nil)) == .unchanged(nil))
+        #expect(
+            kept(try Self.apply(.finishDelete(BucketID(7), generation: 1), to: nil))
+                == .unchanged(nil)
+        )
     }
 
     @Test("The first layout is created once; later proposals get the existing one")

@@ -59,6 +59,19 @@ extension AccessControl {
         }
     }
 
+    /// A version with its present ACL and tags; as it was read if it is replaced or deleted.
+    ///
+    /// It is read again only if those decide the `authorization`.
+    func present(_ object: ObjectSummary, at name: ObjectName, for authorization: Authorization)
+        async throws(S3Error) -> ObjectSummary
+    {
+        guard authorization.verdict == .open, name.snapshot == nil else { return object }
+        var name = name
+        name.skipsUpstream = true
+        let found = try await self.existingObject(name, version: object.name ?? .null)
+        return if let found, found.version == object.version { found } else { object }
+    }
+
     /// Reads a version for a decision; nil if there is none, or a delete marker.
     func existingObject(_ name: ObjectName, version: VersionName?) async throws(S3Error)
         -> ObjectSummary?
@@ -68,7 +81,7 @@ extension AccessControl {
         } catch {
             switch error.code {
             case .objectNotFound, .versionNotFound, .versionIsMarker: return nil
-            default: throw S3Error(error, about: ErrorSubject(bucket: name.bucket.text))
+            default: throw S3Error(error, about: ErrorSubject(bucket: name.bucket.name.text))
             }
         }
     }

@@ -79,15 +79,24 @@ final class AccessControl: StoreClient {
         return authorized
     }
 
-    /// The access control of the source's bucket, or of its snapshot; nil for the root user.
-    func access(to source: CopySource, as name: ObjectName, _ request: GatewayRequest)
-        async throws(S3Error)
-        -> BucketAccess?
+    /// The source of a copy, and the access control of its bucket or snapshot; nil for root.
+    func access(
+        to source: CopySource,
+        in bucket: (name: BucketName, snapshot: UInt64?),
+        _ request: GatewayRequest
+    )
+        async throws(S3Error) -> (name: ObjectName, access: BucketAccess?)
     {
-        if Authorizer.isUnrestricted(request.sender.user) { return nil }
-        let access = try await self.access(toBucket: name.bucket, of: source, request)
-        guard name.snapshot != nil else { return access }
-        return try await self.access(toSnapshotOf: access, reading: name)
+        let access =
+            Authorizer.isUnrestricted(request.sender.user)
+            ? nil : try await self.access(toBucket: bucket.name, of: source, request)
+        let name = ObjectName(
+            request.reference(to: bucket.name),
+            source.key,
+            snapshot: bucket.snapshot
+        )
+        guard let access, name.snapshot != nil else { return (name, access) }
+        return (name, try await self.access(toSnapshotOf: access, reading: name))
     }
 
     private func access(toBucket name: BucketName, of source: CopySource, _ request: GatewayRequest)
@@ -98,7 +107,7 @@ final class AccessControl: StoreClient {
         subject.source = source
         let bucket = try await self.withS3Errors(subject) { () throws(ClusterError) in
             do throws(ClusterError) {
-                return try await self.store.bucket(name)
+                return try await self.bucket(name, for: request)
             } catch {
                 guard error.code == .bucketNotFound else { throw error }
                 throw ClusterError(.sourceBucketNotFound)
@@ -144,10 +153,10 @@ final class AccessControl: StoreClient {
             var bucket = request.bucket
             if name.hasPrefix("x-amz-source"), let text = request.headers.first("x-amz-copy-source")
             {
-                bucket = try await self.snapshots.name(of: try CopySource(parsing: text)).bucket
+                bucket = try await self.snapshots.bucket(of: try CopySource(parsing: text)).name
             }
             let found = try await self.withS3Errors(request.subject) { () throws(ClusterError) in
-                try await self.store.bucket(bucket)
+                try await self.bucket(bucket, for: request)
             }
             let users = await self.credentials.users()
             guard expected == users.owner(found.settings.access.owner).account else {
@@ -167,6 +176,19 @@ final class AccessControl: StoreClient {
             access: try await self.newObjectAccess(request),
             lock: try request.newLock()
         )
+    }
+
+    /// Repeats the decisions about a new object for a request that has been authorized again.
+    ///
+    /// `access` is the ACL with which the object is being written.
+    func checkNewObject(_ request: GatewayRequest, stillGets access: AccessList)
+        async throws(S3Error)
+    {
+        _ = try request.newLock()
+        _ = try request.replica()
+        guard try await self.newObjectAccess(request) == access else {
+            throw RequestRights.outdated
+        }
     }
 
     /// The ACL of the object that the request creates.

@@ -10,7 +10,7 @@ extension GatewayRequest {
     /// one to be read or deleted. Source: IAM User Guide, "AWS global condition context keys"; S3
     /// API Reference, "Amazon S3 Signature Version 4 Authentication Specific Policy Keys".
     func policyContext(version: String?) throws(S3Error) -> PolicyContext {
-        var context = PolicyContext(of: self.sender.user, at: self.received)
+        var context = PolicyContext(of: self.sender.user, at: self.renewed ?? self.received)
         context.set(self.exchange.client, isSecure: self.exchange.isSecure)
         context["s3:TlsVersion"] = self.exchange.tlsVersion.map { [$0] }
         context["aws:RequestedRegion"] = [self.region]

@@ -1,13 +1,14 @@
 import ObjectStore
 import S3Protocol
 import StoreModel
+import Synchronization
 
 /// Authorizes a copy, a part copy or a rename once its source has been read.
 ///
 /// The target inherits properties that no header names. So the target's policy judges the request
 /// as the PutObject that would create the same object. Before the source was read, the request has
 /// passed if any source could. Source: docs/reference/s3.md, "Authorization".
-struct SourceAuthorization: Sendable {
+final class SourceAuthorization: Sendable {
     /// For reading the source's content.
     let reading: Authorization
     /// The object that is read, which may be in a snapshot.
@@ -18,7 +19,9 @@ struct SourceAuthorization: Sendable {
     private let access: BucketAccess?
     private let request: GatewayRequest
     private let operation: S3Operation
-    private let store: any ObjectStore
+    private let control: AccessControl
+    /// The source as it was last given to ``check(_:)``.
+    private let checked = Mutex<ObjectSummary?>(nil)
 
     /// - Throws: `AccessDenied` if the sender may read the source in no case.
     init(
@@ -30,11 +33,12 @@ struct SourceAuthorization: Sendable {
         self.source = source
         self.request = request
         self.operation = operation
-        self.store = control.store
-        self.name =
+        self.control = control
+        let bucket =
             operation == .renameObject
-            ? ObjectName(source.bucket, source.key) : try await control.snapshots.name(of: source)
-        let access = try await control.access(to: source, as: self.name, request)
+            ? (source.bucket, nil) : try await control.snapshots.bucket(of: source)
+        let (name, access) = try await control.access(to: source, in: bucket, request)
+        self.name = name
         self.access = access
         self.reading = try Authorizer.authorize(
             request.sender.user,
@@ -44,8 +48,33 @@ struct SourceAuthorization: Sendable {
         )
     }
 
+    /// Whether the source is the object that the request writes.
+    var isOfTarget: Bool {
+        self.name.snapshot == nil && self.name.bucket.name == self.request.bucket
+            && self.name.key == self.request.resource.key
+    }
+
+    /// Repeats all decisions for the same request, which has been authorized again.
+    func renew(for request: GatewayRequest) async throws(S3Error) {
+        let new = try await SourceAuthorization(
+            of: self.operation,
+            from: self.source,
+            request,
+            self.control
+        )
+        // The name of a snapshot may stand for another one by now, or for a bucket.
+        guard new.name.bucket.name == self.name.bucket.name,
+            new.name.snapshot == self.name.snapshot,
+            let object = self.checked.withLock({ $0 })
+        else { throw RequestRights.outdated }
+        try new.check(object)
+        let present = try await self.control.present(object, at: new.name, for: new.reading)
+        try new.reading.check(.read, on: present)
+    }
+
     /// Throws `AccessDenied` unless the sender may read the object and create its like.
     func check(_ object: ObjectSummary) throws(S3Error) {
+        self.checked.withLock { $0 = object }
         try self.reading.check(.read, on: object)
         guard let target = self.request.access else { return }
         var context = self.request.authorization.context
@@ -101,7 +130,7 @@ struct SourceAuthorization: Sendable {
             context["s3:x-amz-website-redirect-location"] = location.map { [$0] }
         case .encryption:
             // A copy decrypts content under a customer's key, and a rename carries it as it is.
-            let source = PolicyEncryption(of: object.encryption, in: self.store)
+            let source = PolicyEncryption(of: object.encryption, in: self.control.store)
             context.set(source == .customer && self.operation == .copyObject ? .plain : source)
         case .lock: assertionFailure("No object inherits the lock of its source.")
         }

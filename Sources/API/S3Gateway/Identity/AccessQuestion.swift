@@ -105,7 +105,7 @@ package struct AccessQuestion: Sendable {
             return self.answer(
                 for: user,
                 in: access,
-                object: try await self.object(in: store),
+                object: try await self.object(of: access.bucket.id, in: store),
                 context: context
             )
         }
@@ -121,10 +121,13 @@ package struct AccessQuestion: Sendable {
         )
     }
 
-    private func object(in store: any ObjectStore) async throws(ClusterError) -> ObjectSummary? {
+    private func object(of id: BucketID, in store: any ObjectStore) async throws(ClusterError)
+        -> ObjectSummary?
+    {
         guard let key, case .object = self.action.authority else { return nil }
         do throws(ClusterError) {
-            return try await store.open(ObjectName(self.bucket, key)).summary
+            return try await store.open(ObjectName(BucketReference(self.bucket, id: id), key))
+                .summary
         } catch {
             guard error.code == .objectNotFound else { throw error }
             return nil

@@ -49,7 +49,7 @@ final class JobOperations: StoreClient {
     }
 
     func start(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
-        guard case .user(let verified, let user) = request.sender else {
+        guard case .user(let verified, _) = request.sender, let user = request.sender.user else {
             throw S3Error(.accessDenied)
         }
         let definition = try JobDefinition(
@@ -82,7 +82,12 @@ final class JobOperations: StoreClient {
         let jobs = try self.jobStore()
         let earlier = request.target[Self.subresource] == "" ? nil : try await self.job(request)
         let started = try await self.withS3Errors(subject) { () throws(ClusterError) in
-            try await jobs.start(definition, for: sender, following: earlier)
+            try await jobs.start(
+                definition,
+                in: request.authorizedBucket,
+                for: sender,
+                following: earlier
+            )
         }
         return await self.response(try started.mapError { S3Error($0) }.get())
     }
@@ -129,7 +134,9 @@ final class JobOperations: StoreClient {
         let all = try await self.withS3Errors(ErrorSubject()) { () throws(ClusterError) in
             try await jobs.jobs()
         }
-        guard case .user(let verified, let user) = request.sender else { return [] }
+        guard case .user(let verified, _) = request.sender, let user = request.sender.user else {
+            return []
+        }
         let context = try request.policyContext(version: nil)
         let rules = IdentityRules(policies: user.rules.policies)
         var budget = PolicyBudget(steps: PolicyBudget.requestSteps / 4)

@@ -65,6 +65,15 @@ extension MultipartOperations {
         let first = try await self.withS3Errors(request.uploadSubject) { () throws(ClusterError) in
             try await reader.next()
         }
+        request.rights.onRenewal { renewed, _ throws(S3Error) in
+            guard case .object(let object) = whole else { return try renewed.check(whole) }
+            let present = try await self.accessControl.present(
+                object,
+                at: renewed.object,
+                for: renewed.authorization
+            )
+            try renewed.check(.object(present))
+        }
         let body = ObjectStream(first: first, rest: reader)
         return .stream(response.status, headers: headers, body, length: bytes)
     }

@@ -31,6 +31,9 @@ extension MultipartOperations {
             upload: upload,
             authorization: authorization
         )
+        request.rights.onRenewal { renewed, _ throws(S3Error) in
+            try await authorization.renew(for: renewed)
+        }
         let keepAlive = KeepAliveResponse(self.store, self.settings, request, identity)
         return try await keepAlive.respond(root: "CopyPartResult", stopping: .withClient) {
             [subject] () async throws(S3Error) in

@@ -22,6 +22,8 @@ extension MultipartOperations {
         put.records = upload.records
         put.announcedBytes = body.announcedBytes
         put.key = try request.customerKey(toWrite: upload, self.settings)
+        // The head of a part has all that its authorization needs.
+        request.rights.onRenewal { _, _ in }
         let part = try await self.withS3Errors(request.uploadSubject) { () throws(ClusterError) in
             try await self.store.putPart(put, body: body)
         }

@@ -70,7 +70,7 @@ final class MultipartOperations: StoreClient {
         let page = try await self.withS3Errors(request.subject) { () throws(ClusterError) in
             try await self.store.listUploads(
                 ListUploadsRequest(
-                    bucket: request.bucket,
+                    bucket: request.authorizedBucket,
                     prefix: query.parameters.prefix,
                     delimiter: query.parameters.delimiter,
                     after: query.after,

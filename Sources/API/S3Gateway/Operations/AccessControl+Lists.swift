@@ -64,7 +64,7 @@ extension AccessControl {
                 )
                 return
             }
-            try await self.store.set(.access(list), of: request.bucket)
+            try await self.store.set(.access(list), of: request.authorizedBucket)
         }
         return .empty(.ok)
     }

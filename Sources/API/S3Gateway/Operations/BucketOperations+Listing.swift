@@ -55,7 +55,7 @@ extension BucketOperations {
         -> ListPage
     {
         var list = ListRequest(
-            bucket: request.bucket,
+            bucket: request.authorizedBucket,
             prefix: query.parameters.prefix,
             delimiter: query.parameters.delimiter,
             after: query.after,

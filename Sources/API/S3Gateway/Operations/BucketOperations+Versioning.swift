@@ -23,7 +23,7 @@ extension BucketOperations {
             configuration: try await request.wholeBody(bytesMax: 64 << 10)
         )
         try await self.withS3Errors(request.subject) { () throws(ClusterError) in
-            try await self.store.set(.versioning(versioning), of: request.bucket)
+            try await self.store.set(.versioning(versioning), of: request.authorizedBucket)
         }
         return .empty(.ok)
     }
@@ -33,7 +33,7 @@ extension BucketOperations {
         let page = try await self.withS3Errors(request.subject) { () throws(ClusterError) in
             try await self.store.listVersions(
                 ListVersionsRequest(
-                    bucket: request.bucket,
+                    bucket: request.authorizedBucket,
                     prefix: query.parameters.prefix,
                     delimiter: query.parameters.delimiter,
                     after: query.after,

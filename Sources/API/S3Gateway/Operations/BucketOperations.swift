@@ -157,7 +157,7 @@ final class BucketOperations: StoreClient {
         guard request.snapshot == nil else { return .empty(.ok, headers: headers) }
         headers.addSnapshotHeaders(of: bucket)
         // As Ceph's RADOS Gateway. The bucket exists also if its sizes are not available.
-        if let usage = try? await self.store.usage(of: request.bucket) {
+        if let usage = try? await self.store.usage(of: request.authorizedBucket) {
             headers.add(name: "X-RGW-Object-Count", value: "\(usage.objects &+ usage.oldVersions)")
             headers.add(name: "X-RGW-Bytes-Used", value: "\(usage.bytes &+ usage.oldBytes)")
         }
@@ -179,7 +179,7 @@ final class BucketOperations: StoreClient {
 
     private func removeBucket(_ request: GatewayRequest) async throws(S3Error) {
         try await self.withS3Errors(request.subject) { () throws(ClusterError) in
-            try await self.store.deleteBucket(request.bucket)
+            try await self.store.deleteBucket(request.authorizedBucket)
         }
     }
 
@@ -187,9 +187,9 @@ final class BucketOperations: StoreClient {
     /// delete marker, a snapshot or an unfinished move.
     private func abortUploadsOfEmptyBucket(_ request: GatewayRequest) async throws(S3Error) -> Bool
     {
-        let bucket = request.bucket
-        return try await self.withS3Errors(request.subject) { () throws(ClusterError) in
-            let summary = try await self.store.bucket(bucket)
+        try await self.withS3Errors(request.subject) { () throws(ClusterError) in
+            let summary = try await self.bucket(request.bucket, for: request)
+            let bucket = request.authorizedBucket
             guard summary.snapshots.isEmpty, summary.settings.moveState ?? .finished == .finished
             else { return false }
             let versions = try await self.store.listVersions(

@@ -8,13 +8,13 @@ extension CopyOperations {
         let target = request.object
         let named = try RenameSource(
             parsing: request.headers.first(RenameSource.header),
-            in: target.bucket
+            in: request.bucket
         )
         let key = named.key
         guard key.bytes.last != 0x2F, target.key.bytes.last != 0x2F else {
             throw S3Error(.invalidRequest, "Keys that end with a slash cannot be renamed.")
         }
-        let source = CopySource(target.bucket, key)
+        let source = CopySource(request.bucket, key)
         request.record.update { $0.source = "\(source.bucket)/\(source.key)" }
         let authorization = try await SourceAuthorization(
             of: .renameObject,

@@ -35,17 +35,19 @@ final class CopyOperations: StoreClient {
             request,
             self.accessControl
         )
-        if authorization.name == request.object, !directives.changesSomething {
-            // This is how existing objects get a default encryption that was set later.
-            let standard = PolicyEncryption(
-                defaultOf: try await self.bucket(request),
-                encryptsAll: self.settings.encryptsAll
-            )
-            directives.changesSomething = standard != nil
+        if authorization.isOfTarget, !directives.changesSomething {
+            // As in S3: this is how existing objects get a default encryption that was set later.
+            let bucket = try await self.bucket(request)
+            directives.changesSomething =
+                PolicyEncryption(defaultOf: bucket, encryptsAll: false) != nil
         }
         var copy = try self.copyRequest(directives, request: request, authorization: authorization)
         copy.access = try await self.accessControl.newObjectAccess(request)
         copy.lock = try request.newLock()
+        request.rights.onRenewal { [access = copy.access] renewed, _ throws(S3Error) in
+            try await authorization.renew(for: renewed)
+            try await self.accessControl.checkNewObject(renewed, stillGets: access)
+        }
         let keepAlive = KeepAliveResponse(self.store, self.settings, request, identity)
         return try await keepAlive.respond(root: "CopyObjectResult", stopping: .withClient) {
             [subject, copy] () async throws(S3Error) in
@@ -73,7 +75,8 @@ final class CopyOperations: StoreClient {
         )
         let source = authorization.name
         let target = request.object
-        let isSelfCopy = source == target
+        let changesNothing = authorization.isOfTarget && !directives.changesSomething
+        let encryptsAll = self.settings.encryptsAll
         let sizeMax = self.settings.copyBytesMax
         let now = request.now
         var copy = CopyRequest(
@@ -89,7 +92,9 @@ final class CopyOperations: StoreClient {
                     try authorization.check(summary)
                     try sourceKey.check(opens: summary.encryption)
                     try directives.sourceConditions.checkCopy(of: summary, now: now)
-                    if isSelfCopy, !directives.changesSomething { throw CopyDirectives.selfCopy }
+                    // A move onto the same name relies on this refusal, and would delete next.
+                    let encrypts = encryptsAll && summary.encryption == nil
+                    if changesNothing, !encrypts { throw CopyDirectives.selfCopy }
                     guard summary.size <= sizeMax else {
                         throw CopyDirectives.tooLarge(
                             sizeMax,

@@ -83,6 +83,33 @@ extension ObjectOperations {
             DeleteResult, S3Error
         >]
     {
+        let (refusals, deletions) = try await self.authorize(entries, request: request)
+        request.rights.onRenewal { renewed, hasNewRules throws(S3Error) in
+            guard hasNewRules else { return }
+            let allowed = deletions.map { entries[$0.place] }
+            let again = try await self.authorize(allowed, request: renewed).deletions
+            guard again.count == deletions.count,
+                zip(deletions, again).allSatisfy({
+                    !$0.deletion.bypassesGovernance || $1.deletion.bypassesGovernance
+                })
+            else { throw RequestRights.outdated }
+        }
+        var results = refusals
+        let deleted = await self.store.delete(deletions.map(\.deletion))
+        for ((place, _), result) in zip(deletions, deleted) {
+            let subject = ErrorSubject(bucket: request.bucket.text, key: entries[place].key)
+            results[place] = result.mapError { S3Error($0, about: subject) }
+        }
+        return results
+    }
+
+    /// Returns a failure for each entry, and the deletions whose results are to replace theirs.
+    private func authorize(_ entries: [DeleteList.Entry], request: GatewayRequest)
+        async throws(S3Error) -> (
+            results: [Result<DeleteResult, S3Error>],
+            deletions: [(place: Int, deletion: DeleteRequest)]
+        )
+    {
         var results: [Result<DeleteResult, S3Error>] = []
         var deletions: [(place: Int, deletion: DeleteRequest)] = []
         let context =
@@ -105,12 +132,7 @@ extension ObjectOperations {
                 results.append(.failure(error))
             }
         }
-        let deleted = await self.store.delete(deletions.map(\.deletion))
-        for ((place, _), result) in zip(deletions, deleted) {
-            let subject = ErrorSubject(bucket: request.bucket.text, key: entries[place].key)
-            results[place] = result.mapError { S3Error($0, about: subject) }
-        }
-        return results
+        return (results, deletions)
     }
 
     /// Authorizes an entry, and translates it for the store.
@@ -121,7 +143,10 @@ extension ObjectOperations {
     ) async throws(S3Error) -> DeleteRequest {
         let version = entry.version.flatMap { VersionName($0) }
         guard version != nil || entry.version == nil else { throw S3Error(.noSuchVersion) }
-        let name = ObjectName(request.bucket, try RequestResource.key(Array(entry.key.utf8)))
+        let name = ObjectName(
+            request.authorizedBucket,
+            try RequestResource.key(Array(entry.key.utf8))
+        )
         try self.accessControl.checkDeletion(
             of: name.key,
             version: entry.version,

@@ -81,6 +81,15 @@ extension ObjectOperations {
                 HTTPResponse(response.status, headers: response.headers, body: .bytes(first))
             )
         }
+        request.rights.onRenewal { renewed, _ throws(S3Error) in
+            let authorization = renewed.authorization
+            let present = try await self.accessControl.present(
+                summary,
+                at: renewed.object,
+                for: authorization
+            )
+            try authorization.check(.read, on: present)
+        }
         let body = ObjectStream(first: first, rest: reader)
         return .stream(response.status, headers: response.headers, body, length: response.bytes)
     }

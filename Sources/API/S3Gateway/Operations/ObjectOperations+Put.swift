@@ -39,6 +39,9 @@ extension ObjectOperations {
             put.condition = replica.condition
         }
         put.encryption = try request.newEncryption(self.settings)
+        request.rights.onRenewal { [access = put.attributes.access] renewed, _ throws(S3Error) in
+            try await self.accessControl.checkNewObject(renewed, stillGets: access)
+        }
         var subject = request.subject
         subject.condition = condition.header
         return try await self.withS3Errors(subject) { () throws(ClusterError) in

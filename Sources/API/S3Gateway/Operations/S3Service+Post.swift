@@ -40,13 +40,14 @@ extension S3Service {
             sender: sender,
             exchange: request.exchange,
             record: request.record,
+            rights: request.rights,
             received: request.received,
             region: request.region,
             isForm: true
         )
         let summary = try await self.putFile(
             reader,
-            request: try await self.accessControl.authorize(posted, operation: .putObject)
+            request: try await posted.rights.authorize(posted, as: .putObject)
         )
         return self.response(form.success, request: posted, summary: summary)
     }
@@ -86,7 +87,7 @@ extension S3Service {
         try RefusedHeaders.check(headers, of: .putObject)
         let condition = try TargetCondition(headers)
         let checks = try BodyChecks.ofObject(headers)
-        let body = CheckedBody(file: reader, checks, sender: request.sender, record: request.record)
+        let body = CheckedBody(file: reader, checks, of: request)
         return try await request.eventSender.acting { () throws(S3Error) in
             try await self.objects.put(body, condition, request)
         }

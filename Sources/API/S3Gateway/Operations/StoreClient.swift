@@ -15,8 +15,19 @@ extension StoreClient {
     func bucket(_ request: GatewayRequest) async throws(S3Error) -> BucketSummary {
         if let access = request.access { return access.bucket }
         return try await self.withS3Errors(request.subject) { () throws(ClusterError) in
-            try await self.store.bucket(request.bucket)
+            try await self.bucket(request.bucket, for: request)
         }
+    }
+
+    /// Reads a bucket, and pins its id for the rest of the request.
+    ///
+    /// - Throws: `bucketNotFound`, also if the request has read another bucket of that name.
+    func bucket(_ name: BucketName, for request: GatewayRequest) async throws(ClusterError)
+        -> BucketSummary
+    {
+        let bucket = try await self.store.bucket(name)
+        guard request.rights.pin(bucket) else { throw ClusterError(.bucketNotFound, bucket: name) }
+        return bucket
     }
 
     /// Throws if the bucket does not exist.

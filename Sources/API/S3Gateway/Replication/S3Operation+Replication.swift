@@ -82,9 +82,10 @@ extension BucketOperations {
         new.succeed(old, at: HybridTime(microseconds: request.record.time.wallMicroseconds))
         let change = BucketSetting.replacement(.replication, of: old.encoded, by: new.encoded)
         try await self.withS3Errors(request.subject) { () throws(ClusterError) in
-            try await self.store.set(change, of: request.bucket)
+            try await self.store.set(change, of: request.authorizedBucket)
             guard
-                try await self.store.bucket(request.bucket).settings.replication?.rules == new.rules
+                try await self.bucket(request.bucket, for: request).settings.replication?.rules
+                    == new.rules
             else {
                 throw ClusterError(.busy, "the replication has changed meanwhile")
             }

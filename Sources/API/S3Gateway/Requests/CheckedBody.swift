@@ -44,6 +44,8 @@ package final class CheckedBody: BodySource {
     private let isChunked: Bool
     private let bytesMax: UInt64
     private let record: RequestRecord
+    /// Nil for the raw body of a form, whose sender is not known yet.
+    private let rights: RequestRights?
     /// Never contended: a body has one reader.
     private let progress: Mutex<Progress>
 
@@ -56,7 +58,8 @@ package final class CheckedBody: BodySource {
         sender: Principal,
         bytesMax: UInt64,
         isOptional: Bool = false,
-        record: RequestRecord
+        record: RequestRecord,
+        rights: RequestRights? = nil
     ) throws(S3Error) {
         let isChunked = sender.payload.isChunked
         let announced = try Self.announced(headers, isChunked: isChunked, isOptional: isOptional)
@@ -79,19 +82,21 @@ package final class CheckedBody: BodySource {
         self.raw = raw
         self.bytesMax = bytesMax
         self.record = record
+        self.rights = rights
         self.isChunked = chunks != nil
         let digests = BodyDigests(checks, payload: sender.payload)
         self.progress = Mutex(Progress(chunks: chunks, digests: digests))
     }
 
     /// Creates the body of a form's file, whose end the form determines.
-    init(file raw: any BodySource, _ checks: BodyChecks, sender: Principal, record: RequestRecord) {
+    init(file raw: any BodySource, _ checks: BodyChecks, of request: GatewayRequest) {
         self.announcedBytes = nil
-        self.sender = sender.recordID
+        self.sender = request.sender.recordID
         self.checks = checks
         self.raw = raw
         self.bytesMax = Limit.objectBytes
-        self.record = record
+        self.record = request.record
+        self.rights = request.rights
         self.isChunked = false
         self.progress = Mutex(Progress(digests: BodyDigests(checks, payload: .unsigned)))
     }
@@ -110,6 +115,7 @@ package final class CheckedBody: BodySource {
             progress.digests.update(content)
         }
         self.record.update { $0.bytesIn += UInt64(content.readableBytes) }
+        try await self.rights?.checkUpload()
         return content
     }
 

@@ -33,7 +33,7 @@ extension GatewayRequest {
         else { return nil }
         // A client may renew its temporary key between two tries.
         let accessKey =
-            if case .user(let verified, let user) = self.sender {
+            if case .user(let verified, _) = self.sender, let user = self.sender.user {
                 user.session == nil ? verified.accessKey : "session of \(user.id)"
             } else { "" }
         let conditions = self.headers.filter(\.isCondition).map { "\($0.name):\($0.value)" }

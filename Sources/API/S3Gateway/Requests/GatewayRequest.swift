@@ -16,7 +16,10 @@ final class GatewayRequest: Sendable {
     let sender: Principal
     let exchange: HTTPExchange
     let record: RequestRecord
+    let rights: RequestRights
     let received: CalendarTime
+    /// When the request was authorized again; nil if it has not waited.
+    let renewed: CalendarTime?
     /// The body if it was needed to verify the signature.
     let receivedBody: ReceivedBody?
     /// The bucket's access control; nil for the root user, and for requests without a bucket.
@@ -40,7 +43,9 @@ final class GatewayRequest: Sendable {
         sender: Principal,
         exchange: HTTPExchange,
         record: RequestRecord,
+        rights: RequestRights,
         received: CalendarTime,
+        renewed: CalendarTime? = nil,
         region: String,
         receivedBody: ReceivedBody? = nil,
         access: BucketAccess? = nil,
@@ -57,7 +62,9 @@ final class GatewayRequest: Sendable {
         self.sender = sender
         self.exchange = exchange
         self.record = record
+        self.rights = rights
         self.received = received
+        self.renewed = renewed
         self.region = region
         self.receivedBody = receivedBody
         self.access = access
@@ -69,15 +76,36 @@ final class GatewayRequest: Sendable {
 
     /// Returns a copy of the request with the result of its authorization.
     func with(_ authorization: Authorization, access: BucketAccess?) -> GatewayRequest {
+        self.copy(
+            sender: self.sender,
+            renewed: self.renewed,
+            authorization: authorization,
+            access: access
+        )
+    }
+
+    /// Returns a copy without the authorization, for a new one at the present time.
+    func renewed(as sender: Principal) -> GatewayRequest {
+        self.copy(sender: sender, renewed: self.now, authorization: nil, access: nil)
+    }
+
+    private func copy(
+        sender: Principal,
+        renewed: CalendarTime?,
+        authorization: Authorization?,
+        access: BucketAccess?
+    ) -> GatewayRequest {
         GatewayRequest(
             method: self.method,
             target: self.target,
             headers: self.headers,
             resource: self.resource,
-            sender: self.sender,
+            sender: sender,
             exchange: self.exchange,
             record: self.record,
+            rights: self.rights,
             received: self.received,
+            renewed: renewed,
             region: self.region,
             receivedBody: self.receivedBody,
             access: access,
@@ -93,7 +121,7 @@ final class GatewayRequest: Sendable {
         guard case .object(let bucket, let key) = self.resource else {
             preconditionFailure("The request names no object.")
         }
-        return ObjectName(bucket, key, snapshot: self.snapshot?.generation)
+        return ObjectName(self.reference(to: bucket), key, snapshot: self.snapshot?.generation)
     }
 
     /// - Precondition: the request names a bucket or an object.
@@ -102,6 +130,14 @@ final class GatewayRequest: Sendable {
             preconditionFailure("The request names no bucket.")
         }
         return bucket
+    }
+
+    /// The bucket for which the request was authorized, as the store needs it.
+    var authorizedBucket: BucketReference { self.reference(to: self.bucket) }
+
+    /// The same for any bucket that the request has read, such as the source of a copy.
+    func reference(to bucket: BucketName) -> BucketReference {
+        self.rights.reference(to: bucket, for: self.sender.user)
     }
 
     /// The current time; the request arrived at ``received``.
@@ -134,15 +170,24 @@ final class GatewayRequest: Sendable {
             sender: self.sender,
             bytesMax: bytesMax,
             isOptional: isOptional,
-            record: self.record
+            record: self.record,
+            rights: self.rights
         )
     }
 
     /// Reads a small body completely; empty if the request has none.
+    ///
+    /// - Precondition: the handler has changed nothing yet, since a late body starts it again.
     func wholeBody(
         bytesMax: Int,
         ignoresChecksums: Bool = false
     ) async throws(S3Error) -> [UInt8] {
+        try await self.rights.document(of: self) { () throws(S3Error) in
+            try await self.readBody(bytesMax: bytesMax, ignoresChecksums: ignoresChecksums)
+        }
+    }
+
+    private func readBody(bytesMax: Int, ignoresChecksums: Bool) async throws(S3Error) -> [UInt8] {
         let body = try self.body(
             bytesMax: UInt64(bytesMax),
             ignoresChecksums: ignoresChecksums,

@@ -76,6 +76,7 @@ extension S3Error {
         case .bucketNotFound, .sourceBucketNotFound: (.noSuchBucket, nil)
         case .bucketAlreadyOwned: (.bucketAlreadyOwnedByYou, nil)
         case .bucketNotEmpty: (.bucketNotEmpty, nil)
+        case .notAuthorized: (.accessDenied, nil)
         case .invalidBucketName: (.invalidBucketName, "A bucket name has no dash beside a dot.")
         case .objectNotFound, .sourceNotFound: (.noSuchKey, nil)
         case .versionNotFound: (.noSuchVersion, nil)

@@ -194,6 +194,8 @@ extension S3Service {
             at: request.received
         )
         request.record.update { $0.accessKey = signer.accessKey }
+        // The key may have expired during the body.
+        if let refusal = signer.credential.revocation(at: request.now) { throw refusal }
         return signer
     }
 }

@@ -101,7 +101,7 @@ package final class Credential: Sendable {
     }
 
     /// The same without the expiry of a session.
-    func revocation(at now: CalendarTime) -> S3Error? {
+    package func revocation(at now: CalendarTime) -> S3Error? {
         if self.status.isDisabled {
             return S3Error(.invalidAccessKeyId, "The user of this access key is disabled.")
         }

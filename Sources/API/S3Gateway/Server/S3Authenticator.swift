@@ -123,7 +123,7 @@ final class S3Authenticator: Sendable {
             at: now,
             verify: verify
         )
-        return .user(verified, credential.owner)
+        return .user(verified, credential)
     }
 
     /// Authenticates a request to another API than S3, whose signature has to cover its whole body.

@@ -4,7 +4,7 @@ import NIOCore
 import NIOHTTP1
 package import ObjectStore
 package import Runtime
-import S3Protocol
+package import S3Protocol
 import StoreModel
 
 /// S3 API on top of an object store: authenticates, authorizes, executes and logs requests.
@@ -12,6 +12,9 @@ import StoreModel
 /// The operations are methods of ``BucketOperations``, ``ObjectOperations``, ``CopyOperations``,
 /// ``MultipartOperations``, ``JobOperations`` and ``AccessControl``.
 package final class S3Service: HTTPResponder {
+    /// Returns an error if the session from which a forwarded request came has been ended.
+    package typealias SessionCheck = @Sendable () async -> S3Error?
+
     let settings: S3Settings
     let environment: Environment
     let authenticator: S3Authenticator
@@ -113,17 +116,34 @@ package final class S3Service: HTTPResponder {
     /// All work for the request happens within this call, except background tasks.
     /// ``RequestContext`` adds the request id to the log lines written during that work.
     package func answer(_ exchange: HTTPExchange) async {
+        await self.answer(exchange, checkSession: nil)
+    }
+
+    /// Answers a request; `checkSession` is called whenever that is authorized again.
+    package func answer(_ exchange: HTTPExchange, checkSession: SessionCheck?) async {
         guard let head = exchange.head else { return }
         let identity = ResponseIdentity(self.environment.random)
         let started = self.environment.time.now
         let record = RequestRecord(self.environment.time)
+        let rights = RequestRights(
+            since: started,
+            control: self.accessControl,
+            time: self.environment.time,
+            checkSession: checkSession
+        )
+        defer { rights.end() }
         let inFlight = self.instruments.begin()
         defer { self.instruments.end() }
         self.overload.update(inFlight: inFlight)
         await RequestContext.$current.withValue(identity.context) {
             do throws(S3Error) {
                 guard inFlight <= self.settings.requestsMax else { throw S3Error(.slowDown) }
-                let request = try await self.read(head, exchange: exchange, record: record)
+                let request = try await self.read(
+                    head,
+                    exchange: exchange,
+                    record: record,
+                    rights: rights
+                )
                 try await self.answer(request, identity: identity, from: started)
             } catch {
                 // The bucket is not known yet; a page may read that its link has expired.
@@ -234,7 +254,8 @@ package final class S3Service: HTTPResponder {
     private func read(
         _ head: HTTPRequestHead,
         exchange: HTTPExchange,
-        record: RequestRecord
+        record: RequestRecord,
+        rights: RequestRights
     ) async throws(S3Error) -> GatewayRequest {
         let headers = [HeaderField](head.headers)
         let hostCount = headers.count(named: "host")
@@ -291,6 +312,7 @@ package final class S3Service: HTTPResponder {
             sender: sender,
             exchange: exchange,
             record: record,
+            rights: rights,
             received: received,
             region: self.settings.region,
             receivedBody: receivedBody,
@@ -316,13 +338,15 @@ package final class S3Service: HTTPResponder {
             $0.operation = operation
             $0.isShort = operation.traits.contains(.short)
         }
-        let request = try await self.accessControl.authorize(resolved, operation: operation)
+        let request = try await request.rights.authorize(resolved, as: operation)
         try RefusedHeaders.check(request.headers, of: operation)
         if !request.target.query.isEmpty { try RefusedHeaders.checkQuery(of: request) }
         let result: GatewayResponse
         do throws(S3Error) {
             func handle() async throws(S3Error) -> GatewayResponse {
-                try await operation.handler(self, request, identity)
+                try await request.rights.run(request) { request throws(S3Error) in
+                    try await operation.handler(self, request, identity)
+                }
             }
             switch request.method {
             case .GET, .HEAD: result = try await handle()
@@ -346,11 +370,33 @@ package final class S3Service: HTTPResponder {
             self.complete(&response, identity: identity)
 
             response.headers.add(contentsOf: await self.buckets.corsHeaders(request))
-            await self.send(response, on: request.exchange, record: request.record)
+            if case .stream = response.body {
+                await self.download(response, for: request)
+            } else {
+                await self.send(response, on: request.exchange, record: request.record)
+            }
         }
     }
 
     // MARK: Sending
+
+    /// Sends content, and resets the connection if the right to it ends meanwhile (rule AUTH-4).
+    ///
+    /// A timer drives the checks, since a slow reader may take minutes for one buffer.
+    private func download(_ response: HTTPResponse, for request: GatewayRequest) async {
+        let refusal = await withTaskGroup(of: S3Error?.self) { group in
+            group.addTask {
+                let refusal = await request.rights.watchDownload()
+                if refusal != nil, !Task.isCancelled { await request.exchange.reset() }
+                return refusal
+            }
+            await self.send(response, on: request.exchange, record: request.record)
+            group.cancelAll()
+            return await group.next() ?? nil
+        }
+        guard let refusal else { return }
+        request.record.update { if $0.error != nil { $0.cause = refusal.message } }
+    }
 
     private func send(
         _ response: HTTPResponse,

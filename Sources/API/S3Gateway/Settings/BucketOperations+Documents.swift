@@ -12,7 +12,7 @@ extension BucketOperations {
         for request: GatewayRequest
     ) async throws(S3Error) {
         try await self.withS3Errors(request.subject) { () throws(ClusterError) in
-            try await self.store.set(.document(kind, bytes), of: request.bucket)
+            try await self.store.set(.document(kind, bytes), of: request.authorizedBucket)
         }
     }
 

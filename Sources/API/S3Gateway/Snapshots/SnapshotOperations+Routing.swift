@@ -50,6 +50,7 @@ extension GatewayRequest {
             sender: self.sender,
             exchange: self.exchange,
             record: self.record,
+            rights: self.rights,
             received: self.received,
             region: self.region,
             receivedBody: self.receivedBody,
@@ -130,14 +131,12 @@ extension SnapshotOperations {
         }
     }
 
-    /// The object that the source of a copy names, which may be in a snapshot.
-    func name(of source: CopySource) async throws(S3Error) -> ObjectName {
+    /// The bucket that the source of a copy names, and the generation of its snapshot if any.
+    func bucket(of source: CopySource) async throws(S3Error) -> (
+        name: BucketName, snapshot: UInt64?
+    ) {
         let found = try await self.snapshot(behind: source.bucket)
-        return ObjectName(
-            found?.bucket ?? source.bucket,
-            source.key,
-            snapshot: found?.snapshot.generation
-        )
+        return (found?.bucket ?? source.bucket, found?.snapshot.generation)
     }
 
     private func snapshot(behind name: BucketName) async throws(S3Error) -> (

@@ -73,7 +73,7 @@ final class SnapshotOperations: StoreClient {
             of: request.bucket,
             for: request
         )
-        var creation = SnapshotRequest(of: request.bucket, name: name)
+        var creation = SnapshotRequest(of: request.authorizedBucket, name: name)
         creation.token = request.invocationID
         let created = try await self.withS3Errors(request.subject) { () throws(ClusterError) in
             try await snapshots.create(creation)
@@ -112,7 +112,7 @@ final class SnapshotOperations: StoreClient {
         )
         let label = request.snapshotParameter(SnapshotHeaders.version) ?? ""
         try await self.withS3Errors(request.subject) { () throws(ClusterError) in
-            try await snapshots.delete(label, of: request.bucket, asAdministrator: false)
+            try await snapshots.delete(label, of: request.authorizedBucket, asAdministrator: false)
         }
         return .empty(.noContent)
     }
@@ -124,7 +124,7 @@ final class SnapshotOperations: StoreClient {
             of: try request.bucket(in: SnapshotHeaders.forkSource),
             for: request
         )
-        guard case .user(let verified, let user) = request.sender,
+        guard case .user(let verified, _) = request.sender, let user = request.sender.user,
             let sender = JobSender(accessKey: verified.accessKey, of: user)
         else { throw S3Error(.accessDenied) }
         try await Self.checkSettings(ofFork: request, source: source)
@@ -132,7 +132,7 @@ final class SnapshotOperations: StoreClient {
         let job = try await self.withS3Errors(request.subject) { () throws(ClusterError) in
             try await self.waitForEnd(
                 of: try await snapshots.fork(
-                    source.name,
+                    request.reference(to: source.name),
                     at: label,
                     as: request.bucket,
                     for: sender
@@ -207,7 +207,7 @@ final class SnapshotOperations: StoreClient {
     ) {
         guard let snapshots = self.snapshots else { throw .notImplemented("A snapshot") }
         let bucket = try await self.withS3Errors(ErrorSubject(bucket: name.text)) {
-            () throws(ClusterError) in try await self.store.bucket(name)
+            () throws(ClusterError) in try await self.bucket(name, for: request)
         }
         let user = request.sender.user
         let access = await BucketAccess(bucket, for: user, credentials: self.credentials)
@@ -224,6 +224,9 @@ final class SnapshotOperations: StoreClient {
         )
         if operation == .createFork {
             try Authorizer.authorizeFork(of: access, as: request.bucket, by: user, context: context)
+        }
+        request.rights.onRenewal { renewed, _ throws(S3Error) in
+            _ = try await self.authorize(operation, of: name, for: renewed)
         }
         return (snapshots, bucket)
     }

@@ -15,8 +15,9 @@ extension BucketRegistry {
     private static let layoutsMax = 4
 
     /// Deletes an empty bucket.
-    func deleteBucket(_ name: BucketName) async throws(ClusterError) {
-        let begun = try await self.changeActive(name) { active throws(ClusterError) in
+    func deleteBucket(_ bucket: BucketReference) async throws(ClusterError) {
+        let name = bucket.name
+        let begun = try await self.changeActive(bucket) { active throws(ClusterError) in
             guard active.snapshots.isEmpty else {
                 throw ClusterError(.bucketNotEmpty, "\(name) has snapshots: delete them first")
             }
@@ -32,7 +33,7 @@ extension BucketRegistry {
                     "\(name) is replicated: an administrator has to stop that first"
                 )
             }
-            return .beginDelete(generation: active.generation)
+            return .beginDelete(active.id, generation: active.generation)
         }
         guard case .deleting(let deleting) = begun else { throw ClusterError(.busy) }
         var isEmpty = false
@@ -52,7 +53,7 @@ extension BucketRegistry {
         }
         let finished = try await self.metadata.writer.change(
             .bucket(name),
-            BucketChange.finishDelete(generation: deleting.generation)
+            BucketChange.finishDelete(deleting.id, generation: deleting.generation)
         )
         guard finished.outcome == .deleted else { throw ClusterError(.busy) }
     }
@@ -77,7 +78,7 @@ extension BucketRegistry {
         // Best effort: the next write to the bucket aborts the deletion if this fails.
         _ = try? await self.metadata.writer.change(
             .bucket(name),
-            BucketChange.abortDelete(generation: deleting.generation)
+            BucketChange.abortDelete(deleting.id, generation: deleting.generation)
         )
     }
 

@@ -102,13 +102,17 @@ final class BucketRegistry: Sendable {
 
     /// Changes an active bucket; waits and repeats the change if a snapshot has come between.
     func changeActive(
-        _ name: BucketName,
+        _ bucket: BucketReference,
         _ make: (BucketRecord) throws(ClusterError) -> BucketChange
     ) async throws(ClusterError) -> BucketChange.Outcome {
         for _ in 0..<Self.attemptsMax {
-            let active = try await self.metadata.writableBucket(name)
-            let outcome = try await self.metadata.writer.change(.bucket(name), try make(active))
-                .outcome
+            let active = try await self.metadata.writableBucket(bucket)
+            try await bucket.confirmRights()
+            let outcome = try await self.metadata.writer.change(
+                .bucket(bucket.name),
+                try make(active)
+            )
+            .outcome
             guard case .unchanged(let found?) = outcome, found.id == active.id,
                 found.state != .deleting
             else { return outcome }
@@ -125,14 +129,15 @@ final class BucketRegistry: Sendable {
     ///
     /// - Throws: `outcomeUnknown` also if the setting is stored, but some writes may still follow
     ///   the old one.
-    func set(_ setting: BucketSetting, of name: BucketName) async throws(ClusterError) {
+    func set(_ setting: BucketSetting, of bucket: some BucketSelector) async throws(ClusterError) {
+        let bucket = bucket.reference
         if setting.format > .first { try await self.checkFormat() }
         let began = self.metadata.environment.time.now
-        let outcome = try await self.changeActive(name) { .set($0.id, setting) }
+        let outcome = try await self.changeActive(bucket) { .set($0.id, setting) }
         guard outcome != .refused else { throw ClusterError(.lockNeedsVersioning) }
         guard outcome != .refusedForMove else { throw ClusterError(.bucketMovesLive) }
         guard case .set(let record) = outcome else { throw ClusterError(.bucketNotFound) }
-        self.metadata.buckets.remember(name, record: record, since: began)
+        self.metadata.buckets.remember(bucket.name, record: record, since: began)
         // Also if the setting had this value: the request that set it may have failed to fence.
         guard setting.bindsWrites else { return }
         #if INJECTED_BUGS

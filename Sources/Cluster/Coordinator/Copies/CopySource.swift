@@ -75,6 +75,6 @@ struct ObjectBody: BodySource {
 extension ObjectLocation {
     /// Describes a version of this key as the source of a copy.
     func origin(of version: Version) -> CopyOrigin? {
-        CopyOrigin(version, at: self.name.key, in: self.name.bucket)
+        CopyOrigin(version, at: self.name.key, in: self.name.bucket.name)
     }
 }

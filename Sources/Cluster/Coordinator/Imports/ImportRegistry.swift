@@ -39,22 +39,24 @@ package struct ImportRegistry: Sendable {
     /// - Throws: `bucketAlreadyOwned` if the bucket has another owner or another move.
     package func begin(_ name: BucketName, settings: BucketSettings) async throws(ClusterError) {
         precondition(settings.moveState == .open, "A move begins open.")
-        guard let present = try await self.buckets.existingBucket(name)?.settings else {
+        guard let existing = try await self.buckets.existingBucket(name) else {
             return try await self.buckets.createBucket(name, settings: settings)
         }
+        let present = existing.settings
+        let bucket = BucketReference(name, id: existing.id)
         let taken = ClusterError(.bucketAlreadyOwned, bucket: name)
         guard present.access.owner == settings.access.owner,
             present.upstream ?? settings.upstream == settings.upstream
         else { throw taken }
         if settings.versioning != present.versioning, settings.versioning != .never {
-            try await self.buckets.set(.versioning(settings.versioning), of: name)
+            try await self.buckets.set(.versioning(settings.versioning), of: bucket)
         }
         // The upstream comes last, so that a move which has begun has all its settings.
         for kind in BucketDocument.Kind.restored + [.upstream]
         where settings[kind] != present[kind] || kind == .upstream {
-            try await self.buckets.set(.replacement(kind, of: nil, by: settings[kind]), of: name)
+            try await self.buckets.set(.replacement(kind, of: nil, by: settings[kind]), of: bucket)
         }
-        let stored = try await self.metadata.bucketRecord(name).settings
+        let stored = try await self.metadata.bucketRecord(bucket).settings
         guard stored.upstream == settings.upstream, stored.access.owner == settings.access.owner
         else { throw taken }
     }
@@ -138,10 +140,11 @@ package struct ImportRegistry: Sendable {
     /// Does one step of the end of a move; all steps may be repeated (rule UP-7).
     ///
     /// - Returns: the position of the next step; nil once the move is finished.
-    /// - Throws: `snapshotUnavailable` while a live move waits for all nodes.
-    func close(_ upstream: Upstream, of name: BucketName, after position: [UInt8]?)
+    /// - Throws: `snapshotUnavailable` while the move waits for all nodes.
+    func close(_ upstream: Upstream, of target: BucketReference, after position: [UInt8]?)
         async throws(ClusterError) -> [UInt8]?
     {
+        let name = target.name
         // Each call also repeats the fence, which a runner before this one may have missed.
         func advance(from old: Upstream.State, to new: Upstream.State) async throws(ClusterError) {
             var before = upstream
@@ -150,7 +153,7 @@ package struct ImportRegistry: Sendable {
             after.state = new
             try await self.buckets.set(
                 .replacement(.upstream, of: before.encoded, by: after.encoded),
-                of: name
+                of: target
             )
         }
         if position == nil {
@@ -165,22 +168,27 @@ package struct ImportRegistry: Sendable {
             }
             #endif
             try await advance(from: .open, to: .closed)
-            let closed = try await self.metadata.writableBucket(name)
-            do throws(ClusterError) {
-                try await SnapshotBarrier(of: closed, name: name, registry: self.buckets)
-                    .sealEarlierGenerations()
-            } catch {
-                // In a live move any node may still be downloading a key that has been deleted.
-                // Other moves have only this job's writes, and may end while a node is down.
-                if upstream.isLive { throw error }
-            }
+            try await self.seal(target)
             try await advance(from: .closed, to: .clearing)
         }
-        let bucket = try await self.metadata.writableBucket(name)
+        let bucket = try await self.metadata.writableBucket(target)
         guard !bucket.settings.isMovingIn else { throw ClusterError(.bucketNotFound) }
         let next = try await self.forgetDeletions(in: name, bucket: bucket, after: position)
         if next == nil { try await advance(from: .clearing, to: .finished) }
         return next
+    }
+
+    /// Fences all nodes, since any of them may still be importing a key that a client has deleted.
+    private func seal(_ target: BucketReference) async throws(ClusterError) {
+        let closed = try await self.metadata.writableBucket(target)
+        let barrier = try SnapshotBarrier(of: closed, name: target.name, registry: self.buckets)
+        #if INJECTED_BUGS
+        if self.metadata.settings.injects(.finishWithoutAllNodes) {
+            try? await barrier.sealEarlierGenerations()
+            return
+        }
+        #endif
+        try await barrier.sealEarlierGenerations()
     }
 
     /// Turns the empty records of one page into tombstones, and returns the position behind it.

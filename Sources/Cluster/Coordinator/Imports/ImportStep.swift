@@ -142,7 +142,7 @@ struct ImportStep: Sendable {
         do throws(ClusterError) {
             job.position = try await self.imports.close(
                 upstream,
-                of: self.name,
+                of: self.job.target,
                 after: job.position
             )
             if job.position == nil { job.end(as: .done) }

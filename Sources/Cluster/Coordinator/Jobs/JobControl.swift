@@ -6,7 +6,7 @@ import StoreModel
 import Synchronization
 
 /// What the tasks of one page of a job share: the sender's rights, limits, and whether to stop.
-final class JobControl: Sendable {
+final class JobControl: WritingJob {
     /// Why the work on a page ends early.
     enum Stop: Hashable, Sendable {
         case cancelled
@@ -21,6 +21,11 @@ final class JobControl: Sendable {
         var hasRenewedTimes = false
         /// The copies in progress that move content.
         var transfers: [CopyProgress] = []
+        /// The keys at which a write has had an unknown outcome.
+        var unknown: Set<ObjectKey> = []
+        var begunReads = 0
+        /// The last read of the job's record that has ended; they are numbered from 1.
+        var lastRead: (number: Int, result: Result<Void, ClusterError>)?
     }
 
     /// Limits the copies that move content at the same time.
@@ -29,13 +34,16 @@ final class JobControl: Sendable {
     let historySlots: AsyncSemaphore
     /// Serializes the evaluations of policies, together with the pauses after them.
     private let policyTurn = AsyncMutex()
+    private let reads = SingleFlight<JobID>()
+    private let job: JobRecord
     private let share: JobShare
     private let metadata: MetadataClient
     private let state: Mutex<State>
 
-    init(rights: any JobRights, share: JobShare, metadata: MetadataClient) {
+    init(of job: JobRecord, rights: any JobRights, share: JobShare, metadata: MetadataClient) {
         self.transferSlots = AsyncSemaphore(permits: share.longKeys)
         self.historySlots = AsyncSemaphore(permits: share.longKeys)
+        self.job = job
         self.share = share
         self.metadata = metadata
         self.state = Mutex(State(rights: rights))
@@ -72,6 +80,51 @@ final class JobControl: Sendable {
                 guard answer else { throw JobProblem.accessDenied }
             }
         }
+    }
+
+    var rollback: JobID? { self.job.definition.operation == .rollback ? self.job.id : nil }
+
+    /// Waits for a read of the job's record that begins after the call; a batch shares its reads.
+    func confirm() async throws(ClusterError) {
+        #if INJECTED_BUGS
+        if self.metadata.settings.injects(.runnerNotConfirmed) { return }
+        #endif
+        let earlier = self.state.withLock { $0.begunReads }
+        // Only the first round can join a read that has begun too early.
+        while true {
+            await self.reads.run(self.job.id) {
+                let number = self.state.withLock { state in
+                    state.begunReads += 1
+                    return state.begunReads
+                }
+                let result = await outcome { () throws(ClusterError) in try await self.checkRecord()
+                }
+                self.state.withLock { $0.lastRead = (number, result) }
+            }
+            if let last = self.state.withLock({ $0.lastRead }), last.number > earlier {
+                return try last.result.get()
+            }
+        }
+    }
+
+    private func checkRecord() async throws(ClusterError) {
+        let stored = try await self.metadata.jobs().first { $0.id == self.job.id }
+        if let stored, stored.state.isActive, stored.runner == self.job.runner,
+            stored.position == self.job.position
+        {
+            guard stored.isCancelling else { return }
+            self.stop(.cancelled)
+        } else {
+            self.stop(.abandoned)
+        }
+        throw ClusterError(.cancelled)
+    }
+
+    /// The keys at which a write may still take effect, in order.
+    var undecidedKeys: [ObjectKey] { self.state.withLock { $0.unknown.sorted() } }
+
+    func recordUnknownOutcome(at key: ObjectKey) {
+        self.state.withLock { _ = $0.unknown.insert(key) }
     }
 
     /// The first reason to stop; nil while the work goes on.

@@ -17,14 +17,19 @@ protocol JobKind: Sendable {
 
     init(_ context: JobContext)
 
-    /// Whether a key that is done vanishes from ``nextPage(after:limit:)``.
+    /// Whether a key that is done vanishes from the job's list.
     var consumesKeys: Bool { get }
 
     /// Whether the job's report names the keys that it has skipped, too.
     var reportsSkippedKeys: Bool { get }
 
-    /// Lists at most `limit` keys after a position; from the first key on if that is nil.
-    func nextPage(after position: [UInt8]?, limit: Int) async throws(ClusterError) -> JobPage
+    /// Adds the job's keys among those of a request to a page.
+    static func list(
+        _ request: ListRequest,
+        of job: JobRecord,
+        into page: inout JobPage,
+        lister: ObjectLister
+    ) async throws(ClusterError)
 
     /// Reserves the room of all keys once they are counted; nil if no room has to be reserved.
     ///
@@ -74,7 +79,19 @@ struct JobContext: Sendable {
 
     /// The location of a key in the source's bucket.
     func source(_ key: ObjectKey) -> ObjectLocation {
-        let name = ObjectName(self.job.definition.source.bucket, key)
-        return ObjectLocation(name: name, bucket: self.buckets.source)
+        ObjectLocation(
+            name: ObjectName(self.job.source, key),
+            bucket: self.buckets.source,
+            job: self.control
+        )
+    }
+
+    /// The location of a key in the target's bucket.
+    func target(_ key: ObjectKey) -> ObjectLocation {
+        ObjectLocation(
+            name: ObjectName(self.job.target, key),
+            bucket: self.buckets.target,
+            job: self.control
+        )
     }
 }

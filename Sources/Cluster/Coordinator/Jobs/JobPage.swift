@@ -15,13 +15,14 @@ struct JobPage: Sendable {
 
     /// Lists the keys of a job after a position, by the listing that `list` adds to the page.
     init(
-        of definition: JobDefinition,
+        of job: JobRecord,
         after position: [UInt8]?,
         limit: Int,
         list: (inout JobPage, ListRequest) async throws(ClusterError) -> Void
     ) async throws(ClusterError) {
+        let definition = job.definition
         let request = ListRequest(
-            bucket: definition.source.bucket,
+            bucket: job.source,
             prefix: definition.source.bytes,
             after: position,
             limit: definition.isSingleKey ? 1 : limit

@@ -46,17 +46,19 @@ package final class JobRegistry: JobStore {
 
     package func start(
         _ definition: JobDefinition,
+        in bucket: some BucketSelector,
         for sender: JobSender,
         following earlier: JobRecord? = nil
     ) async throws(ClusterError) -> Result<JobRecord, JobRefusal> {
+        precondition(bucket.reference.name == definition.source.bucket, "It is the job's source.")
         guard self.metadata.clusterFormat >= .second else { return .failure(.olderRelease) }
         guard !definition.overlaps else { return .failure(.overlap) }
         let source: BucketRecord
         do throws(ClusterError) {
-            source = try await self.metadata.bucketRecord(definition.source.bucket)
+            source = try await self.metadata.bucketRecord(bucket)
         } catch { throw error.ofSource }
         var target = source
-        if let name = definition.target?.bucket {
+        if let name = definition.target?.bucket, name != definition.source.bucket {
             target = try await self.metadata.bucketRecord(name)
         }
 

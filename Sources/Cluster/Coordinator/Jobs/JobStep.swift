@@ -19,10 +19,11 @@ struct JobStep: Sendable {
     let authority: any JobAuthority
     let share: JobShare
 
-    private var metadata: MetadataClient { self.registry.metadata }
+    var metadata: MetadataClient { self.registry.metadata }
 
     /// Does one step of a job, and stores its record.
     func advance(_ job: JobRecord) async throws(ClusterError) {
+        try await self.decideInterruptedPage(of: job)
         var job = job
         var room: QuotaReservation?
         if job.isCancelling {
@@ -32,6 +33,7 @@ struct JobStep: Sendable {
             case .failure(let problem): job.end(as: .failed, failure: problem)
             case .success(let basis):
                 let control = JobControl(
+                    of: job,
                     rights: basis.rights,
                     share: self.share,
                     metadata: self.metadata
@@ -59,6 +61,20 @@ struct JobStep: Sendable {
         // If this fails for a fork or a rollback, the scheduler of snapshots opens the bucket.
         guard stored != nil, !job.state.isActive else { return }
         try await self.type.finish(job, operations: self.registry.operations)
+    }
+
+    /// Lists the job's keys after a position; from the first key on if that is nil.
+    func page(of job: JobRecord, after position: [UInt8]?) async throws(ClusterError) -> JobPage {
+        try await JobPage(of: job, after: position, limit: self.registry.settings.pageEntries) {
+            page,
+            request throws(ClusterError) in
+            try await self.type.list(
+                request,
+                of: job,
+                into: &page,
+                lister: self.registry.operations.lister
+            )
+        }
     }
 
     /// Reads the job's buckets and the sender's rights; a problem ends the job.
@@ -89,10 +105,7 @@ struct JobStep: Sendable {
         let end = time.now.advanced(by: self.registry.settings.interval)
         for _ in 0..<Self.countedPages where time.now < end {
             let start = time.now
-            let page = try await kind.nextPage(
-                after: job.position,
-                limit: self.registry.settings.pageEntries
-            )
+            let page = try await self.page(of: job, after: job.position)
             job.progress.total += page.count
             job.formats.add(of: page.entries.lazy.map(\.key))
             job.position = page.next
@@ -127,10 +140,7 @@ struct JobStep: Sendable {
         async throws(ClusterError) -> Bool
     {
         let control = context.control
-        var page = try await kind.nextPage(
-            after: job.position,
-            limit: self.registry.settings.pageEntries
-        )
+        var page = try await self.page(of: job, after: job.position)
         if let earlier = job.page, kind.consumesKeys {
             job.progress.done += page.missing(of: earlier)
         }
@@ -151,6 +161,9 @@ struct JobStep: Sendable {
             group.addTask { await self.sendHeartbeats(of: begun, context: context) }
             defer { group.cancelAll() }
             return await run.run(page.entries)
+        }
+        if control.reasonToStop != .abandoned {
+            try await self.decide(unknown: control.undecidedKeys, of: begun)
         }
         assert(
             page.next?.lexicographicallyPrecedes(job.position ?? []) != true,

@@ -60,7 +60,9 @@ struct JobWorker: Worker {
     private mutating func startSteps() async throws(ClusterError) {
         let active = try await self.registry.jobs().filter(\.state.isActive)
         var own = active.filter { $0.runner == self.metadata.caller.own }
-        if let stalled = self.stalled(among: active),
+        // A step that has lost its job must not get it back: its page may be long past.
+        let foreign = active.filter { job in !self.running.contains { $0.job == job.id } }
+        if let stalled = self.stalled(among: foreign),
             let job = try await self.registry.change(
                 .claim(stalled.id, revision: stalled.revision, by: self.metadata.caller.own)
             )

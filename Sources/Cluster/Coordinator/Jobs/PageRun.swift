@@ -78,6 +78,9 @@ struct PageRun: Sendable {
             try await self.kind.execute(key)
             return nil
         } catch {
+            if (error as? ClusterError)?.code == .outcomeUnknown {
+                self.control.recordUnknownOutcome(at: key)
+            }
             let problem =
                 error as? JobProblem ?? (error as? ClusterError).map { JobProblem($0.code) }
                 ?? .internalError

@@ -52,16 +52,16 @@ final class PrefixJob: JobKind {
         ).map { JobBasis(buckets: (source, target), rights: $0) }
     }
 
-    func nextPage(after position: [UInt8]?, limit: Int) async throws(ClusterError) -> JobPage {
-        let lister = self.operations.lister
-        return try await JobPage(of: self.definition, after: position, limit: limit) {
-            page,
-            request throws(ClusterError) in
-            if self.definition.includesVersions {
-                try await page.addVersions(request, lister: lister)
-            } else {
-                try await page.addObjects(request, lister: lister)
-            }
+    static func list(
+        _ request: ListRequest,
+        of job: JobRecord,
+        into page: inout JobPage,
+        lister: ObjectLister
+    ) async throws(ClusterError) {
+        if job.definition.includesVersions {
+            try await page.addVersions(request, lister: lister)
+        } else {
+            try await page.addObjects(request, lister: lister)
         }
     }
 
@@ -90,7 +90,7 @@ final class PrefixJob: JobKind {
         if self.definition.operation != .copy {
             try await self.checkDeletion(of: history.newest, at: source)
         }
-        guard let bucket = self.definition.target?.bucket else {
+        guard self.definition.target != nil else {
             return try await self.delete(history, at: source)
         }
 
@@ -98,10 +98,7 @@ final class PrefixJob: JobKind {
             throw key.bytes == self.definition.source.bytes
                 ? JobProblem.targetIsBucket : .keyTooLong
         }
-        let target = ObjectLocation(
-            name: ObjectName(bucket, targetKey),
-            bucket: self.context.buckets.target
-        )
+        let target = self.context.target(targetKey)
         try await self.copy(history, from: source, to: target)
         await self.metadata.environment.failpoint(.job)
         if self.definition.operation == .move {
@@ -318,7 +315,7 @@ final class PrefixJob: JobKind {
         if self.metadata.settings.injects(.moveIgnoresSourceChange) { request.condition = .none }
         #endif
         do throws(ClusterError) {
-            _ = try await self.operations.deleter.delete(request, in: source.bucket)
+            _ = try await self.operations.deleter.delete(request, at: source, promised: nil)
         } catch {
             guard error.code == .preconditionFailed else { throw error }
             // Another runner of this job, or a client, may have deleted the version.

@@ -110,7 +110,7 @@ extension ObjectLister {
     }
 
     /// Each row counts for as many entries as it has versions.
-    private func versionListing(of bucket: BucketRecord, _ name: BucketName) -> Listing {
+    private func versionListing(of bucket: BucketRecord, _ name: some BucketSelector) -> Listing {
         var listing = self.listing(of: bucket, name: name) { VersionList($0)?.encoded }
         listing.weigh = { body in
             // A damaged row fails when it is decoded.

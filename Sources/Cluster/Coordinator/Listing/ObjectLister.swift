@@ -84,7 +84,7 @@ final class ObjectLister: Sendable {
     /// Keys for which that is nil are omitted.
     func listing(
         of bucket: BucketRecord,
-        name: BucketName,
+        name: some BucketSelector,
         _ encode: @escaping @Sendable (ObjectRecord) -> [UInt8]?
     ) -> Listing {
         self.metadata.listing { key throws(ClusterError) in

@@ -155,7 +155,9 @@ final class ReadThrough: Sendable {
     }
 
     /// Whether the move is still open, so that rows which were read before have all its deletions.
-    func isStillLive(_ bucket: BucketRecord, name: BucketName) async throws(ClusterError) -> Bool {
+    func isStillLive(_ bucket: BucketRecord, name: BucketReference) async throws(ClusterError)
+        -> Bool
+    {
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.missTrustsOldBucket) { return true }
         #endif

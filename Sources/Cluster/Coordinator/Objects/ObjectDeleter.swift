@@ -76,7 +76,14 @@ final class ObjectDeleter: Sendable {
         do throws(ClusterError) {
             let room = try await self.admitMarker(of: request, at: target)
             outcome = try await room.covering { () throws(ClusterError) in
-                let outcome = try await self.propose(at: target, terms: terms, making: change)
+                var outcome = try await self.propose(at: target, terms: terms, making: change)
+                if outcome == .absent, try await self.decideWritesOfJobs(at: target) {
+                    outcome = try await self.propose(
+                        at: target,
+                        terms: WriteTerms(),
+                        making: change
+                    )
+                }
                 if case .hidden = outcome { room?.markStored() }
                 return outcome
             }
@@ -90,6 +97,24 @@ final class ObjectDeleter: Sendable {
         }
         if case .repeated = outcome { self.idempotency.countRepetition(.delete) }
         return try self.result(outcome, of: request, in: target.bucket, marker: marker.id)
+    }
+
+    /// Excludes or completes a job's write that only an absent node has accepted (rule JOB-8).
+    ///
+    /// A deletion of an absent key writes nothing, so that write could still appear after it.
+    ///
+    /// - Returns: false, without any message, if the bucket has no such writes.
+    private func decideWritesOfJobs(at target: ObjectLocation) async throws(ClusterError) -> Bool {
+        guard target.bucket.undecidedBelow != nil else { return false }
+        #if INJECTED_BUGS
+        if self.metadata.settings.injects(.absenceNotCommitted) { return false }
+        #endif
+        try await self.metadata.recommit(
+            target.key,
+            generation: target.bucket.generation,
+            above: .zero
+        )
+        return true
     }
 
     /// Changes the key: again with its archive pages if the deletion needs them.
@@ -156,7 +181,7 @@ final class ObjectDeleter: Sendable {
     func delete(_ requests: [DeleteRequest]) async -> [Result<DeleteResult, ClusterError>] {
         var keys: [[Int]] = []
         var places: [ObjectName: Int] = [:]
-        var buckets: [BucketName: BucketRecord?] = [:]
+        var buckets: [BucketReference: BucketRecord?] = [:]
         for (index, name) in requests.map(\.name).enumerated() {
             if places[name] == nil {
                 places[name] = keys.count
@@ -191,9 +216,10 @@ final class ObjectDeleter: Sendable {
         while results.count < requests.count {
             let left = requests[results.count...]
             let first = requests[results.count]
-            // A move remembers the deletion of an absent null version only if that is a single one.
+            // Only a single deletion of an absent null version follows the rules UP-1 and JOB-8.
+            let batchesNull = bucket?.settings.isMovingIn == false && bucket?.undecidedBelow == nil
             let versions = left.prefix(DeleteVersionsChange.countMax).prefix {
-                $0.version != nil && ($0.version != .null || bucket?.settings.isMovingIn == false)
+                $0.version != nil && ($0.version != .null || batchesNull)
             }
             if versions.count > 1 {
                 results += await self.deleteVersions(Array(versions), retries: &retries)

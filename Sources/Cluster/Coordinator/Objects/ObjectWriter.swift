@@ -30,6 +30,7 @@ final class ObjectWriter: Sendable {
     func put(_ request: PutRequest, body: any BodySource) async throws(ClusterError)
         -> ObjectSummary
     {
+        let began = self.metadata.environment.time.now
         let cached = self.cachedLocation(for: request)
         var (target, promised) =
             if let cached {
@@ -87,7 +88,8 @@ final class ObjectWriter: Sendable {
                 received,
                 of: request,
                 repeatable: repeatable,
-                admission: admission
+                admission: admission,
+                began: began
             )
         }
     }
@@ -139,15 +141,19 @@ final class ObjectWriter: Sendable {
 
     /// Retries a put whose cached bucket was deleted, since a new bucket may have the same name.
     ///
-    /// - Throws: `bucketNotFound`; `busy` if the content was stored in chunks, or encrypted:
-    ///   the client has to send it again.
+    /// - Throws: `bucketNotFound`; `busy` if the content was stored in chunks, or encrypted, or
+    ///   has taken so long that it was meant for the old bucket: the client has to send it again.
     private func putAgain(
         _ content: DraftContent,
         of request: PutRequest,
         repeatable: PutChange.Request?,
-        admission: VersionWriter.Admission
+        admission: VersionWriter.Admission,
+        began: MonotonicInstant
     ) async throws(ClusterError) -> ObjectSummary {
-        guard case .inline = content.stored, content.encryption == nil else {
+        let waited = self.metadata.environment.time.now.elapsed(since: began)
+        guard case .inline = content.stored, content.encryption == nil,
+            waited < self.metadata.settings.bucketCacheAge
+        else {
             _ = try await self.metadata.writableBucket(request.name.bucket)
             throw ClusterError(.busy, "the bucket was deleted and created again")
         }

@@ -122,7 +122,12 @@ extension BucketRegistry {
                 settings: settings
             )
             record.origin = ForkOrigin(bucket: name, created: snapshot.created)
-            _ = try await self.metadata.writer.change(.bucket(fork), BucketChange.create(record))
+            _ = try await self.metadata.writer.change(.bucket(fork), BucketChange.create(record)) {
+                // A late runner must not create a fork again that its owner has deleted (JOB-6).
+                guard try await self.metadata.jobs().restoring(job.targetBucket) != nil else {
+                    throw ClusterError(.cancelled, "the fork has ended")
+                }
+            }
         }
         let target = try await self.metadata.storedBucket(fork)
         guard target.id == job.targetBucket, target.state == .filling else {
@@ -147,6 +152,6 @@ extension BucketRegistry {
         guard job.failure == .quotaExceeded,
             try await self.existingBucket(fork)?.id == job.targetBucket
         else { return }
-        try await self.deleteBucket(fork)
+        try await self.deleteBucket(job.target)
     }
 }

@@ -15,25 +15,19 @@ struct ForkJob: SnapshotJob {
     var consumesKeys: Bool { false }
     var reportsSkippedKeys: Bool { false }
 
-    private var fork: BucketName {
-        guard let fork = self.context.job.definition.target?.bucket else {
-            preconditionFailure("A fork has a target.")
-        }
-        return fork
-    }
-
     static func finish(_ job: JobRecord, operations: ClientOperations) async throws(ClusterError) {
         try await operations.buckets.finish(job)
     }
 
-    func nextPage(after position: [UInt8]?, limit: Int) async throws(ClusterError) -> JobPage {
-        try await JobPage(of: self.context.job.definition, after: position, limit: limit) {
-            page,
-            request throws(ClusterError) in
-            var request = request
-            request.snapshot = self.snapshot.generation
-            try await page.addObjects(request, lister: self.context.operations.lister)
-        }
+    static func list(
+        _ request: ListRequest,
+        of job: JobRecord,
+        into page: inout JobPage,
+        lister: ObjectLister
+    ) async throws(ClusterError) {
+        var request = request
+        request.snapshot = job.restoredSnapshot.generation
+        try await page.addObjects(request, lister: lister)
     }
 
     /// A fork takes all its room at once, so that no other write makes it fail half way.
@@ -41,7 +35,11 @@ struct ForkJob: SnapshotJob {
         let metadata = self.context.metadata
         func attempt() throws(ClusterError) -> QuotaReservation? {
             let bucket = self.context.buckets.target
-            return try metadata.quotaLedger.reserve(.init(total), in: self.fork, of: bucket)
+            return try metadata.quotaLedger.reserve(
+                .init(total),
+                in: self.context.job.target.name,
+                of: bucket
+            )
         }
         for _ in 0..<Self.measurementsAwaited {
             do throws(ClusterError) { return try attempt() } catch {
@@ -58,10 +56,7 @@ struct ForkJob: SnapshotJob {
         guard let version = record.version(at: self.snapshot.generation) else {
             throw JobProblem.noSuchSnapshot
         }
-        let target = ObjectLocation(
-            name: ObjectName(self.fork, key),
-            bucket: self.context.buckets.target
-        )
+        let target = self.context.target(key)
         var copy = self.copy(of: version, at: source, to: target, if: .absent)
         // The fork lacks the policy that may have held back the former owner of an object.
         copy.request.access = AccessList(owner: target.bucket.settings.access.owner)

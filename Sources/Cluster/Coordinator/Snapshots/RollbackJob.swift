@@ -29,25 +29,17 @@ struct RollbackJob: SnapshotJob {
         try await operations.buckets.thaw(job.definition.source.bucket, after: job.id)
     }
 
-    func nextPage(after position: [UInt8]?, limit: Int) async throws(ClusterError) -> JobPage {
-        try await JobPage(of: self.context.job.definition, after: position, limit: limit) {
-            page,
-            request throws(ClusterError) in
-            try await page.addChanges(
-                since: self.snapshot,
-                request,
-                lister: self.context.operations.lister
-            )
-        }
+    static func list(
+        _ request: ListRequest,
+        of job: JobRecord,
+        into page: inout JobPage,
+        lister: ObjectLister
+    ) async throws(ClusterError) {
+        try await page.addChanges(since: job.restoredSnapshot, request, lister: lister)
     }
 
     func execute(_ key: ObjectKey) async throws {
-        let name = ObjectName(self.context.job.definition.source.bucket, key)
-        let target = ObjectLocation(
-            name: name,
-            bucket: self.context.buckets.target,
-            rollback: self.context.job.id
-        )
+        let target = self.context.target(key)
         let record = try await self.metadata.record(target)
         let version = record.version(at: self.snapshot.generation)
         await self.metadata.environment.failpoint(.job)
@@ -61,7 +53,7 @@ struct RollbackJob: SnapshotJob {
         {
             return
         }
-        let condition = try await self.condition(ofReplacing: record, in: name.bucket)
+        let condition = try await self.condition(ofReplacing: record, in: target.name.bucket)
 
         if let version, let access {
             var copy = self.copy(of: version, at: target, to: target, if: condition)
@@ -85,7 +77,8 @@ struct RollbackJob: SnapshotJob {
     }
 
     /// The condition under which a write replaces nothing that a client has written after the job.
-    private func condition(ofReplacing record: ObjectRecord, in bucket: BucketName) async throws
+    private func condition(ofReplacing record: ObjectRecord, in bucket: BucketReference)
+        async throws
         -> WriteCondition
     {
         if self.undone.contains(record.since) { return .changed(in: self.undone) }

@@ -41,7 +41,7 @@ extension SnapshotJob {
 }
 
 extension JobRecord {
-    fileprivate var restoredSnapshot: JobSnapshot {
+    var restoredSnapshot: JobSnapshot {
         guard let snapshot = self.definition.snapshot else {
             preconditionFailure("Job \(self.id) is neither a rollback nor a fork.")
         }

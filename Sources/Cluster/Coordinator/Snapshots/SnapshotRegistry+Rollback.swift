@@ -66,7 +66,7 @@ extension SnapshotRegistry {
             at: self.metadata.ballots.now()
         )
         do throws(ClusterError) {
-            let undo = keepsUndo ? try await self.createUndo(beginning: freeze) : nil
+            let undo = keepsUndo ? try await self.createUndo(beginning: freeze, in: bucket.id) : nil
             let through =
                 if let undo { undo.generation } else { try await self.begin(freeze, in: bucket.id) }
             await self.metadata.environment.failpoint(.snapshot)
@@ -95,6 +95,8 @@ extension SnapshotRegistry {
         else { return }
         if let job = try await self.jobs.jobs().first(where: { $0.id == freeze.job }) {
             guard !job.state.isActive || job.isCancelling else { return }
+            // Clients do not wait until a runner has decided the page (rule JOB-8).
+            if job.page != nil { try await self.buckets.markUndecidedWrites(of: job) }
         } else {
             // A job that is created after all finds no freeze, and fails (rule RESTORE-7).
             let now = self.metadata.ballots.now().seconds
@@ -105,11 +107,13 @@ extension SnapshotRegistry {
         try await self.buckets.thaw(name, after: freeze.job)
     }
 
-    private func createUndo(beginning freeze: WriteFreeze) async throws(ClusterError) -> Snapshot {
+    private func createUndo(beginning freeze: WriteFreeze, in id: BucketID)
+        async throws(ClusterError) -> Snapshot
+    {
         do throws(ClusterError) {
             return try await self.create(
                 "undo-",
-                of: freeze.keys.bucket,
+                of: BucketReference(freeze.keys.bucket, id: id),
                 isProtected: true,
                 freeze: freeze
             )

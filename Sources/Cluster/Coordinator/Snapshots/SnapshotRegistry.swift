@@ -68,11 +68,16 @@ package final class SnapshotRegistry: SnapshotStore {
             // key cannot keep a snapshot from being created.
             let hurries = request.isProtected && number > 0
             let bucket = try await self.metadata.writableBucket(request.bucket)
+            try await request.bucket.confirmRights()
             if let key = attempt?.retriedKey,
                 let first = bucket.snapshots.last(where: { $0.request == key })
             {
                 if first.isSealed { return CreatedSnapshot(first, pause: .zero) }
-                try await self.buckets.change(.delete(first), of: request.bucket, id: bucket.id)
+                try await self.buckets.change(
+                    .delete(first),
+                    of: request.bucket.name,
+                    id: bucket.id
+                )
                 continue
             }
             try await self.check(request, in: bucket, readsAlias: !hurries)
@@ -85,7 +90,7 @@ package final class SnapshotRegistry: SnapshotStore {
             }
             let barrier = try SnapshotBarrier(
                 of: bucket,
-                name: request.bucket,
+                name: request.bucket.name,
                 registry: self.buckets
             )
             // This also has nodes compute their digests while no writer waits.
@@ -127,11 +132,12 @@ package final class SnapshotRegistry: SnapshotStore {
         throw ClusterError(.snapshotConflict, "a bucket has the name \(alias)")
     }
 
-    package func delete(_ label: String, of name: BucketName, asAdministrator: Bool)
+    package func delete(_ label: String, of selector: some BucketSelector, asAdministrator: Bool)
         async throws(ClusterError)
     {
+        let name = selector.reference.name
         for _ in 0..<BucketRegistry.attemptsMax {
-            let bucket = try await self.metadata.bucketRecord(name)
+            let bucket = try await self.metadata.bucketRecord(selector)
             let snapshot = try bucket.sealedSnapshot(label)
             guard asAdministrator || !snapshot.isProtected else {
                 throw ClusterError(.snapshotProtected)
@@ -144,6 +150,7 @@ package final class SnapshotRegistry: SnapshotStore {
             if let reader {
                 throw ClusterError(.snapshotConflict, "the job \(reader.id) reads the snapshot")
             }
+            try await selector.reference.confirmRights()
             if try await self.buckets.change(.delete(snapshot), of: name, id: bucket.id) != nil {
                 return
             }
@@ -154,27 +161,24 @@ package final class SnapshotRegistry: SnapshotStore {
     // MARK: - Forks
 
     package func fork(
-        _ name: BucketName,
+        _ source: some BucketSelector,
         at label: String?,
         as target: BucketName,
         for sender: JobSender
     ) async throws(ClusterError) -> JobRecord {
         try await self.forks.run(for: sender.party) { () throws(ClusterError) in
-            try await self.startFork(name, at: label, as: target, for: sender)
+            try await self.startFork(source.reference, at: label, as: target, for: sender)
         }
     }
 
     private func startFork(
-        _ name: BucketName,
+        _ bucket: BucketReference,
         at label: String?,
         as target: BucketName,
         for sender: JobSender
     ) async throws(ClusterError) -> JobRecord {
-        let source = try await self.metadata.writableBucket(name)
-        // The bucket may have been replaced while this request has waited for its turn.
-        guard sender.user.isEmpty || sender.user == source.settings.access.owner else {
-            throw ClusterError(.bucketNotFound)
-        }
+        let name = bucket.name
+        let source = try await self.metadata.writableBucket(bucket)
         let named = try label.map(source.sealedSnapshot)
         if let existing = try await self.buckets.existingBucket(target) {
             let now = self.metadata.ballots.now().seconds
@@ -197,9 +201,14 @@ package final class SnapshotRegistry: SnapshotStore {
         return try await self.buckets.withRoom(for: target, of: source.settings.access.owner) {
             () throws(ClusterError) in
             try await self.checkQuotas(ofFork: target, source, isPresent: named == nil)
+            try await bucket.confirmRights()
             let snapshot =
                 if let named { named } else {
-                    try await self.create("fork-", of: name, isProtected: sender == .administrator)
+                    try await self.create(
+                        "fork-",
+                        of: BucketReference(name, id: source.id),
+                        isProtected: sender == .administrator
+                    )
                 }
             var definition = JobDefinition(.fork, from, to: KeyPrefix("", in: target))
             let read = JobSnapshot(snapshot, isTemporary: named == nil)
@@ -222,7 +231,7 @@ package final class SnapshotRegistry: SnapshotStore {
     /// Creates the snapshot of a job, and names it after the time.
     func create(
         _ prefix: String,
-        of name: BucketName,
+        of bucket: BucketReference,
         isProtected: Bool,
         freeze: WriteFreeze? = nil
     )
@@ -234,7 +243,7 @@ package final class SnapshotRegistry: SnapshotStore {
             at: self.metadata.ballots.now().seconds,
             suffix: "-" + number
         )
-        var request = SnapshotRequest(of: name, name: label, isProtected: isProtected)
+        var request = SnapshotRequest(of: bucket, name: label, isProtected: isProtected)
         request.freeze = freeze
         return try await self.create(request).snapshot
     }

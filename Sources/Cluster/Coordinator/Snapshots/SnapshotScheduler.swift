@@ -68,7 +68,7 @@ struct SnapshotScheduler: Worker {
 
     private func hasWork(_ bucket: BucketRecord, _ name: BucketName) -> Bool {
         if bucket.state == .paused || bucket.state == .filling || bucket.freeze != nil
-            || !self.abandoned(in: bucket).isEmpty
+            || bucket.undecidedBelow != nil || !self.abandoned(in: bucket).isEmpty
         {
             return true
         }
@@ -123,6 +123,7 @@ struct SnapshotScheduler: Worker {
         for snapshot in self.abandoned(in: bucket) {
             try await self.registry.buckets.change(.delete(snapshot), of: name, id: bucket.id)
         }
+        try await self.registry.buckets.decideWrites(in: name, bucket: bucket)
         // A snapshot of half a rollback is of no use, and could push a good one out.
         guard let schedule = bucket.settings.snapshotSchedule, bucket.freeze == nil else { return }
         var snapshots = bucket.snapshots

@@ -25,7 +25,7 @@ extension MetadataClient {
     /// A listing of the open uploads that have registers.
     func uploadListing(
         of bucket: BucketRecord,
-        _ name: BucketName,
+        _ name: some BucketSelector,
         in partition: PartitionID? = nil
     ) -> Listing {
         self.listing(in: partition) { key throws(ClusterError) in

@@ -176,6 +176,7 @@ final class MultipartUploads: Sendable {
         do throws(ClusterError) {
             if let failure = staged.failure { throw failure }
             try await self.addKey(to: &upload, for: request, in: target.bucket)
+            try await request.name.bucket.confirmRights()
             let change = UploadRegisterChange.create(upload)
             let outcome = try await self.metadata.change(target.upload(upload.id), change, terms)
             self.end(staged, discarding: !outcome.isApplied)
@@ -290,6 +291,7 @@ final class MultipartUploads: Sendable {
     /// Closes an upload; the garbage collector removes its parts.
     func abortUpload(_ name: UploadName) async throws(ClusterError) {
         let (target, _) = try await self.metadata.openUpload(name)
+        try await name.object.bucket.confirmRights()
         guard try await self.metadata.uploads.abort(name.id, of: target) else {
             throw ClusterError(.uploadNotFound)
         }

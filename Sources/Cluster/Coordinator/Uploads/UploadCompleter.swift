@@ -352,6 +352,8 @@ final class UploadCompleter: Sendable {
         in draft: VersionDraft
     ) async throws(ClusterError) -> Version {
         precondition(assembly.plan.isEmpty, "No part changes after its list is sealed.")
+        // The seal is final, so it counts as a change.
+        try await plan.target.name.bucket.confirmRights()
         let id = draft.id
         let now = self.metadata.ballots.now()
         async let entered = outcome { () throws(ClusterError) in

@@ -236,7 +236,7 @@ extension VersionDraft {
     /// Refuses SSE-C where it is blocked; rollbacks and forks restore objects as they were.
     private func checkEncryption(of version: Version, in bucket: BucketRecord) throws(ClusterError)
     {
-        guard version.encryption?.key.kind == .customer, self.target.rollback == nil,
+        guard version.encryption?.key.kind == .customer, self.target.job?.rollback == nil,
             bucket.state != .filling
         else { return }
         try bucket.checkAcceptsCustomerKeys()

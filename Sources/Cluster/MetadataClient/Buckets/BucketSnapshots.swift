@@ -15,8 +15,9 @@ package struct BucketSnapshots: Sendable {
     let metadata: MetadataClient
 
     /// The record of a bucket, after the pause of a snapshot if there is one.
-    func unpausedBucket(_ name: BucketName) async throws(ClusterError) -> BucketRecord {
-        var record = try await self.metadata.bucketRecord(name)
+    func unpausedBucket(_ bucket: BucketReference) async throws(ClusterError) -> BucketRecord {
+        let name = bucket.name
+        var record = try await self.metadata.bucketRecord(bucket)
         for _ in 0..<Self.pausesMax {
             guard record.state == .paused else { return record }
             #if INJECTED_BUGS
@@ -35,7 +36,7 @@ package struct BucketSnapshots: Sendable {
             {
                 return cached
             }
-            record = try await self.metadata.bucketRecord(name)
+            record = try await self.metadata.bucketRecord(bucket)
         }
         throw ClusterError(.busy, "the bucket is paused again and again")
     }
@@ -61,7 +62,7 @@ package struct BucketSnapshots: Sendable {
     /// Reads a bucket after rows of one of its snapshots were read, which may have been pruned.
     ///
     /// - Throws: `snapshotNotFound` unless it is still listed (rule S6).
-    package func check(_ generation: UInt64, of name: BucketName, id: BucketID)
+    package func check(_ generation: UInt64, of name: BucketReference, id: BucketID)
         async throws(ClusterError)
     {
         #if INJECTED_BUGS
@@ -74,7 +75,7 @@ package struct BucketSnapshots: Sendable {
     }
 
     /// A record of a bucket that has a snapshot, for reading its rows.
-    package func bucket(_ name: BucketName, withSnapshot generation: UInt64)
+    package func bucket(_ name: BucketReference, withSnapshot generation: UInt64)
         async throws(ClusterError) -> BucketRecord
     {
         let cached = self.metadata.freshCachedBucket(of: name)

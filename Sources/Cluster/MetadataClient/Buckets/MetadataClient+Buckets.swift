@@ -13,8 +13,10 @@ extension MetadataClient {
     /// The record of a bucket that clients may use: see ``storedBucket(_:)``.
     ///
     /// - Throws: `bucketNotFound`, `forkInProgress`.
-    package func bucketRecord(_ name: BucketName) async throws(ClusterError) -> BucketRecord {
-        let record = try await self.storedBucket(name)
+    package func bucketRecord(_ bucket: some BucketSelector) async throws(ClusterError)
+        -> BucketRecord
+    {
+        let record = try await self.storedBucket(bucket)
         guard record.state != .filling else { throw ClusterError(.forkInProgress) }
         return record
     }
@@ -24,7 +26,20 @@ extension MetadataClient {
     /// Its state may be `deleting` or `paused`. It then has the generation before that, which the
     /// fence refuses: no other operation may complete a write that the deletion or the snapshot has
     /// not seen.
-    package func storedBucket(_ name: BucketName) async throws(ClusterError) -> BucketRecord {
+    ///
+    /// - Throws: `bucketNotFound`, also if another bucket has taken the name (rule AUTH-1).
+    package func storedBucket(_ bucket: some BucketSelector) async throws(ClusterError)
+        -> BucketRecord
+    {
+        let bucket = bucket.reference
+        let record = try await self.readBucket(bucket.name)
+        guard bucket.matches(record.id) else {
+            throw ClusterError(.bucketNotFound, bucket: bucket.name)
+        }
+        return record
+    }
+
+    private func readBucket(_ name: BucketName) async throws(ClusterError) -> BucketRecord {
         let began = self.environment.time.now
         let state = try await self.read(.bucket(name))
         guard let body = state.body else {
@@ -43,11 +58,13 @@ extension MetadataClient {
 
     /// The cached bucket, if it is young enough to be used without a read
     /// (``MetadataSettings/bucketCacheAge``), and the local node knows no later generation.
-    package func freshCachedBucket(of name: BucketName) -> BucketRecord? {
+    package func freshCachedBucket(of selector: some BucketSelector) -> BucketRecord? {
+        let reference = selector.reference
         let age = self.settings.bucketCacheAge
         guard age > .zero else { return nil }
         let oldest = self.environment.time.now.advanced(by: .zero - age)
-        guard let bucket = self.buckets.activeBucket(name, since: oldest),
+        guard let bucket = self.buckets.activeBucket(reference.name, since: oldest),
+            reference.matches(bucket.id),
             bucket.generation >= self.local.fence(of: bucket.id)
         else { return nil }
         return bucket
@@ -66,8 +83,8 @@ extension MetadataClient {
     ///   changed.
     /// - Throws: the error of `revalidate`.
     package func withCachedBucket<Value: Sendable>(
-        in name: BucketName,
-        revalidate: @Sendable (BucketName) async throws(ClusterError) -> BucketRecord,
+        in name: BucketReference,
+        revalidate: @Sendable (BucketReference) async throws(ClusterError) -> BucketRecord,
         _ work: @Sendable (BucketRecord) async -> Value
     ) async throws(ClusterError) -> (bucket: BucketRecord, result: Value?) {
         guard let cached = self.buckets.value(for: name) else {
@@ -81,19 +98,22 @@ extension MetadataClient {
     /// The record of a bucket that accepts writes.
     ///
     /// Waits for a deletion or a snapshot in progress, and aborts one that was abandoned.
-    package func writableBucket(_ name: BucketName) async throws(ClusterError) -> BucketRecord {
+    package func writableBucket(_ bucket: some BucketSelector) async throws(ClusterError)
+        -> BucketRecord
+    {
+        let bucket = bucket.reference
         for _ in 0..<Self.deletionReadsMax {
-            let record = try await self.snapshots.unpausedBucket(name)
+            let record = try await self.snapshots.unpausedBucket(bucket)
             if record.state == .active { return record }
             await self.proposer.replicas.pause(upTo: .milliseconds(100))
         }
-        let record = try await self.snapshots.unpausedBucket(name)
+        let record = try await self.snapshots.unpausedBucket(bucket)
         guard record.state == .deleting else { return record }
         _ = try await self.writer.change(
-            .bucket(name),
-            BucketChange.abortDelete(generation: record.generation &+ 1)
+            .bucket(bucket.name),
+            BucketChange.abortDelete(record.id, generation: record.generation &+ 1)
         )
-        return try await self.snapshots.unpausedBucket(name)
+        return try await self.snapshots.unpausedBucket(bucket)
     }
 
     /// The record of the bucket with an id, in a generation that is not paused; nil if it is gone.
@@ -124,7 +144,9 @@ extension MetadataClient {
     {
         do throws(ClusterError) {
             var record = try await self.storedBucket(name)
-            if record.state == .paused { record = try await self.snapshots.unpausedBucket(name) }
+            if record.state == .paused {
+                record = try await self.snapshots.unpausedBucket(name.reference)
+            }
             return record.id == id ? record : nil
         } catch {
             guard error.code == .bucketNotFound else { throw error }
@@ -155,6 +177,11 @@ extension MetadataClient {
             read: read
         )
     }
+}
+
+/// The admin API and background work have the rights to all buckets, so a name suffices for them.
+extension BucketName: BucketSelector {
+    package var reference: BucketReference { BucketReference(self, id: nil) }
 }
 
 extension BucketRecord {

@@ -109,14 +109,13 @@ package final class RegisterWriter: Sendable {
         _ key: RegisterKey,
         generation: UInt64 = 0,
         _ change: Change,
-        reference: ReferenceGuard? = nil
+        reference: ReferenceGuard? = nil,
+        beforeAccept: (@Sendable () async throws -> Void)? = nil
     ) async throws(ClusterError) -> Changed<Change.Outcome> {
+        var terms = WriteTerms(generation: generation, reference: reference)
+        terms.beforeAccept = beforeAccept
         do {
-            return try await self.change(
-                key,
-                change,
-                WriteTerms(generation: generation, reference: reference)
-            )
+            return try await self.change(key, change, terms)
         } catch let error as ClusterError {
             throw error
         } catch let error as RegisterError {

@@ -33,7 +33,16 @@ struct ChangeRetries {
         self.bucket = location.bucket
         self.terms = terms
         self.terms.generation = location.bucket.generation
+        if let job = location.job { self.terms.beforeAccept = { try await job.confirm() } }
         self.began = now
+    }
+
+    /// Whether each attempt confirms the rights of the request (rule AUTH-3).
+    ///
+    /// The import of a live move serves all clients. The register of an upload is also changed to
+    /// clean up, so the creation and the abort of an upload confirm their rights themselves.
+    var needsRights: Bool {
+        if case .upload = self.location.key { false } else { !self.terms.keepsOrigin }
     }
 
     /// Sets the options of the next proposal of a change that can be forwarded.

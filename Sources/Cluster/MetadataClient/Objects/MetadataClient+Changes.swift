@@ -88,10 +88,9 @@ extension MetadataClient {
         making make: (BucketRecord) async throws -> Change
     ) async throws(ClusterError) -> Change.Outcome {
         try await self.retrying(target, terms: terms, making: make) { mutation, retries in
-            if retries.bucket.state == .filling {
-                var terms = retries.terms
-                terms.beforeAccept = { try await self.checkIsFilling(target.name.bucket) }
-                return try await self.writer.change(target.key, mutation, terms).outcome
+            guard target.job == nil else {
+                // Another node could not check the job before its accept.
+                return try await self.writer.change(target.key, mutation, retries.terms).outcome
             }
             if let outcome = try await self.forwardIfContended(mutation, as: kind, retries: retries)
             {
@@ -103,15 +102,6 @@ extension MetadataClient {
             )
             return try await self.writer.change(target.key, mutation, retries.terms).outcome
         }
-    }
-
-    /// Throws `fenced` if a fork has been opened, although replicas may still lack its fence.
-    ///
-    /// Otherwise no client has deleted a key before the caller's prepare (rule RESTORE-4).
-    private func checkIsFilling(_ fork: BucketName) async throws {
-        let bucket = try await self.storedBucket(fork)
-        guard bucket.state != .filling else { return }
-        throw RegisterError.fenced(generation: bucket.generation)
     }
 
     /// Builds and proposes a change until it has an outcome; ``ChangeRetries`` bounds the loop.
@@ -147,6 +137,7 @@ extension MetadataClient {
                 }
                 #endif
                 let mutation = ObjectMutation(change, context: context)
+                if retries.needsRights { try await target.name.bucket.confirmRights() }
                 switch try await propose(mutation, &retries) {
                 case .executed(let outcome): return outcome
                 case .pending(let rename): try await self.end(rename, before: &retries)

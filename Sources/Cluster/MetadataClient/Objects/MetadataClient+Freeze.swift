@@ -23,14 +23,14 @@ extension MetadataClient {
 
     /// Why the location must not be written in the generation of this record; nil if it may.
     func refusal(at target: ObjectLocation, byFreezeOf bucket: BucketRecord) -> ClusterError? {
-        guard target.rollback != bucket.freeze?.job else { return nil }
+        guard target.job?.rollback != bucket.freeze?.job else { return nil }
         #if INJECTED_BUGS
         // Otherwise rule RESTORE-7 would hide the second of these bugs.
         let bug: InjectedBug =
-            target.rollback == nil ? .writeIgnoresFreeze : .rollbackReplacesLaterWrite
+            target.job?.rollback == nil ? .writeIgnoresFreeze : .rollbackReplacesLaterWrite
         if self.settings.injects(bug) { return nil }
         #endif
-        guard target.rollback == nil else {
+        guard target.job?.rollback == nil else {
             return ClusterError(.cancelled, "the rollback has ended")
         }
         // Uploads and their parts have other registers, and change no object.

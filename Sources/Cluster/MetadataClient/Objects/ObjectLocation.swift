@@ -1,17 +1,27 @@
 package import ObjectStore
 package import StoreModel
 
+/// A job, as the changes that it makes see it.
+package protocol WritingJob: AnyObject, Sendable {
+    /// The id of the job if it is a rollback.
+    var rollback: JobID? { get }
+
+    /// Throws unless the job was running on this node at some instant of the call (rule JOB-6).
+    func confirm() async throws(ClusterError)
+}
+
 /// The register of an object, or of a part of an upload, with the bucket as the operation has read
 /// it.
 package final class ObjectLocation: Sendable {
     package let name: ObjectName
     package let bucket: BucketRecord
     package let key: RegisterKey
-    /// The rollback that writes here; nil for all other operations.
-    package let rollback: JobID?
+    /// The job that writes here; nil for all other operations.
+    package let job: (any WritingJob)?
 
-    package init(name: ObjectName, bucket: BucketRecord, rollback: JobID? = nil) {
-        self.rollback = rollback
+    package init(name: ObjectName, bucket: BucketRecord, job: (any WritingJob)? = nil) {
+        precondition(name.bucket.matches(bucket.id), "An operation stays in its own bucket.")
+        self.job = job
         self.name = name
         self.bucket = bucket
         self.key = .object(bucket.id, name.key)
@@ -21,7 +31,7 @@ package final class ObjectLocation: Sendable {
         self.name = object.name
         self.bucket = object.bucket
         self.key = key
-        self.rollback = nil
+        self.job = nil
     }
 
     /// The register that stores an upload of the object.

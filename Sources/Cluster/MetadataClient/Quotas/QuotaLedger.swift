@@ -100,7 +100,12 @@ package final class QuotaLedger: Sendable {
     ) throws(ClusterError)
         -> QuotaReservation?
     {
-        try self.reserve(amount, in: target.name.bucket, of: target.bucket, replacing: replaced)
+        try self.reserve(
+            amount,
+            in: target.name.bucket.name,
+            of: target.bucket,
+            replacing: replaced
+        )
     }
 
     /// Reserves room in a bucket, as ``reserve(_:at:replacing:)`` does for one of its keys.
@@ -126,7 +131,7 @@ package final class QuotaLedger: Sendable {
     package func byteLimits(at target: ObjectLocation) -> [QuotaSubject: UInt64] {
         self.accounts.withLock { accounts in
             var limits: [QuotaSubject: UInt64] = [:]
-            for subject in Self.subjects(of: target.name.bucket, record: target.bucket) {
+            for subject in Self.subjects(of: target.name.bucket.name, record: target.bucket) {
                 limits[subject] = accounts[subject]?.quota.bytes
             }
             return limits

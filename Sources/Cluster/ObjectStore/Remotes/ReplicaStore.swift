@@ -33,7 +33,7 @@ package struct ReplicaName: Hashable, Sendable {
         guard let key = target.key(for: object.key) else { return nil }
         self.bucket = target.bucket
         self.key = key
-        self.source = ReplicaMark.source(object.key, in: object.bucket)
+        self.source = ReplicaMark.source(object.key, in: object.bucket.name)
     }
 }
 

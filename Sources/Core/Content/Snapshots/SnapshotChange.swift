@@ -24,6 +24,10 @@ package struct SnapshotChange: RegisterChange {
         case freeze(WriteFreeze)
         /// Ends the freeze of this job with the next generation, if the bucket is active.
         case thaw(JobID)
+        /// Starts a generation, and records that a job's write before it may still be undecided.
+        case markUndecided
+        /// Removes that mark, unless it has been set again since.
+        case markDecided(below: UInt64)
     }
 
     private let bucket: BucketID
@@ -88,6 +92,13 @@ package struct SnapshotChange: RegisterChange {
             guard record.state == .active, record.freeze?.job == job else { return false }
             record.freeze = nil
             record.generation += 1
+        case .markUndecided:
+            guard record.state == .active || record.state == .filling else { return false }
+            record.generation += 1
+            record.undecidedBelow = record.generation
+        case .markDecided(let generation):
+            guard record.undecidedBelow == generation else { return false }
+            record.undecidedBelow = nil
         }
         return true
     }

@@ -1,5 +1,8 @@
 /// Random id of one bucket: a bucket that is created again never sees the rows of the old one.
 package struct BucketID: Hashable, Comparable, Sendable, BinaryRecord, CustomStringConvertible {
+    /// Stands for a bucket that this cluster does not have.
+    package static let unstored = BucketID(0)
+
     package let number: UInt64
 
     package init(_ number: UInt64) { self.number = number }

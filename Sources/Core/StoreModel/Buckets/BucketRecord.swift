@@ -1,8 +1,8 @@
 /// The record of one bucket.
 ///
-///     version u8 = 1 to 3 | state u8 | id u64 | generation u64 | created u64 | settings
+///     version u8 = 1 to 4 | state u8 | id u64 | generation u64 | created u64 | settings
 ///     | from version 2: origin? | deleted snapshots u64 | snapshots: u32 count, each
-///     | version 3: freeze
+///     | version 3: freeze | version 4: freeze? | undecided below u64
 ///
 /// The generation grows with each snapshot, each attempt to delete the bucket and each change of
 /// its versioning, lifecycle rules or object lock. Every accept of an object carries the generation
@@ -31,6 +31,8 @@ package struct BucketRecord: Hashable, Sendable, BinaryRecord {
     package var origin: ForkOrigin?
     /// Nil unless a rollback runs, or has just ended.
     package var freeze: WriteFreeze?
+    /// Set while an absent node may have a job's write of an earlier generation (rule JOB-8).
+    package var undecidedBelow: UInt64?
 
     /// Whether a new version leaves the existing ones in place.
     package var keepsVersions: Bool { self.settings.versioning == .enabled }
@@ -51,7 +53,7 @@ package struct BucketRecord: Hashable, Sendable, BinaryRecord {
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         let version: UInt8 = try reader.read()
-        guard (1...3).contains(version) else { throw .unsupportedVersion(version) }
+        guard (1...4).contains(version) else { throw .unsupportedVersion(version) }
         let tag: UInt8 = try reader.read()
         guard let state = State(rawValue: tag) else { throw .unknownTag(tag) }
         self.state = state
@@ -65,11 +67,16 @@ package struct BucketRecord: Hashable, Sendable, BinaryRecord {
             self.snapshots = try reader.readList(limit: 2 * Limit.snapshots, Snapshot.init(from:))
         }
         if version == 3 { self.freeze = try WriteFreeze(from: &reader) }
+        if version == 4 {
+            self.freeze = try reader.readOptional(WriteFreeze.init(from:))
+            self.undecidedBelow = try reader.read() as UInt64
+        }
         guard version == self.formatVersion else { throw .invalid("version of a bucket") }
     }
 
     /// Buckets that never had a snapshot keep the bytes of release 0.2.0.
     private var formatVersion: UInt8 {
+        if self.undecidedBelow != nil { return 4 }
         if self.freeze != nil { return 3 }
         return self.snapshots.isEmpty && self.deletedSnapshots == 0 && self.origin == nil ? 1 : 2
     }
@@ -85,6 +92,11 @@ package struct BucketRecord: Hashable, Sendable, BinaryRecord {
         writer.writeOptional(self.origin) { $1.encode(into: &$0) }
         writer.write(self.deletedSnapshots)
         writer.writeList(self.snapshots) { $1.encode(into: &$0) }
-        self.freeze?.encode(into: &writer)
+        if let generation = self.undecidedBelow {
+            writer.writeOptional(self.freeze) { $1.encode(into: &$0) }
+            writer.write(generation)
+        } else {
+            self.freeze?.encode(into: &writer)
+        }
     }
 }

@@ -64,7 +64,7 @@ extension NodeAccess {
         var request = ListVersionsRequest(bucket: try Self.bucketName(bucket, kind: .unknown))
         request.after = try after.map(ListVersionsRequest.Marker.init(token:))
         var report = LockReport()
-        guard try await self.store.bucket(request.bucket).settings.hasObjectLock else {
+        guard try await self.store.bucket(request.bucket.name).settings.hasObjectLock else {
             return report
         }
         let now = try await self.store.metadata.confirmedTime().begunSecond

@@ -77,7 +77,9 @@ extension NodeAccess {
         } catch {
             guard error.code == .bucketAlreadyOwned else { throw error }
         }
-        let present = try await self.store.bucket(name).settings
+        let existing = try await self.store.bucket(name)
+        let bucket = BucketReference(name, id: existing.id)
+        let present = existing.settings
         var settings = settings
         if present.hasObjectLock, !settings.hasObjectLock {
             // A bucket never loses its object lock.
@@ -93,7 +95,7 @@ extension NodeAccess {
         for kind in BucketDocument.Kind.restored where settings[kind] != present[kind] {
             changes.append(.document(kind, settings[kind]))
         }
-        for change in changes { try await self.store.set(change, of: name) }
+        for change in changes { try await self.store.set(change, of: bucket) }
     }
 }
 

@@ -114,7 +114,7 @@ package struct RunReport: Sendable, Codable {
     /// `copy`, `check`, `finish` or `abandon`.
     package var mode: String
     /// One of `counting`, `running`, `stalled`, `done`, `cancelled` and `failed`; or `waiting` for
-    /// the source, or `sealing` while the end of a live move waits for all nodes.
+    /// the source, or `sealing` while the end of a move waits for all nodes.
     package var state: String
     package var totalKeys: UInt64
     package var totalBytes: UInt64

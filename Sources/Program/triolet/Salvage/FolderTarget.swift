@@ -128,7 +128,7 @@ final class FolderTarget: SalvageTarget {
         if file != nil { MetadataHeaders.write(version.metadata) { headers[$0] = $1 } }
         LockHeaders.write(version.lock) { headers[$0] = $1 }
         let entry = Entry(
-            bucket: name.bucket.text,
+            bucket: name.bucket.name.text,
             key: "\(name.key)",
             version: "\(version.name)",
             current: isCurrent,

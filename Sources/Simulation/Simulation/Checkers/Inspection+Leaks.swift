@@ -59,8 +59,8 @@ extension Inspection {
         guard let bucket = await self.bucket() else { return [] }
         var problems: [String] = []
         var existing = [
-            nil, bucket, await self.bucket(VersionWorkload.copies.bucket),
-            await self.bucket(ExpiryClient.name("-").bucket),
+            nil, bucket, await self.bucket(VersionWorkload.copies.bucket.name),
+            await self.bucket(ExpiryClient.name("-").bucket.name),
         ]
         for name in JobClient.buckets + SnapshotClient.buckets + [
             LockClient.bucket, DrillClient.bucket, ImportClient.bucket, EventClient.bucket,

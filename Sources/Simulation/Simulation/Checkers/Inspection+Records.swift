@@ -13,7 +13,7 @@ extension Inspection {
         if let bucket = await self.bucket() {
             registers += (0..<keys).map { ($0, .object(bucket, self.cluster.name($0).key)) }
         }
-        if let bucket = await self.bucket(VersionWorkload.copies.bucket) {
+        if let bucket = await self.bucket(VersionWorkload.copies.bucket.name) {
             let names = VersionWorkload.keys + [VersionWorkload.copies]
             registers += names.enumerated().map { (keys + $0, .object(bucket, $1.key)) }
         }
@@ -29,7 +29,7 @@ extension Inspection {
             registers += SnapshotClient.keys.enumerated().map { (first + $0, .object(bucket, $1)) }
         }
         for names in [EventClient.names, ReplicationClient.all] {
-            guard let bucket = await self.bucket(names[0].bucket) else { continue }
+            guard let bucket = await self.bucket(names[0].bucket.name) else { continue }
             let first = keys + registers.count
             registers += names.enumerated().map {
                 (first + $0, .object(bucket, $1.key))

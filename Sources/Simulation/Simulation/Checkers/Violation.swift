@@ -1,5 +1,5 @@
 /// A broken guarantee of the store, as a run observed it.
-package struct Violation: Hashable, Sendable, CustomStringConvertible {
+package struct Violation: Error, Hashable, Sendable, CustomStringConvertible {
     package enum Kind: String, Hashable, Sendable, CaseIterable {
         /// The operations on a key have no linearization.
         case notLinearizable

@@ -53,7 +53,7 @@ final class ExpiryClient: Sendable {
             var settings = BucketSettings()
             settings.set(.document(.lifecycle, LifecycleRules([rule]).encoded))
             try await coordinator.createBucket(
-                Self.name("-").bucket,
+                Self.name("-").bucket.name,
                 settings: self.cluster.subscribing(settings)
             )
         }
@@ -103,7 +103,7 @@ final class ExpiryClient: Sendable {
                     Violation(.wronglyExpired, "\(name) is gone, and no rule matches it")
                 )
             case true? where !isShort:
-                let bucket = await inspection.bucket(name.bucket)
+                let bucket = await inspection.bucket(name.bucket.name)
                 let ballots = bucket.map { inspection.ballots(of: .object($0, name.key)) } ?? ""
                 self.history.report(
                     Violation(.leak, "\(name) is due, and has not expired: \(ballots)")

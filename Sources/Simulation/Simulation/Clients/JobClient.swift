@@ -162,7 +162,7 @@ final class JobClient: Sendable {
         guard let sender = JobSender(accessKey: "simulation", user: "") else { return nil }
         let result = await self.cluster.execute("\(definition.operation) \(definition.source)") {
             coordinator throws(ClusterError) in
-            try await coordinator.jobs.start(definition, for: sender)
+            try await coordinator.jobs.start(definition, in: definition.source.bucket, for: sender)
         }
         return try? result?.get().get().id
     }

@@ -24,7 +24,7 @@ final class LockClient: Sendable {
     }
 
     static let writers = 3
-    static let bucket = LockClient.key(of: 0).bucket
+    static let bucket = LockClient.key(of: 0).bucket.name
 
     private let cluster: Cluster
     private let history: History
@@ -188,7 +188,7 @@ final class LockClient: Sendable {
         definition.includesVersions = true
         _ = await self.cluster.execute("delete \(prefix) by a job") {
             [definition] coordinator throws(ClusterError) in
-            try await coordinator.jobs.start(definition, for: sender)
+            try await coordinator.jobs.start(definition, in: definition.source.bucket, for: sender)
         }
     }
 

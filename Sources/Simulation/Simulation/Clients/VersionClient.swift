@@ -21,7 +21,7 @@ struct VersionClient: Sendable {
             var settings = BucketSettings()
             settings.set(.versioning(.enabled))
             try await coordinator.createBucket(
-                VersionWorkload.keys[0].bucket,
+                VersionWorkload.keys[0].bucket.name,
                 settings: self.client.cluster.subscribing(settings)
             )
         }

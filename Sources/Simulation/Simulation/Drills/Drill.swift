@@ -65,6 +65,16 @@ final class Drill: Sendable {
         await self.client.deleteAll()
     }
 
+    /// Runs each of the scenario's jobs whose runner freezes; the precondition is that of a drill.
+    func freezeRunners(importingFrom remote: SimulatedRemote) async {
+        guard self.members.count >= 3, !self.scenario.frozenJobs.isEmpty else { return }
+        await self.noticeDamage()
+        for operation in self.scenario.frozenJobs {
+            guard await self.waitUntilWhole(), self.history.violations.isEmpty else { return }
+            await FrozenRunner(of: operation, drill: self, remote: remote).run()
+        }
+    }
+
     /// Has the scrubbers find the flipped bits of earlier phases, since no answer can know them.
     private func noticeDamage() async {
         guard self.scenario.faults.has(.bitFlips) else { return }

@@ -22,7 +22,7 @@ final class DrillClient: Sendable {
         var uploads: [(name: UploadName, parts: [PartClaim], content: ByteBuffer)] = []
     }
 
-    static let bucket = DrillClient.name("-").bucket
+    static let bucket = DrillClient.name("-").bucket.name
     /// Attempts of one request, 300 ms apart: the first ones may still go to failed nodes.
     private static let attemptsMax = 8
     /// The versions of one bucket that are read after each failure.

@@ -1,4 +1,5 @@
 import Runtime
+import StoreModel
 
 extension Scenario {
     #if INJECTED_BUGS
@@ -20,9 +21,20 @@ extension Scenario {
         case .downloadWithoutReference:
             self.drill([.restart])
             self.hasLongTransfers = true
+        case .finishWithoutAllNodes: self.freeze(.import)
+        case .runnerNotConfirmed: self.freeze(self.seed.isMultiple(of: 2) ? .rollback : .copy)
+        case .interruptedPageNotDecided: self.freeze(.move)
+        case .absenceNotCommitted: self.freeze(.copy)
         default: return false
         }
         return true
+    }
+
+    private mutating func freeze(_ operation: JobDefinition.Operation) {
+        self.drill([])
+        self.codesContent = false
+        self.furtherDisks = 0
+        self.frozenJobs = Array(repeating: operation, count: 6)
     }
     #endif
 

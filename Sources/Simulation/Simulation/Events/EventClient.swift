@@ -21,7 +21,7 @@ final class EventClient: Sendable {
     static let names = ["a", "b", "c", "d"].compactMap { key in
         BucketName("events").flatMap { bucket in ObjectKey(key).map { ObjectName(bucket, $0) } }
     }
-    static let bucket = EventClient.names[0].bucket
+    static let bucket = EventClient.names[0].bucket.name
     private static let first = [SimulatedReceivers.steady, SimulatedReceivers.flaky]
 
     let cluster: Cluster

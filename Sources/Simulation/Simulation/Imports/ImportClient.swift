@@ -216,8 +216,8 @@ final class ImportClient: Sendable {
                 try await $0.bucket(Self.bucket)
             }
             if bucket?.settings.moveState == .finished { return true }
-            // The last steps of a live move need all nodes.
-            if self.live != nil, bucket?.settings.moveState == .closed,
+            // The last steps of a move need all nodes.
+            if bucket?.settings.moveState == .closed,
                 self.cluster.all.contains(where: \.isRetired)
             {
                 return true

@@ -18,6 +18,8 @@ extension InjectedBug {
         case .noContentMigration: [self, .noRepair]
         // In the scenario of this bug only archive pages have manifests.
         case .orphanPageWithoutFence: [.orphanSearchWithoutFence]
+        // These bugs need a runner that has lost its job.
+        case .jobReplacesLaterWrite, .rollbackReplacesLaterWrite: [self, .runnerNotConfirmed]
         default: [self]
         }
     }
@@ -55,7 +57,9 @@ extension InjectedBug {
             .rotationSkipsPages, .parityNotKept, .unreachableIsZero, .stripeTableIgnored,
             .codedBodyPiggybacked, .stripeOnOneDisk, .lostDiskCounted, .partsNotRepaired,
             .undecidedRowsStay, .fullNodeKeepsShare, .downloadWithoutReference, .lossNotReported,
-            .writeAcrossLossTrusted, .olderDiskTrusted, .copysetsIgnored, .relayAnswersForFollowers:
+            .writeAcrossLossTrusted, .olderDiskTrusted, .copysetsIgnored, .relayAnswersForFollowers,
+            .finishWithoutAllNodes, .runnerNotConfirmed, .interruptedPageNotDecided,
+            .absenceNotCommitted:
             true
         default: false
         }

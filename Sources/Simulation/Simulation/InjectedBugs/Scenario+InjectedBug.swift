@@ -29,6 +29,7 @@ extension Scenario {
         self.zones = nil
         self.hasLongTransfers = false
         self.drills = []
+        self.frozenJobs = []
         self.faults.kinds.removeAll { $0 == .failedDisks || $0 == .corruptReplies }
         self.nodes = min(self.nodes, 5)
         self.hasLocks = false

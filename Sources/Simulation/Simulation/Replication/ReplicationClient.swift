@@ -28,7 +28,7 @@ final class ReplicationClient: Sendable {
         [early, busy, moves.map(\.0), moves.map(\.1), expiring, destroyed, [shared, foreign]]
             .joined()
     )
-    static let bucket = ReplicationClient.shared.bucket
+    static let bucket = ReplicationClient.shared.bucket.name
 
     let cluster: Cluster
     let history: History

@@ -1,5 +1,6 @@
 import Runtime
 import SimulatedRuntime
+import StoreModel
 
 /// The features that seeds combine, since faults lie where two of them meet.
 package enum Feature: String, Hashable, Sendable, CaseIterable {
@@ -11,6 +12,10 @@ package enum Feature: String, Hashable, Sendable, CaseIterable {
 extension Scenario {
     /// Runs per 1,000 that have each feature, whatever the others are.
     private static let featurePermille = 330
+
+    private static let jobOperations: [JobDefinition.Operation] = [
+        .import, .fork, .rollback, .copy, .move, .delete,
+    ]
 
     /// The features of this run.
     package var features: [Feature] {
@@ -52,6 +57,9 @@ extension Scenario {
         }
         if random.chance(permille: Self.featurePermille) { self.add(.events) }
         if random.chance(permille: Self.featurePermille) { self.add(.replication) }
+        if self.hasJobs || self.hasSnapshots || self.hasImports, random.chance(permille: 500) {
+            self.frozenJobs = [random.pick(Self.jobOperations)]
+        }
     }
 
     /// Adds a feature to any seed.
@@ -73,6 +81,9 @@ extension Scenario {
         case .longTransfers: self.hasLongTransfers = true
         }
     }
+
+    /// Freezes the runner of each kind of job.
+    package mutating func freezeRunners() { self.frozenJobs = Self.jobOperations }
 
     /// Draws the faults of two drills; with further disks most are faults of those.
     package mutating func drawDrills() {

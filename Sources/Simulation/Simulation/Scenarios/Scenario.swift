@@ -1,6 +1,6 @@
 package import Runtime
 import SimulatedRuntime
-import StoreModel
+package import StoreModel
 
 /// Parameters of a run: cluster, faults, workload and timing.
 package struct Scenario: Sendable {
@@ -78,6 +78,8 @@ package struct Scenario: Sendable {
     package var hasLongTransfers = false
     /// The fault of each ``Drill``; they follow the three phases.
     package var drills: [DrillFault] = []
+    /// The job of each ``FrozenRunner``; they precede the drills.
+    package var frozenJobs: [JobDefinition.Operation] = []
     /// Whether repair rounds run every second, so that many meet faults.
     package var repairsOften = false
     /// Memory of the uploads of each coordinator, in bytes; nil for the default.

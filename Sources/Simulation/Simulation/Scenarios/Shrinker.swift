@@ -213,6 +213,7 @@ extension Scenario {
             "scenario.furtherDisks = \(self.furtherDisks)",
             "scenario.zones = \(self.zones.map { "\($0)" } ?? "nil")",
             "scenario.hasLongTransfers = \(self.hasLongTransfers)",
+            "scenario.frozenJobs = [\(self.frozenJobs.map { ".\($0)" }.joined(separator: ", "))]",
             "scenario.drills = [\(self.drills.map { ".\($0.rawValue)" }.joined(separator: ", "))]",
             "scenario.faults.hasFastClock = \(self.faults.hasFastClock)",
             "scenario.workload.abortPercent = \(workload.abortPercent)",

@@ -54,6 +54,29 @@ struct PolicyRequestTests {
         }
     }
 
+    @Test(
+        "A slow copy needs the right to its source at its end, and a quick one is not judged again",
+        arguments: [
+            ("GetObject", UInt64(500), 403), ("PutObject", 500, 200), ("GetObject", 499, 200),
+        ]
+    )
+    func slowCopy(denied: String, milliseconds: UInt64, status: Int) async throws {
+        let allowing = Self.statement("Allow", "*")
+        let policy = #"{"Statement": [\#(allowing), \#(Self.statement("Deny", denied))]}"#
+        try await Self.run(allowing) { alice, bob async throws in
+            #expect(try await bob.send("PUT", "/his").status == 200)
+            await bob.store.inject(MemoryStore.Faults(copyDelay: .untilReleased))
+            async let copy = bob.copy("hers/o", "/his/o")
+            try await bob.store.waitForCopies(1)
+            #expect(
+                try await alice.send("PUT", "/hers?policy", body: Array(policy.utf8)).status == 204
+            )
+            bob.store.gatewayTime.advance(milliseconds: milliseconds)
+            await bob.store.releaseCopies()
+            #expect(try await copy.status == status)
+        }
+    }
+
     @Test("A policy for a service is stored, and matches no request")
     func service() async throws {
         let service = #""Principal": {"Service": "s3.amazonaws.com"}"#

@@ -23,8 +23,8 @@ extension MemoryStore {
         _ number: PartNumber,
         of upload: UploadName
     ) async throws(ClusterError) -> FoundPart {
-        _ = try self.objects(upload.object.bucket)
-        if let open = self.uploads[upload.id], open.object == upload.object {
+        _ = try self.objects(upload.object.bucket.name)
+        if let open = self.uploads[upload.id], "\(open.object)" == "\(upload.object)" {
             let whole = FoundPart.Whole.upload(open.summary)
             guard let part = open.parts[number] else { return FoundPart(whole, .absent) }
             let summary = part.summary
@@ -33,7 +33,7 @@ extension MemoryStore {
                 .part(self.readable(summary.etag, part.content, summary.checksums))
             )
         }
-        let versions = self.tree[upload.object.bucket]?[upload.object.key] ?? []
+        let versions = self.tree[upload.object.bucket.name]?[upload.object.key] ?? []
         guard let object = versions.first(where: { $0.upload?.id == upload.id }) else {
             throw ClusterError(.uploadNotFound, "find \(upload)")
         }

@@ -8,7 +8,7 @@ import StoreModel
 extension MemoryStore {
     func createUpload(_ request: CreateUploadRequest) async throws(ClusterError) -> UploadSummary {
         if let wanted = request.encryption { try await self.checkEncryption(wanted) }
-        _ = try self.objects(request.name.bucket)
+        _ = try self.objects(request.name.bucket.name)
         let summary = UploadSummary(
             id: UploadID(high: 7, low: self.nextNumber()),
             storageClass: request.attributes.storageClass,
@@ -30,8 +30,8 @@ extension MemoryStore {
     }
 
     private func open(_ name: UploadName) throws(ClusterError) -> OpenUpload {
-        _ = try self.objects(name.object.bucket)
-        guard let upload = self.uploads[name.id], upload.object == name.object else {
+        _ = try self.objects(name.object.bucket.name)
+        guard let upload = self.uploads[name.id], "\(upload.object)" == "\(name.object)" else {
             throw ClusterError(.uploadNotFound, "find \(name)")
         }
         return upload
@@ -207,10 +207,10 @@ extension MemoryStore {
     }
 
     func listUploads(_ request: ListUploadsRequest) async throws(ClusterError) -> UploadPage {
-        _ = try self.objects(request.bucket)
+        _ = try self.objects(request.bucket.name)
         var entries: [UploadPage.Entry] = []
         var last: ListUploadsRequest.Marker?
-        let uploads = self.uploads.values.filter { $0.object.bucket == request.bucket }
+        let uploads = self.uploads.values.filter { $0.object.bucket.name == request.bucket.name }
             .sorted { ($0.object.key, $0.summary.id) < ($1.object.key, $1.summary.id) }
         for upload in uploads where upload.object.key.bytes.starts(with: request.prefix) {
             let (entry, marker) = Self.entry(upload, request)

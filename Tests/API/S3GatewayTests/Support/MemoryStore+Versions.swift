@@ -7,14 +7,14 @@ extension MemoryStore {
         _ name: ObjectName,
         _ version: VersionName?
     ) throws(ClusterError) -> Object {
-        _ = try self.objects(name.bucket)
-        let versions = self.tree[name.bucket]?[name.key] ?? []
+        _ = try self.objects(name.bucket.name)
+        let versions = self.tree[name.bucket.name]?[name.key] ?? []
         let found = version.map { wanted in versions.first { $0.name == wanted } }
         guard var object = found ?? versions.first else {
             throw ClusterError(version == nil ? .objectNotFound : .versionNotFound, "find \(name)")
         }
         guard object.isMarker else {
-            let isNameless = (self.settings[name.bucket]?.versioning ?? .never) == .never
+            let isNameless = (self.settings[name.bucket.name]?.versioning ?? .never) == .never
             object.summary = object.summary.having(name: .some(isNameless ? nil : object.name))
             return object
         }
@@ -55,10 +55,12 @@ extension MemoryStore {
 
     func delete(_ request: DeleteRequest) async throws(ClusterError) -> DeleteResult {
         try self.check(request.condition, request.name)
-        let versioning = self.settings[request.name.bucket]?.versioning ?? .never
+        let versioning = self.settings[request.name.bucket.name]?.versioning ?? .never
         if request.version != nil || versioning == .never {
             let name = request.version ?? .null
-            let old = self.tree[request.name.bucket]?[request.name.key]?.first { $0.name == name }
+            let old = self.tree[request.name.bucket.name]?[request.name.key]?.first {
+                $0.name == name
+            }
             self.change(request.name) { versions in versions.removeAll { $0.name == name } }
             return DeleteResult(
                 version: versioning == .never ? nil : request.version,
@@ -93,11 +95,13 @@ extension MemoryStore {
     func listVersions(
         _ request: ListVersionsRequest
     ) async throws(ClusterError) -> VersionPage {
-        _ = try self.objects(request.bucket)
+        _ = try self.objects(request.bucket.name)
         var entries: [VersionPage.Entry] = []
         var last: ListVersionsRequest.Marker?
         var isBehind = request.after == nil
-        for (key, versions) in (self.tree[request.bucket] ?? [:]).sorted(by: { $0.key < $1.key })
+        for (key, versions) in (self.tree[request.bucket.name] ?? [:]).sorted(by: {
+            $0.key < $1.key
+        })
         where key.bytes.starts(with: request.prefix) {
             for (index, version) in versions.enumerated() {
                 let (entry, marker) = Self.entry(key, version, isLatest: index == 0, request)

@@ -165,12 +165,17 @@ actor MemoryStore: ObjectStore {
         self.settings[name] = settings
     }
 
-    func set(_ setting: BucketSetting, of name: BucketName) async throws(ClusterError) {
+    func set(_ setting: BucketSetting, of bucket: some BucketSelector) async throws(ClusterError) {
+        let name = bucket.reference.name
         _ = try self.objects(name)
         self.settings[name, default: BucketSettings()].set(setting)
     }
 
-    func usage(of name: BucketName) async throws(ClusterError) -> Usage {
+    func set(_ setting: BucketSetting, of name: BucketName) async throws(ClusterError) {
+        try await self.set(setting, of: BucketReference(name, id: nil))
+    }
+
+    func usage(of bucket: some BucketSelector) async throws(ClusterError) -> Usage {
         throw ClusterError(.notReady)
     }
 
@@ -179,11 +184,12 @@ actor MemoryStore: ObjectStore {
         return self.summary(name)
     }
 
-    func deleteBucket(_ name: BucketName) async throws(ClusterError) {
+    func deleteBucket(_ bucket: some BucketSelector) async throws(ClusterError) {
+        let name = bucket.reference.name
         _ = try self.objects(name)
         guard
             self.tree[name]?.isEmpty == true,
-            !self.uploads.values.contains(where: { $0.object.bucket == name })
+            !self.uploads.values.contains(where: { $0.object.bucket.name == name })
         else {
             throw ClusterError(.bucketNotEmpty, "delete")
         }
@@ -258,11 +264,12 @@ actor MemoryStore: ObjectStore {
     func copy(_ request: CopyRequest) async throws(ClusterError) -> CopyResult {
         if let wanted = request.encryption { try await self.checkEncryption(wanted) }
         self.copies.append(request)
-        _ = try self.objects(request.target.bucket)
+        _ = try self.objects(request.target.bucket.name)
         let source = try self.findSource(request.source, request.sourceVersion)
         try request.sourceCheck(source.summary)
         try self.check(request.condition, request.target)
         try await self.applyFaults()
+        try await request.target.bucket.confirmRights()
         var checksums = source.summary.checksums
         if let algorithm = request.checksums.required, checksums[ofContent: algorithm] == nil {
             let body = request.checksums.observe(ArrayBody(source.content))
@@ -294,7 +301,7 @@ actor MemoryStore: ObjectStore {
     }
 
     func rename(_ request: RenameRequest) async throws(ClusterError) -> ObjectSummary {
-        guard self.settings[request.bucket]?.versioning ?? .never == .never else {
+        guard self.settings[request.bucket.name]?.versioning ?? .never == .never else {
             throw ClusterError(.bucketKeepsVersions, "rename")
         }
         let source = ObjectName(request.bucket, request.source)
@@ -307,8 +314,8 @@ actor MemoryStore: ObjectStore {
             throw ClusterError(isMissing ? .objectNotFound : .preconditionFailed, "rename")
         }
         guard source != target else { return object.summary }
-        self.tree[request.bucket]?[request.source] = nil
-        self.tree[request.bucket]?[request.target] = [object]
+        self.tree[request.bucket.name]?[request.source] = nil
+        self.tree[request.bucket.name]?[request.target] = [object]
         return object.summary
     }
 
@@ -319,7 +326,7 @@ actor MemoryStore: ObjectStore {
         }
         var entries: [ListPage.Entry] = []
         var last: [UInt8]?
-        for (key, object) in try self.objects(request.bucket).sorted(by: { $0.key < $1.key }) {
+        for (key, object) in try self.objects(request.bucket.name).sorted(by: { $0.key < $1.key }) {
             guard key.bytes.starts(with: request.prefix) else { continue }
             let (entry, name) = Self.entry(key, object, request)
             if let after = request.after, !after.lexicographicallyPrecedes(name) { continue }
@@ -358,13 +365,13 @@ actor MemoryStore: ObjectStore {
     }
 
     func change(_ name: ObjectName, _ change: (inout [Object]) -> Void) {
-        var versions = self.tree[name.bucket]?[name.key] ?? []
+        var versions = self.tree[name.bucket.name]?[name.key] ?? []
         change(&versions)
-        self.tree[name.bucket]?[name.key] = versions.isEmpty ? nil : versions
+        self.tree[name.bucket.name]?[name.key] = versions.isEmpty ? nil : versions
     }
 
     func check(_ condition: WriteCondition, _ name: ObjectName) throws(ClusterError) {
-        let now = try self.objects(name.bucket)[name.key]?.summary
+        let now = try self.objects(name.bucket.name)[name.key]?.summary
         switch condition.refusal(onETag: now?.etag, size: now?.size, modified: now?.modified) {
         case nil: return
         case .targetMissing?: throw ClusterError(.objectNotFound, "write \(name)")
@@ -384,7 +391,7 @@ actor MemoryStore: ObjectStore {
         access: AccessList = AccessList()
     ) -> ObjectSummary {
         let version = VersionID(high: 0, low: self.nextNumber())
-        let versioning = self.settings[name.bucket]?.versioning ?? .never
+        let versioning = self.settings[name.bucket.name]?.versioning ?? .never
         let shown: VersionName = versioning == .enabled ? .id(version) : .null
         let summary = ObjectSummary(
             version: version,
@@ -418,7 +425,7 @@ actor MemoryStore: ObjectStore {
             content: .inline([]),
             tags: summary.tags
         )
-        return self.settings[name.bucket]?.lifecycle?.expiry(
+        return self.settings[name.bucket.name]?.lifecycle?.expiry(
             of: version,
             name.key,
             LifecycleDay(microseconds: 86_400_000_000)

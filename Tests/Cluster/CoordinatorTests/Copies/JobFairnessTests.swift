@@ -65,7 +65,8 @@ struct JobFairnessTests {
             var definition = JobDefinition(.copy, source, to: KeyPrefix("b/", in: Self.bobs))
             definition.storageClass = .reducedRedundancy
             let bob = try #require(JobSender(accessKey: "key", user: "bob"))
-            _ = try await cluster[0].jobs.start(definition, for: bob).get()
+            _ = try await cluster[0].jobs.start(definition, in: definition.source.bucket, for: bob)
+                .get()
             await cluster.wait()
 
             _ = await cluster[0].delete(["lost", "absent"].map { DeleteRequest(name: object($0)) })

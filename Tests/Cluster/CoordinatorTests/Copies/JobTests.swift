@@ -218,7 +218,7 @@ struct JobTests {
         try TestCluster.run { cluster in
             let sender = try #require(JobSender(accessKey: "root", user: ""))
             #expect(
-                try await cluster[0].jobs.start(Self.definition(.copy), for: sender)
+                try await cluster[0].jobs.start(Self.definition(.copy), in: photos, for: sender)
                     == .failure(.olderRelease)
             )
         }
@@ -249,7 +249,8 @@ extension TestCluster {
 
     fileprivate func start(_ definition: JobDefinition) async throws -> JobID {
         let sender = try #require(JobSender(accessKey: "root", user: ""))
-        return try await self[0].jobs.start(definition, for: sender).get().id
+        return try await self[0].jobs.start(definition, in: definition.source.bucket, for: sender)
+            .get().id
     }
 
     @discardableResult

@@ -19,7 +19,10 @@ struct KeptTimeTests {
             to: KeyPrefix("b/", in: photos)
         )
         definition.includesVersions = withVersions
-        try await cluster.end(of: cluster[0].jobs.start(definition, for: .administrator).get())
+        try await cluster.end(
+            of: cluster[0].jobs.start(definition, in: definition.source.bucket, for: .administrator)
+                .get()
+        )
     }
 
     /// Lists one version a page, so that each marker is used.

@@ -106,7 +106,7 @@ struct LiveMoveTests {
             let name = object("a", in: bucket("later"))
             let settings = try await cluster[0].bucket(photos).settings
             remote.write(content(10), to: name.key)
-            try await cluster[0].createBucket(name.bucket)
+            try await cluster[0].createBucket(name.bucket.name)
             let request = PutRequest(
                 name: name,
                 metadata: ObjectMetadata(),
@@ -114,7 +114,7 @@ struct LiveMoveTests {
                 announcedBytes: nil
             )
             let body = SlowBody {
-                try await cluster[1].imports.begin(name.bucket, settings: settings)
+                try await cluster[1].imports.begin(name.bucket.name, settings: settings)
             }
             #expect(await code { _ = try await cluster[0].put(request, body: body) } == .busy)
             #expect(try await cluster[0].get(name) == content(10))

@@ -237,7 +237,8 @@ struct UndecodableRecordTests {
             definition.includesVersions = includesVersions
             let sender = try #require(JobSender(accessKey: "root", user: ""))
             let job = try await cluster.end(
-                of: cluster[0].jobs.start(definition, for: sender).get()
+                of: cluster[0].jobs.start(definition, in: definition.source.bucket, for: sender)
+                    .get()
             )
             #expect(job.progress.done.keys == 2)
             #expect(job.progress.report.map(\.key.description) == ["b/bad"])

@@ -32,9 +32,8 @@ struct BucketFenceTests {
         try TestCluster.run { cluster in
             await Self.acceptAlone(cluster) { try await cluster[0].put(object("a"), content(100)) }
             let metadata = cluster[1].metadata
-            let begin = BucketChange.beginDelete(
-                generation: try await metadata.writableBucket(photos).generation
-            )
+            let active = try await metadata.writableBucket(photos)
+            let begin = BucketChange.beginDelete(active.id, generation: active.generation)
             guard
                 case .deleting(let deleting) =
                     try await metadata.writer.change(.bucket(photos), begin).outcome,
@@ -47,7 +46,7 @@ struct BucketFenceTests {
             cluster.isolate(2)
             await cluster.wait()
             let isRead = await code { _ = try await cluster[0].get(object("a")) } == nil
-            let finish = BucketChange.finishDelete(generation: deleting.generation)
+            let finish = BucketChange.finishDelete(deleting.id, generation: deleting.generation)
             let outcome = try await metadata.writer.change(.bucket(photos), finish).outcome
             #expect(isRead != (outcome == .deleted))
         }

@@ -56,7 +56,8 @@ struct RestoreTests {
             try await cluster[1].snapshots.thawIfOver(photos)
             try await cluster[1].put(object("p/a"), content(5))
             failpoints.open(.job)
-            #expect(try await cluster.end(of: job).progress.skipped.keys == 1)
+            await cluster.wait()
+            #expect(try await cluster[1].jobs.jobs().map(\.state) == [.cancelled])
             #expect(try await cluster.sizes() == ["p/a": 5, "q": 4])
         }
     }
@@ -252,9 +253,11 @@ struct RestoreTests {
             try await cluster.put(["a": bytes])
             let failpoints = DelayedFailpoints(of: 0, in: cluster)
             failpoints.arm(.job)
-            _ = try await Self.startFork(cluster)
+            var job = try await Self.startFork(cluster)
             await failpoints.reached(.job)
-            // Another runner has opened the fork, and its fence has not arrived.
+            // Another runner has ended the job and opened the fork, and its fence has not arrived.
+            job.end(as: .cancelled)
+            _ = try await cluster[1].metadata.writer.change(.jobs, JobsChange.update(job))
             let metadata = cluster[1].metadata
             let open = SnapshotChange(.open, of: try await metadata.storedBucket(Self.fork).id)
             _ = try await metadata.writer.change(.bucket(Self.fork), open)

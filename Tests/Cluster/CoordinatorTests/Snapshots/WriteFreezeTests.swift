@@ -226,7 +226,11 @@ struct WriteFreezeTests {
                         try #require(KeyPrefix(source, in: photos)),
                         to: KeyPrefix(target, in: photos)
                     )
-                    _ = try await cluster[1].jobs.start(definition, for: .administrator).get()
+                    _ = try await cluster[1].jobs.start(
+                        definition,
+                        in: definition.source.bucket,
+                        for: .administrator
+                    ).get()
                 }
             }
             try await cluster.put(["s/k": 5])

@@ -1,0 +1,121 @@
+import MetadataClient
+import ObjectStore
+import Runtime
+import StoreModel
+
+/// Decides the writes of a job that may still take effect, before the job moves on or ends.
+///
+/// A write that only its runner's replica has accepted is invisible, and any later reader can
+/// complete it. A user would see the source of a cancelled move, delete the copy, and then lose the
+/// source, too. A recommit by a quorum either completes such a write now, or excludes it for good.
+///
+/// Source: docs/protocol/jobs.md, rules JOB-7 and JOB-8.
+extension JobStep {
+    /// Decides the keys of the page that an earlier step has begun and not finished, if any.
+    ///
+    /// - Throws: if a deletion stays undecided for lack of a quorum; the step is then repeated.
+    func decideInterruptedPage(of job: JobRecord) async throws(ClusterError) {
+        guard let last = job.page?.last else { return }
+        try await self.keeping(job) { () throws(ClusterError) in
+            // A list no longer shows the keys whose sources have been deleted since.
+            try await self.registry.operations.buckets.markUndecidedWrites(of: job)
+            #if INJECTED_BUGS
+            if self.metadata.settings.injects(.interruptedPageNotDecided) { return }
+            #endif
+            do throws(ClusterError) { try await self.decideKeys(of: job, through: last) } catch {
+                if job.hasToWait(after: error) { throw error }
+            }
+        }
+    }
+
+    /// Decides the keys at which a write of this step has had an unknown outcome.
+    ///
+    /// - Throws: as ``decideInterruptedPage(of:)``.
+    func decide(unknown keys: [ObjectKey], of job: JobRecord) async throws(ClusterError) {
+        guard !keys.isEmpty else { return }
+        try await self.keeping(job) { () throws(ClusterError) in
+            guard try await !self.recommit(keys, of: job) else { return }
+            try await self.registry.operations.buckets.markUndecidedWrites(of: job)
+        }
+    }
+
+    /// Lists one page, or more if clients have added keys to its range.
+    private func decideKeys(of job: JobRecord, through last: ObjectKey) async throws(ClusterError) {
+        var position = job.position
+        repeat {
+            let page = try await self.page(of: job, after: position)
+            _ = try await self.recommit(page.entries.map(\.key).filter { $0 <= last }, of: job)
+            position = page.next
+        } while position?.lexicographicallyPrecedes(last.bytes) == true
+    }
+
+    /// - Returns: whether all registers that the job writes for these keys are decided.
+    private func recommit(_ keys: [ObjectKey], of job: JobRecord) async throws(ClusterError) -> Bool
+    {
+        var errors: [ClusterError] = []
+        if job.definition.operation != .copy, job.definition.operation != .fork {
+            errors = await self.recommit(keys, in: job.source)
+            if let error = errors.first(where: job.hasToWait) { throw error }
+        }
+        if job.definition.target != nil {
+            errors += await self.recommit(keys.compactMap(job.definition.targetKey), in: job.target)
+        }
+        return errors.isEmpty
+    }
+
+    private func recommit(_ keys: [ObjectKey], in name: BucketReference) async -> [ClusterError] {
+        let bucket: BucketRecord
+        do throws(ClusterError) { bucket = try await self.metadata.storedBucket(name) } catch {
+            return [error]
+        }
+        let outcomes = await self.metadata.inBatches(keys) { key -> ClusterError? in
+            do throws(ClusterError) {
+                try await self.metadata.recommit(
+                    .object(bucket.id, key),
+                    generation: bucket.generation,
+                    above: .zero
+                )
+                return nil
+            } catch { return error }
+        }
+        return outcomes.count == keys.count
+            ? outcomes.compactMap(\.outcome) : [ClusterError(.cancelled)]
+    }
+
+    /// Runs `work`, and meanwhile keeps other nodes from taking the job over.
+    private func keeping(_ job: JobRecord, during work: () async throws(ClusterError) -> Void)
+        async throws(ClusterError)
+    {
+        try await withTaskGroup(of: Void.self) { group in
+            group.addTask {
+                while true {
+                    await self.metadata.environment.time.sleep(for: self.registry.settings.interval)
+                    guard !Task.isCancelled, (try? await self.registry.update(job)) != nil else {
+                        return
+                    }
+                }
+            }
+            defer { group.cancelAll() }
+            return await outcome(of: work)
+        }.get()
+    }
+}
+
+extension JobRecord {
+    /// The bucket whose keys the job lists.
+    var source: BucketReference {
+        BucketReference(self.definition.source.bucket, id: self.sourceBucket)
+    }
+
+    /// The bucket to which the job copies; its source if it has no other.
+    var target: BucketReference {
+        self.definition.target.map { BucketReference($0.bucket, id: self.targetBucket) }
+            ?? self.source
+    }
+
+    /// Whether the job deletes objects that nothing else keeps, and another try may decide that.
+    fileprivate func hasToWait(after error: ClusterError) -> Bool {
+        [.move, .delete].contains(self.definition.operation)
+            && JobProblem(error.code) == .unavailable
+    }
+}
