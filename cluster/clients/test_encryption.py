@@ -330,3 +330,25 @@ def test_a_rotation_covers_archived_versions_uploads_and_secrets(own_cluster):
         "the node names the key it lacks",
     )
     assert code(cluster.s3(1, attempts=1).get_object, **names) == "ServiceUnavailable"
+
+
+def test_encryption_of_all_permits_a_copy_onto_itself_only_for_a_plain_object(tmp_path):
+    """A library's move onto the same name ends at that refusal, and would otherwise delete the object."""
+    settings = {"TRIOLET_ENCRYPTION_KEY_FILE": new_key(tmp_path / "keys")}
+    for node in started(tmp_path / "all", nodes=1, environment=settings):
+        s3 = node.s3(1)
+        s3.create_bucket(Bucket="bucket")
+        s3.put_object(Bucket="bucket", Key="old", Body=b"plain")
+        node.environment["TRIOLET_ENCRYPTION_ALL"] = "true"
+        node.restart(1)
+        wait_until(lambda: not code(s3.put_object, Bucket="bucket", Key="new"), "no key is current")
+
+        def copy(key, version="", **more):
+            return code(s3.copy_object, Bucket="bucket", Key=key, CopySource=f"bucket/{key}{version}", **more)
+
+        assert [copy("new"), copy("old"), copy("old")] == ["InvalidRequest", None, "InvalidRequest"]
+        assert reported(s3.head_object(Bucket="bucket", Key="old")) == "AES256"
+        assert [copy("new", "?versionId=null"), copy("new", ServerSideEncryption="AES256")] == [None, None]
+        rule = {"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "AES256"}}
+        s3.put_bucket_encryption(Bucket="bucket", ServerSideEncryptionConfiguration={"Rules": [rule]})
+        assert copy("new") is None

@@ -9,8 +9,10 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from http.client import HTTPConnection
 
+import pytest
 from lib.browser import address, admin_token, new_key, request, root_key, sign_in
 from lib.cluster import code, started, wait_until
+from lib.held import Held, outlast_authorization, plain_head
 from playwright.sync_api import expect
 
 MARK = "localStorage.setItem('ran', 'yes')"
@@ -308,3 +310,39 @@ def test_requests_without_a_session_cause_few_and_short_lines_in_the_log(tmp_pat
             assert request(address(cluster) + "/long" + "a" * 30_000, "POST")[0] == 404
         lengths = [len(line["target"]) for line in cluster.log(1) if line["component"] == "audit"]
         assert set(lengths) == {1_024} and 100 <= len(lengths) < 300
+
+
+def hold_requests(cluster, token, bucket):
+    """Begins a request to S3, to the admin API and for a link, and keeps the end of each body."""
+    host = address(cluster).removeprefix("http://")
+    headers = {"Authorization": f"Bearer {token}", "Content-Type": "application/json"}
+    requests = [
+        ("PUT", f"/s3/{bucket}/held", b"late"),
+        ("POST", f"/v1/buckets/{bucket}/snapshots", b'{"name": "held"}'),
+        ("POST", "/api/links", json.dumps({"bucket": bucket, "key": "held"}).encode()),
+    ]
+    return [Held(host, plain_head(host, method, path, headers, body), body) for method, path, body in requests]
+
+
+@pytest.mark.parametrize("ending", ["sign-out", "deletion"])
+def test_no_held_request_outlasts_its_session(cluster, ending):
+    name = f"held-{ending}"
+    key = new_key(cluster, name)
+    cluster.s3(1, access_key=key[0], secret_key=key[1]).create_bucket(Bucket=name)
+    _, token = sign_in(address(cluster), key, admin_token(cluster))
+    held = hold_requests(cluster, token, name)
+    if ending == "sign-out":
+        assert request(address(cluster, 2) + "/api/session", "DELETE", token)[0] == 204
+    else:
+        cluster.command("key", "delete", key[0], "--yes")
+    outlast_authorization()
+    assert [each.finish()[0] for each in held] == [403, 401, 401]
+
+
+def test_the_expiry_of_a_session_ends_no_request_that_began_in_time(tmp_path):
+    for cluster in started(tmp_path / "short", nodes=1, environment={"TRIOLET_CONSOLE_SESSION_LIFETIME": "4s"}):
+        cluster.s3(1).create_bucket(Bucket="bucket")
+        _, token = sign_in(address(cluster), root_key(cluster), admin_token(cluster))
+        held = hold_requests(cluster, token, "bucket")
+        wait_until(lambda: request(address(cluster) + "/api/session", token=token)[0] == 401, "it does not expire")
+        assert [each.finish()[0] for each in held] == [200, 201, 200]
