@@ -170,7 +170,7 @@ def test_a_crash_ends_the_process_although_its_log_takes_nothing(node, time_limi
             while os.write(pipe, b"\n"):
                 pass
         process.send_signal(signal.SIGILL)
-        assert process.wait(time_limit(1)) == -signal.SIGKILL
+        assert process.wait(time_limit(1)) == 128 + signal.SIGILL
     finally:
         os.close(pipe)
         log.unlink()

@@ -25,6 +25,7 @@ enum { FATAL_COUNT = sizeof fatal / sizeof fatal[0] };
 extern const char __executable_start[], etext[];
 
 static timer_t watchdog;
+static volatile sig_atomic_t first_signal;
 static atomic_flag is_reporting = ATOMIC_FLAG_INIT;
 static char line[PREFIX_BYTES_MAX + FRAMES_MAX * sizeof " 0x0123456789abcdef"];
 static size_t length;
@@ -50,12 +51,19 @@ static _Unwind_Reason_Code append_frame(struct _Unwind_Context *context, void *c
     return ++*frames < FRAMES_MAX ? _URC_NO_REASON : _URC_END_OF_STACK;
 }
 
+static void give_up(int unused) {
+    (void)unused;
+    _exit(128 + first_signal);
+}
+
 static void report_crash(int number) {
     // The first thread that crashes ends the process.
     if (atomic_flag_test_and_set(&is_reporting)) {
         for (;;) pause();
     }
+    first_signal = number;
     // The unwinder may wait for a lock, and the log may be a full pipe.
+    signal(SIGALRM, give_up);
     const struct itimerspec timeout = {.it_value = {.tv_nsec = TIMEOUT_NANOSECONDS}};
     timer_settime(watchdog, 0, &timeout, NULL);
 
@@ -70,11 +78,17 @@ static void report_crash(int number) {
     // Nothing can be done about an error here.
     (void)!write(STDERR_FILENO, line, length);
 
-    // The signal arrives when this handler returns, and leaves its exit status and core dump.
+    // The default action leaves the exit status and the core dump of this signal.
     const struct itimerspec never = {0};
     timer_settime(watchdog, 0, &never, NULL);
     signal(number, SIG_DFL);
+    sigset_t own;
+    sigemptyset(&own);
+    sigaddset(&own, number);
+    pthread_sigmask(SIG_UNBLOCK, &own, NULL);
     raise(number);
+    // The kernel drops that signal if the node is the first process of a container.
+    give_up(number);
 }
 
 void cplatform_report_crashes(void) {
@@ -83,11 +97,12 @@ void cplatform_report_crashes(void) {
     _Unwind_Backtrace(append_frame, &frames);
     length = 0;
 
-    struct sigevent expiry = {.sigev_notify = SIGEV_SIGNAL, .sigev_signo = SIGKILL};
+    struct sigevent expiry = {.sigev_notify = SIGEV_SIGNAL, .sigev_signo = SIGALRM};
     // A prompt exit matters more than a report, so there is none without the timer.
     const int has_timer = timer_create(CLOCK_MONOTONIC, &expiry, &watchdog) == 0;
     struct sigaction action = {.sa_flags = SA_ONSTACK};
     action.sa_handler = has_timer ? report_crash : SIG_DFL;
     sigfillset(&action.sa_mask);
+    sigdelset(&action.sa_mask, SIGALRM);
     for (int index = 0; index < FATAL_COUNT; index++) sigaction(fatal[index].number, &action, NULL);
 }
