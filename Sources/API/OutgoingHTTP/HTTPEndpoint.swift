@@ -83,15 +83,24 @@ package struct HTTPEndpoint: Sendable {
         request.method = method
         request.headers = headers
         request.tlsConfiguration = self.tls
-        request.body = body.map { body in
-            switch body {
-            case .whole(let buffer): .bytes(buffer)
-            case .stream(let bytes, let next):
-                .stream(AsyncThrowingStream(unfolding: next), length: .known(Int64(bytes)))
+        let unsentBytes = Atomic<Int64>(0)
+        switch body {
+        case nil: break
+        case .whole(let buffer)?: request.body = .bytes(buffer)
+        case .stream(let bytes, let next)?:
+            unsentBytes.store(Int64(bytes), ordering: .relaxed)
+            let parts = AsyncThrowingStream<ByteBuffer, any Error> {
+                let part = try await next()
+                unsentBytes.subtract(Int64(part?.readableBytes ?? 0), ordering: .releasing)
+                return part
             }
+            request.body = .stream(parts, length: .known(Int64(bytes)))
         }
         do {
             let response = try await self.client.execute(request, deadline: deadline)
+            guard response.status.code >= 300 || unsentBytes.load(ordering: .acquiring) <= 0 else {
+                throw HTTPFailure.broken("the server reported a success before it had the content")
+            }
             let body = HTTPResponseBody(
                 origin: self.origin,
                 parts: response.body.makeAsyncIterator()

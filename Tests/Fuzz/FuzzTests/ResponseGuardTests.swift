@@ -64,6 +64,23 @@ struct ResponseGuardTests {
         }
     }
 
+    @Test("A success that precedes the content of an upload is a failure")
+    func earlySuccess() async {
+        let (release, releasing) = AsyncStream.makeStream(of: Void.self)
+        defer { releasing.finish() }
+        let content = HTTPEndpoint.Body.stream(bytes: 1) {
+            for await _ in release {}
+            throw CancellationError()
+        }
+        await #expect(
+            throws: HTTPFailure.broken("the server reported a success before it had the content")
+        ) {
+            try await ScriptedServer.answering([Array(Self.plain.utf8)]) {
+                try await $0.send(.PUT, $1, body: content) { head, _ in head.status }
+            }
+        }
+    }
+
     @Test("An upload that is refused early has the text of the refusal, and releases its body")
     func earlyRefusal() async throws {
         // A response in single bytes gives the upload time to fill the socket.
