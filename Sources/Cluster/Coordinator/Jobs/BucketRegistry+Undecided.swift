@@ -31,16 +31,15 @@ extension BucketRegistry {
         throw ClusterError(.busy, "the bucket is paused again and again")
     }
 
-    /// Decides the writes of a marked bucket and removes the mark, unless a node is absent.
-    func decideWrites(in name: BucketName, bucket: BucketRecord) async throws(ClusterError) {
-        guard let generation = bucket.undecidedBelow, bucket.state == .active else { return }
-        do throws(ClusterError) {
-            try await SnapshotBarrier(of: bucket, name: name, registry: self)
-                .sealEarlierGenerations()
-        } catch {
-            guard error.code == .snapshotUnavailable else { throw error }
-            return
-        }
+    /// Decides the writes of a marked bucket, and removes the mark.
+    ///
+    /// - Throws: `snapshotUnavailable` while a node is absent, or the layout changes.
+    func decideWrites(in name: BucketName) async throws(ClusterError) {
+        guard let bucket = try await self.existingBucket(name),
+            let generation = bucket.undecidedBelow,
+            bucket.state == .active
+        else { return }
+        try await SnapshotBarrier(of: bucket, name: name, registry: self).sealEarlierGenerations()
         try await self.change(.markDecided(below: generation), of: name, id: bucket.id)
     }
 }

@@ -109,6 +109,8 @@ final class ObjectDeleter: Sendable {
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.absenceNotCommitted) { return false }
         #endif
+        // The recommit adds a tombstone, for any key that a client invents.
+        try self.metadata.checkRoom(in: target.key.partition)
         try await self.metadata.recommit(
             target.key,
             generation: target.bucket.generation,

@@ -19,7 +19,7 @@ extension SnapshotBarrier {
     /// Compares all replicas of the bucket's objects, and decides those that differ (rule B2).
     ///
     /// - Precondition: all members have the fence; `generation` is the one that follows it.
-    func decideRows(generation: UInt64) async throws(ClusterError) {
+    func decideRows(generation: UInt64, skipsDamage: Bool = false) async throws(ClusterError) {
         await self.metadata.environment.failpoint(.snapshot)
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.snapshotNotSealed) { return }
@@ -37,7 +37,12 @@ extension SnapshotBarrier {
             width: Self.parallelPartitions
         ) { partition in
             await outcome { () throws(ClusterError) in
-                try await self.decideRows(of: partition, generation: generation, until: deadline)
+                try await self.decideRows(
+                    of: partition,
+                    generation: generation,
+                    skipsDamage: skipsDamage,
+                    until: deadline
+                )
             }
         }.values()
     }
@@ -72,6 +77,7 @@ extension SnapshotBarrier {
     private func decideRows(
         of partition: PartitionID,
         generation: UInt64,
+        skipsDamage: Bool,
         until deadline: MonotonicInstant
     ) async throws(ClusterError) {
         let nodes = self.replicas(of: partition)
@@ -89,10 +95,11 @@ extension SnapshotBarrier {
             let some = Array(ranges.prefix(Self.rangesAtOnce))
             ranges = ranges.dropFirst(some.count)
             let rows = try await self.replies(of: nodes) { node throws(PeerCallError) in
-                try await self.ballots(in: some, of: partition, on: node)
+                try await self.ballots(in: some, of: partition, on: node, skipsDamage: skipsDamage)
             }
             let keys = Set(rows.flatMap(\.keys)).filter { key in
                 rows.contains { $0[key] != rows[0][key] }
+                    && rows.count { $0[key] != .zero } > rows.count / 2
             }.sorted()
             let outcomes = await self.metadata.inParallel(keys) { key in
                 await outcome { () throws(ClusterError) in
@@ -109,7 +116,14 @@ extension SnapshotBarrier {
     }
 
     /// The ballots that a node has accepted for the bucket's objects in some ranges.
-    private func ballots(in ranges: [UInt16], of partition: PartitionID, on node: NodeID)
+    ///
+    /// With `skipsDamage` a damaged row has the ballot zero; otherwise it is an error.
+    private func ballots(
+        in ranges: [UInt16],
+        of partition: PartitionID,
+        on node: NodeID,
+        skipsDamage: Bool
+    )
         async throws(PeerCallError) -> [RegisterKey: Ballot]
     {
         var stream = BallotStream(partition, ranges: ranges) { request throws(PeerCallError) in
@@ -125,8 +139,10 @@ extension SnapshotBarrier {
             stream.advance()
             guard let key = try? RegisterKey(row: row.row), case .object(self.bucket.id, _) = key
             else { continue }
-            guard let accepted = row.accepted else { throw .invalid(.invalid("a damaged row")) }
-            ballots[key] = accepted
+            guard row.accepted != nil || skipsDamage else {
+                throw .invalid(.invalid("a damaged row"))
+            }
+            ballots[key] = row.accepted ?? .zero
         }
         return ballots
     }

@@ -107,9 +107,11 @@ struct SnapshotBarrier: Sendable {
     }
 
     /// Returns once no write of a generation before the bucket's can still be chosen.
+    ///
+    /// A key that is damaged on too many replicas is skipped, since no quorum can choose anything.
     func sealEarlierGenerations() async throws(ClusterError) {
         try await self.fence(self.bucket, on: self.layout.members)
-        try await self.decideRows(generation: self.bucket.generation)
+        try await self.decideRows(generation: self.bucket.generation, skipsDamage: true)
     }
 
     private func change(_ step: SnapshotChange.Step) async throws(ClusterError) -> BucketRecord? {

@@ -41,6 +41,7 @@ struct SnapshotScheduler: Worker {
         var after: [UInt8]? = nil
         var overdue: UInt64 = 0
         var failure: (any Error)?
+        var marked: [BucketName] = []
         repeat {
             let page = try await self.local.scan(
                 ScanRequest(.buckets, after: after, limit: Limit.scanRows)
@@ -50,8 +51,13 @@ struct SnapshotScheduler: Worker {
                     let own = self.local.suspects.decoding(
                         row.key,
                         { try BucketRecord(decoding: body) }
-                    ), self.hasWork(own, name)
+                    )
                 else { continue }
+                // This work needs all nodes, so the first replica alone can do it.
+                if own.undecidedBelow != nil, self.metadata.turn(of: row.key) == 0 {
+                    marked.append(name)
+                }
+                guard self.hasWork(own, name) else { continue }
                 do throws(ClusterError) { try await self.maintain(name) } catch {
                     overdue = max(overdue, self.overdueSeconds(of: own))
                     if error.code != .bucketNotFound {
@@ -62,13 +68,23 @@ struct SnapshotScheduler: Worker {
             after = page.next
         } while after != nil
         self.overdue.record(overdue)
+        try await self.decideWrites(inOneOf: marked)
         if let failure { throw failure }
         return .after(self.interval)
     }
 
+    /// Cleans up after an interrupted job (rule JOB-8), which may take seconds for a bucket.
+    private func decideWrites(inOneOf marked: [BucketName]) async throws(ClusterError) {
+        guard !marked.isEmpty else { return }
+        let name = marked[Int(self.metadata.environment.random.next() % UInt64(marked.count))]
+        do throws(ClusterError) { try await self.registry.buckets.decideWrites(in: name) } catch {
+            guard error.code == .snapshotUnavailable else { throw error }
+        }
+    }
+
     private func hasWork(_ bucket: BucketRecord, _ name: BucketName) -> Bool {
         if bucket.state == .paused || bucket.state == .filling || bucket.freeze != nil
-            || bucket.undecidedBelow != nil || !self.abandoned(in: bucket).isEmpty
+            || !self.abandoned(in: bucket).isEmpty
         {
             return true
         }
@@ -123,7 +139,6 @@ struct SnapshotScheduler: Worker {
         for snapshot in self.abandoned(in: bucket) {
             try await self.registry.buckets.change(.delete(snapshot), of: name, id: bucket.id)
         }
-        try await self.registry.buckets.decideWrites(in: name, bucket: bucket)
         // A snapshot of half a rollback is of no use, and could push a good one out.
         guard let schedule = bucket.settings.snapshotSchedule, bucket.freeze == nil else { return }
         var snapshots = bucket.snapshots
