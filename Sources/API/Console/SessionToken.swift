@@ -121,10 +121,12 @@ package struct SessionToken: Sendable, CustomStringConvertible, CustomReflectabl
         let seconds =
             self.claims.provider == nil
             ? ConsoleSettings.lifetimeMax.components.seconds : Limit.sessionSeconds
+        // A request that has begun in time checks its session again at the end of a slow body.
+        let slowBodySeconds: UInt64 = 86_400
         return SignOutsRecord.Entry(
             accessKey: self.claims.provider?.user ?? self.claims.accessKey,
             session: self.claims.session,
-            expiry: UInt64(self.claims.issued) + UInt64(seconds)
+            expiry: UInt64(self.claims.issued) + UInt64(seconds) + slowBodySeconds
         )
     }
 

@@ -18,10 +18,10 @@ extension Coordinator: ObjectStore {
     }
 
     package func createBucket(
-        _ name: BucketName,
+        _ bucket: some BucketSelector,
         settings: BucketSettings
     ) async throws(ClusterError) {
-        try await self.operations.buckets.createBucket(name, settings: settings)
+        try await self.operations.buckets.createBucket(bucket, settings: settings)
     }
 
     /// Creates a bucket of a backup; the quota of its owner does not limit that.

@@ -12,7 +12,7 @@ package struct BucketReference: Hashable, Sendable, CustomStringConvertible, Buc
     private let id: BucketID?
     private let rights: (any RevocableRights)?
 
-    /// Only a caller with the rights to all buckets may pass nil for `id`.
+    /// `id` is nil only for a new bucket, or for a caller with the rights to all buckets.
     package init(_ name: BucketName, id: BucketID?, rights: (any RevocableRights)? = nil) {
         self.name = name
         self.id = id

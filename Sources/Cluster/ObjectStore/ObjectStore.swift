@@ -14,7 +14,7 @@ package protocol ObjectStore: Sendable {
 
     /// - Throws: `bucketAlreadyOwned` if the bucket exists.
     func createBucket(
-        _ name: BucketName,
+        _ bucket: some BucketSelector,
         settings: BucketSettings
     ) async throws(ClusterError)
 
@@ -169,7 +169,7 @@ package protocol ObjectStore: Sendable {
 extension ObjectStore {
     /// Creates a bucket of the root user, with default settings.
     package func createBucket(_ name: BucketName) async throws(ClusterError) {
-        try await self.createBucket(name, settings: BucketSettings())
+        try await self.createBucket(BucketReference(name, id: nil), settings: BucketSettings())
     }
 
     /// Opens the current version of an object for reading.

@@ -261,7 +261,8 @@ def test_long_transfers_end_with_their_right_but_not_with_their_link(node):
     s3, bucket, content = node.root.s3, unique("long"), bytes(32 << 20)
     s3.create_bucket(Bucket=bucket)
     s3.put_object(Bucket=bucket, Key="kept", Body=content)
-    for key in "policy", "tag", "list", "replaced":
+    revoked = "policy", "tag", "list", "deleted", "hidden"
+    for key in *revoked, "replaced":
         s3.copy_object(Bucket=bucket, Key=key, CopySource=f"{bucket}/kept", ACL="public-read")
     user, thief = user_with_all_rights(node), user_with_all_rights(node)
     host = user.host
@@ -274,7 +275,7 @@ def test_long_transfers_end_with_their_right_but_not_with_their_link(node):
     lasting = [
         Download(host, plain_head(host, "GET", path)) for path in (link("get_object", "kept"), f"/{bucket}/replaced")
     ]
-    ending = [Download(host, plain_head(host, "GET", f"/{bucket}/{key}")) for key in ("policy", "tag", "list")]
+    ending = [Download(host, plain_head(host, "GET", f"/{bucket}/{key}")) for key in revoked]
     ending.append(Download(host, signed_head(thief, "GET", f"/{bucket}/kept")))
 
     node.command("key", "delete", thief.access_key, "--yes")
@@ -283,7 +284,9 @@ def test_long_transfers_end_with_their_right_but_not_with_their_link(node):
     s3.put_bucket_policy(Bucket=bucket, Policy=policy(*(statement | {"Principal": "*"} for statement in statements)))
     s3.put_object_tagging(Bucket=bucket, Key="tag", Tagging={"TagSet": [{"Key": "class", "Value": "secret"}]})
     s3.put_object_acl(Bucket=bucket, Key="list", ACL="private")
-    s3.put_object(Bucket=bucket, Key="replaced", Body=b"private")
+    s3.put_object(Bucket=bucket, Key="replaced", Body=b"new", ACL="public-read")
+    s3.put_object(Bucket=bucket, Key="hidden", Body=b"private")
+    s3.delete_object(Bucket=bucket, Key="deleted")
 
     wait_until(lambda: all(download.is_reset() for download in ending), "a download goes on")
     # The timeout of a reader that takes nothing would have ended these, too.

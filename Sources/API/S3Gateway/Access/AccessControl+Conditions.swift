@@ -59,17 +59,30 @@ extension AccessControl {
         }
     }
 
-    /// A version with its present ACL and tags; as it was read if it is replaced or deleted.
+    /// Throws unless a new authorization lets a transfer go on that has begun to read an object.
     ///
-    /// It is read again only if those decide the `authorization`.
-    func present(_ object: ObjectSummary, at name: ObjectName, for authorization: Authorization)
-        async throws(S3Error) -> ObjectSummary
+    /// The version is read again only if its grants or tags decide. If it is gone, its owner may
+    /// have ended the right just before, so the sender then needs the right to its replacement.
+    func checkStillReads(
+        _ object: ObjectSummary,
+        at name: ObjectName,
+        by authorization: Authorization
+    )
+        async throws(S3Error)
     {
-        guard authorization.verdict == .open, name.snapshot == nil else { return object }
-        var name = name
-        name.skipsUpstream = true
-        let found = try await self.existingObject(name, version: object.name ?? .null)
-        return if let found, found.version == object.version { found } else { object }
+        guard authorization.verdict == .open, name.snapshot == nil else {
+            return try authorization.check(.read, on: object)
+        }
+        let ownership = AccessList(owner: authorization.list(of: object).owner)
+        if authorization.deferred == nil, authorization.isGranted(.read, by: ownership) { return }
+        guard
+            let present = try await self.existingObject(
+                authorization.scoped(name),
+                version: object.name
+            )
+        else { throw S3Error(.accessDenied, "The object was deleted during this request.") }
+        if present.version != object.version { try authorization.check(.read, on: object) }
+        try authorization.check(.read, on: present)
     }
 
     /// Reads a version for a decision; nil if there is none, or a delete marker.

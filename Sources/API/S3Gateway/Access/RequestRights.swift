@@ -65,12 +65,12 @@ final class RequestRights: RevocableRights {
     // MARK: - Buckets
 
     /// Pins the id of a bucket that the request has read; false if it has read another one before.
-    func pin(_ bucket: BucketSummary) -> Bool {
+    func pin(_ id: BucketID, as name: BucketName) -> Bool {
         self.state.withLock { state in
-            if let pinned = state.buckets.first(where: { $0.name == bucket.name }) {
-                return pinned.id == bucket.id
+            if let pinned = state.buckets.first(where: { $0.name == name }) {
+                return pinned.id == id
             }
-            state.buckets.append((bucket.name, bucket.id))
+            state.buckets.append((name, id))
             return true
         }
     }
@@ -196,9 +196,21 @@ final class RequestRights: RevocableRights {
 
     /// Reads the bucket for the root key, too, once its request has to wait.
     private func pinBucket(ofWaiting request: GatewayRequest) async {
-        guard request.access == nil, request.resource.bucket != nil else { return }
-        await self.time.sleep(for: Self.lifetime)
-        if !Task.isCancelled { _ = try? await self.control.bucket(request) }
+        // The bucket of a creation need not exist.
+        guard request.access == nil, let name = request.resource.bucket,
+            self.state.withLock({ $0.authorized?.operation.authority }) != .authenticatedUsers
+        else { return }
+        // The end of the body cancels this loop.
+        while true {
+            await self.time.sleep(for: Self.lifetime)
+            if Task.isCancelled { return }
+            do throws(ClusterError) { _ = try await self.control.bucket(name, for: request) } catch
+            {
+                guard error.code == .bucketNotFound else { continue }
+                _ = self.pin(.unstored, as: name)
+            }
+            return
+        }
     }
 
     /// Runs a handler, and once more under a new authorization if its document has come late.

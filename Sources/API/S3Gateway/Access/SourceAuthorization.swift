@@ -68,8 +68,7 @@ final class SourceAuthorization: Sendable {
             let object = self.checked.withLock({ $0 })
         else { throw RequestRights.outdated }
         try new.check(object)
-        let present = try await self.control.present(object, at: new.name, for: new.reading)
-        try new.reading.check(.read, on: present)
+        try await self.control.checkStillReads(object, at: new.name, by: new.reading)
     }
 
     /// Throws `AccessDenied` unless the sender may read the object and create its like.

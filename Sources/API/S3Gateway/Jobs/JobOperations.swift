@@ -119,7 +119,8 @@ final class JobOperations: StoreClient {
             throw S3Error(.accessDenied, "Only the admin API can cancel a job that it has started.")
         }
         let cancelled = try await self.withS3Errors(ErrorSubject()) { () throws(ClusterError) in
-            try await jobs.cancel(job.id)
+            try await request.rights.confirm()
+            return try await jobs.cancel(job.id)
         }
         return await self.response(cancelled ?? job)
     }

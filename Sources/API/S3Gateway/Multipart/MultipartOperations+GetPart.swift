@@ -67,12 +67,11 @@ extension MultipartOperations {
         }
         request.rights.onRenewal { renewed, _ throws(S3Error) in
             guard case .object(let object) = whole else { return try renewed.check(whole) }
-            let present = try await self.accessControl.present(
+            try await self.accessControl.checkStillReads(
                 object,
                 at: renewed.object,
-                for: renewed.authorization
+                by: renewed.authorizeReading(object)
             )
-            try renewed.check(.object(present))
         }
         let body = ObjectStream(first: first, rest: reader)
         return .stream(response.status, headers: headers, body, length: bytes)
@@ -145,11 +144,7 @@ extension GatewayRequest {
     fileprivate func check(_ whole: FoundPart.Whole) throws(S3Error) {
         switch whole {
         case .object(let object):
-            let action = object.name == nil ? "s3:GetObject" : "s3:GetObjectVersion"
-            try self.authorizeReading(action, version: object.name).check(
-                .read,
-                on: object
-            )
+            try self.authorizeReading(object).check(.read, on: object)
         case .upload(let upload):
             let keepsVersions = self.access?.bucket.settings.versioning != .never
             let read = keepsVersions ? "s3:GetObjectVersion" : "s3:GetObject"
@@ -167,6 +162,11 @@ extension GatewayRequest {
         guard try self.authorizeReading("s3:GetObject", version: nil).mayList else {
             throw S3Error(.accessDenied)
         }
+    }
+
+    fileprivate func authorizeReading(_ object: ObjectSummary) throws(S3Error) -> Authorization {
+        let action = object.name == nil ? "s3:GetObject" : "s3:GetObjectVersion"
+        return try self.authorizeReading(action, version: object.name)
     }
 
     private func authorizeReading(_ action: String, version: VersionName?) throws(S3Error)

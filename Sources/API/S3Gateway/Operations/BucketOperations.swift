@@ -84,7 +84,8 @@ final class BucketOperations: StoreClient {
         )
         do throws(S3Error) {
             try await self.withS3Errors(request.subject) { [settings] () throws(ClusterError) in
-                try await self.store.createBucket(request.bucket, settings: settings)
+                let bucket = BucketReference(request.bucket, id: nil, rights: request.rights)
+                try await self.store.createBucket(bucket, settings: settings)
             }
         } catch  where error.code == .bucketAlreadyOwnedByYou {
             let existing = try await self.bucket(request).settings

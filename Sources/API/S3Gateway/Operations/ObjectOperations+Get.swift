@@ -82,13 +82,11 @@ extension ObjectOperations {
             )
         }
         request.rights.onRenewal { renewed, _ throws(S3Error) in
-            let authorization = renewed.authorization
-            let present = try await self.accessControl.present(
+            try await self.accessControl.checkStillReads(
                 summary,
                 at: renewed.object,
-                for: authorization
+                by: renewed.authorization
             )
-            try authorization.check(.read, on: present)
         }
         let body = ObjectStream(first: first, rest: reader)
         return .stream(response.status, headers: response.headers, body, length: response.bytes)

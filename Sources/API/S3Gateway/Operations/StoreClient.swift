@@ -26,7 +26,9 @@ extension StoreClient {
         -> BucketSummary
     {
         let bucket = try await self.store.bucket(name)
-        guard request.rights.pin(bucket) else { throw ClusterError(.bucketNotFound, bucket: name) }
+        guard request.rights.pin(bucket.id, as: name) else {
+            throw ClusterError(.bucketNotFound, bucket: name)
+        }
         return bucket
     }
 

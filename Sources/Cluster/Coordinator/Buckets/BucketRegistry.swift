@@ -27,8 +27,12 @@ final class BucketRegistry: Sendable {
     }
 
     /// - Throws: `bucketAlreadyOwned`, `tooManyBuckets`, `storageFull`.
-    func createBucket(_ name: BucketName, settings: BucketSettings) async throws(ClusterError) {
+    func createBucket(_ bucket: some BucketSelector, settings: BucketSettings)
+        async throws(ClusterError)
+    {
+        let name = bucket.reference.name
         try await self.withRoom(for: name, of: settings.access.owner) { () throws(ClusterError) in
+            try await bucket.reference.confirmRights()
             try await self.create(name, settings: settings)
         }
     }

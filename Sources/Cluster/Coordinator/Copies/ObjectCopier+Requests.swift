@@ -39,6 +39,7 @@ extension ObjectCopier {
     private func run(_ request: CopyRequest) async throws(ClusterError) -> CopyResult {
         try await self.table.run(request.source, to: request.target) {
             progress throws(ClusterError) in
+            let began = self.metadata.environment.time.now
             let cached = self.cachedBucket(for: request)
             do throws(ClusterError) {
                 return try await self.copyLatestSource(of: request, to: cached, progress: progress)
@@ -46,6 +47,12 @@ extension ObjectCopier {
                 guard cached != nil, error.code == .bucketNotFound else { throw error }
             }
             // Nothing was written. The cached bucket is gone; another one may have its name.
+            let waited = self.metadata.environment.time.now.elapsed(since: began)
+            if waited >= self.metadata.settings.bucketCacheAge,
+                try await self.metadata.writableBucket(request.target.bucket).id != cached?.id
+            {
+                throw ClusterError(.busy, "the bucket was deleted and created again")
+            }
             return try await self.copyLatestSource(of: request, to: nil, progress: progress)
         }
     }

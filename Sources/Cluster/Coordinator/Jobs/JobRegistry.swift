@@ -73,6 +73,7 @@ package final class JobRegistry: JobStore {
         if definition.includesVersions, definition.target != nil, !target.keepsVersions {
             return .failure(.targetNotVersioned)
         }
+        try await bucket.reference.confirmRights()
         return try await self.create(
             definition,
             for: sender,

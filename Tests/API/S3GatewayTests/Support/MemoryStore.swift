@@ -157,9 +157,10 @@ actor MemoryStore: ObjectStore {
     }
 
     func createBucket(
-        _ name: BucketName,
+        _ bucket: some BucketSelector,
         settings: BucketSettings
     ) async throws(ClusterError) {
+        let name = bucket.reference.name
         guard self.tree[name] == nil else { throw ClusterError(.bucketAlreadyOwned, "create") }
         self.tree[name] = [:]
         self.settings[name] = settings

@@ -13,8 +13,7 @@ struct BucketReferenceTests {
         case put, copy, rename, edit, delete, deleteMany, createUpload, putPart, copyPart, complete
         case abort, set, deleteBucket, createSnapshot, deleteSnapshot, fork
 
-        /// A job is authorized at each of its steps.
-        static let changes = Array(Self.allCases.drop { $0 != .put })
+        static let changes = Array(Self.allCases.drop { $0 != .startJob })
     }
 
     private final class EndedRights: RevocableRights {
@@ -150,6 +149,15 @@ struct BucketReferenceTests {
                 let found = await code { try await scene.perform(operation, in: bucket) }
                 #expect(found == .notAuthorized, "\(operation)")
             }
+            let new = BucketReference(
+                try #require(BucketName("new")),
+                id: nil,
+                rights: EndedRights()
+            )
+            #expect(
+                await code { try await cluster[0].createBucket(new, settings: BucketSettings()) }
+                    == .notAuthorized
+            )
             #expect(try await cluster[0].bucket(photos) == before)
             #expect(try await cluster[0].open(object("a")).summary == version)
             // The upload still takes parts.
