@@ -260,6 +260,8 @@ extension HTTPOrigin {
             case .remoteConnectionClosed: .closedEarly
             default: .broken(error.shortDescription)
             }
+        case ChannelError.ioOnClosedChannel, ChannelError.alreadyClosed, ChannelError.eof:
+            return .closedEarly
         case NIOSSLError.handshakeFailed, is NIOSSLExtraError: return .untrusted(self)
         case is HTTPParserError, NIOSSLError.uncleanShutdown:
             return .broken("the response is incomplete, or it is not HTTP")
@@ -289,7 +291,7 @@ package struct HTTPResponseBody {
     /// Throws if the body ends early.
     package mutating func next() async throws -> ByteBuffer? {
         do { return try await self.parts.next(isolation: #isolation) } catch {
-            if error is ResponseGuard.EndOfRefusal { return nil }
+            if let refusal = error as? ResponseGuard.EarlyRefusal { return refusal.body }
             throw self.origin.failure(of: error) ?? error
         }
     }

@@ -17,15 +17,18 @@ final class ResponseGuard: ChannelDuplexHandler {
     typealias InboundOut = HTTPClientResponsePart
     typealias OutboundIn = HTTPClientRequestPart
 
-    /// Stands for the regular end of a response that has refused an upload in progress.
-    struct EndOfRefusal: Error {}
-
-    private enum RequestState { case writing, buffered, sent }
+    /// Carries the body of a response that has refused an upload in progress.
+    ///
+    /// Only an error makes the library release the source of an upload that it has paused.
+    struct EarlyRefusal: Error {
+        let body: ByteBuffer
+    }
 
     private enum State: Equatable {
         case idle
         case awaitingHead(interimHeads: Int)
-        case receivingBody(isRefusal: Bool)
+        case receivingBody
+        case receivingRefusal
         case closed
     }
 
@@ -46,6 +49,7 @@ final class ResponseGuard: ChannelDuplexHandler {
     static let interimHeadsMax = 16
     /// The most bytes between two parts of a response (1 MiB): four times the largest read.
     static let undecodedBytesMax = 1 << 20
+    private static let refusalBytesMax = 256 << 10
     /// The statuses that end a request; some servers use those above 599 for errors.
     private static let finalStatuses: ClosedRange<UInt> = 200...999
 
@@ -53,8 +57,12 @@ final class ResponseGuard: ChannelDuplexHandler {
     private var context: ChannelHandlerContext?
     private var state = State.idle
     private var undecodedBytes = 0
-    private var request = RequestState.sent
-    /// Runs while the socket takes no more bytes.
+    private var refusal = ByteBuffer()
+    /// Whether the socket has taken all of the last request.
+    private var isRequestSent = true
+    /// Why the guard has closed the connection.
+    private var failure: (any Error)?
+    /// Runs while the socket takes no more bytes, and during an early refusal.
     private var stallTimer: Scheduled<Void>?
 
     private init(idleTimeout: TimeAmount) { self.idleTimeout = idleTimeout }
@@ -84,9 +92,11 @@ final class ResponseGuard: ChannelDuplexHandler {
         self.undecodedBytes = 0
         switch (self.state, Self.unwrapInboundIn(data)) {
         case (.awaitingHead, .head(var head)) where Self.finalStatuses.contains(head.status.code):
-            self.state = .receivingBody(isRefusal: head.status.code >= 300)
+            let isRefusal = head.status.code >= 300 && !self.isRequestSent
+            self.state = isRefusal ? .receivingRefusal : .receivingBody
+            if isRefusal { self.watchProgress(of: context.channel) }
             // The next request must not find the rest of this one on its connection.
-            if self.request != .sent {
+            if !self.isRequestSent {
                 head.headers.replaceOrAdd(name: "Connection", value: "close")
             }
             context.fireChannelRead(Self.wrapInboundOut(.head(head)))
@@ -98,10 +108,11 @@ final class ResponseGuard: ChannelDuplexHandler {
             }
             self.state = .awaitingHead(interimHeads: count + 1)
         case (.receivingBody, .body): context.fireChannelRead(data)
-        case (.receivingBody(isRefusal: true), .end) where self.request == .writing:
-            // Only an error makes the library release the source of a body that it has paused.
-            context.fireChannelReadComplete()
-            self.close(reporting: EndOfRefusal())
+        case (.receivingRefusal, .body(let part)):
+            self.refusal.writeImmutableBuffer(part)
+            guard self.refusal.readableBytes > Self.refusalBytesMax else { return }
+            self.close(reporting: HTTPFailure.tooLong(limit: Self.refusalBytesMax))
+        case (.receivingRefusal, .end): self.close(reporting: EarlyRefusal(body: self.refusal))
         case (.receivingBody, .end):
             self.state = .idle
             context.fireChannelRead(data)
@@ -124,23 +135,29 @@ final class ResponseGuard: ChannelDuplexHandler {
         switch (self.state, Self.unwrapOutboundIn(data)) {
         case (.idle, .head):
             self.state = .awaitingHead(interimHeads: 0)
-            self.request = .writing
+            self.isRequestSent = false
         case (.closed, _), (_, .head):
             self.fail("the connection is not ready for a request")
             promise?.fail(HTTPFailure.closedEarly)
             return
         case (_, .body): break
         case (_, .end):
-            self.request = .buffered
-            promise = promise ?? context.eventLoop.makePromise()
-            promise?.futureResult.assumeIsolated().whenSuccess { self.request = .sent }
+            let flushed = context.eventLoop.makePromise(of: Void.self)
+            flushed.futureResult.assumeIsolated().whenComplete { [promise] result in
+                if case .success = result { self.isRequestSent = true }
+                // The library reports the error of this write in place of the one that caused it.
+                promise?.completeWith(result.mapError { self.failure ?? $0 })
+            }
+            promise = flushed
         }
         context.write(data, promise: promise)
     }
 
     func channelWritabilityChanged(context: ChannelHandlerContext) {
         self.stallTimer?.cancel()
-        if !context.channel.isWritable { self.watchProgress(of: context.channel) }
+        if !context.channel.isWritable || self.state == .receivingRefusal {
+            self.watchProgress(of: context.channel)
+        }
         context.fireChannelWritabilityChanged()
     }
 
@@ -148,6 +165,7 @@ final class ResponseGuard: ChannelDuplexHandler {
     private func watchProgress(of channel: any Channel) {
         func waitingBytes() -> Int? { try? channel.syncOptions?.getOption(.bufferedWritableBytes) }
         let before = waitingBytes()
+        self.stallTimer?.cancel()
         self.stallTimer = channel.eventLoop.assumeIsolated().scheduleTask(in: self.idleTimeout) {
             guard waitingBytes() == before else { return self.watchProgress(of: channel) }
             self.fail("timed out waiting for the server")
@@ -178,6 +196,7 @@ final class ResponseGuard: ChannelDuplexHandler {
     private func close(reporting error: any Error) {
         guard self.state != .closed, let context = self.context else { return }
         self.state = .closed
+        self.failure = error
         context.fireErrorCaught(error)
         context.close(promise: nil)
     }
