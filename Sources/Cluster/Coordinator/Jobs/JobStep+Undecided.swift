@@ -13,7 +13,7 @@ import StoreModel
 extension JobStep {
     /// Decides the keys of the page that an earlier step has begun and not finished, if any.
     ///
-    /// - Throws: if a deletion stays undecided for lack of a quorum; the step is then repeated.
+    /// - Throws: if a key stays undecided for lack of a quorum; the step is then repeated.
     func decideInterruptedPage(of job: JobRecord) async throws(ClusterError) {
         guard let last = job.page?.last else { return }
         try await self.keeping(job) { () throws(ClusterError) in
@@ -54,12 +54,12 @@ extension JobStep {
     {
         var errors: [ClusterError] = []
         if job.definition.operation != .copy, job.definition.operation != .fork {
-            errors = await self.recommit(keys, in: job.source)
-            if let error = errors.first(where: job.hasToWait) { throw error }
+            errors += await self.recommit(keys, in: job.source)
         }
         if job.definition.target != nil {
             errors += await self.recommit(keys.compactMap(job.definition.targetKey), in: job.target)
         }
+        if let error = errors.first(where: job.hasToWait) { throw error }
         return errors.isEmpty
     }
 
@@ -76,10 +76,23 @@ extension JobStep {
                     above: .zero
                 )
                 return nil
-            } catch { return error }
+            } catch { return await self.damage(of: key, in: bucket, name: name) ?? error }
         }
         return outcomes.count == keys.count
             ? outcomes.compactMap(\.outcome) : [ClusterError(.cancelled)]
+    }
+
+    /// The error of a key whose rows are damaged; nil for all other keys.
+    ///
+    /// A proposal counts a damaged replica as an absent one, and only a listing tells them apart.
+    private func damage(of key: ObjectKey, in bucket: BucketRecord, name: BucketReference) async
+        -> ClusterError?
+    {
+        let request = ListRequest(bucket: name, prefix: key.bytes, limit: 1)
+        do throws(ClusterError) {
+            _ = try await self.registry.operations.lister.storedPage(request, of: bucket)
+            return nil
+        } catch { return error.undecodable?.key == .object(bucket.id, key) ? error : nil }
     }
 
     /// Runs `work`, and meanwhile keeps other nodes from taking the job over.
@@ -113,9 +126,11 @@ extension JobRecord {
             ?? self.source
     }
 
-    /// Whether the job deletes objects that nothing else keeps, and another try may decide that.
+    /// Whether the job stays active after this error, because another try may decide the key.
+    ///
+    /// A fork never does: its clients would have to wait, and it writes only to absent keys.
     fileprivate func hasToWait(after error: ClusterError) -> Bool {
-        [.move, .delete].contains(self.definition.operation)
+        self.definition.operation != .fork && error.undecodable == nil
             && JobProblem(error.code) == .unavailable
     }
 }

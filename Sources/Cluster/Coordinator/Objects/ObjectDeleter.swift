@@ -62,7 +62,10 @@ final class ObjectDeleter: Sendable {
         }
         let terms = WriteTerms(promised: promised)
         let authority = await self.authority(of: request, in: target.bucket)
+        // The change reads the bucket again after a fence, and at the end of a freeze.
+        var latest = target.bucket
         func change(in bucket: BucketRecord) -> DeleteChange {
+            latest = bucket
             var change = DeleteChange(
                 Self.deletion(of: request.version, in: bucket, marker),
                 condition: request.condition,
@@ -77,7 +80,8 @@ final class ObjectDeleter: Sendable {
             let room = try await self.admitMarker(of: request, at: target)
             outcome = try await room.covering { () throws(ClusterError) in
                 var outcome = try await self.propose(at: target, terms: terms, making: change)
-                if outcome == .absent, try await self.decideWritesOfJobs(at: target) {
+                if outcome == .absent, try await self.decideWritesOfJobs(at: target.key, in: latest)
+                {
                     outcome = try await self.propose(
                         at: target,
                         terms: WriteTerms(),
@@ -104,18 +108,16 @@ final class ObjectDeleter: Sendable {
     /// A deletion of an absent key writes nothing, so that write could still appear after it.
     ///
     /// - Returns: false, without any message, if the bucket has no such writes.
-    private func decideWritesOfJobs(at target: ObjectLocation) async throws(ClusterError) -> Bool {
-        guard target.bucket.undecidedBelow != nil else { return false }
+    private func decideWritesOfJobs(at key: RegisterKey, in bucket: BucketRecord)
+        async throws(ClusterError) -> Bool
+    {
+        guard bucket.undecidedBelow != nil else { return false }
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.absenceNotCommitted) { return false }
         #endif
         // The recommit adds a tombstone, for any key that a client invents.
-        try self.metadata.checkRoom(in: target.key.partition)
-        try await self.metadata.recommit(
-            target.key,
-            generation: target.bucket.generation,
-            above: .zero
-        )
+        try self.metadata.checkRoom(in: key.partition)
+        try await self.metadata.recommit(key, generation: bucket.generation, above: .zero)
         return true
     }
 
@@ -219,7 +221,11 @@ final class ObjectDeleter: Sendable {
             let left = requests[results.count...]
             let first = requests[results.count]
             // Only a single deletion of an absent null version follows the rules UP-1 and JOB-8.
-            let batchesNull = bucket?.settings.isMovingIn == false && bucket?.undecidedBelow == nil
+            let batchesNull =
+                bucket.map {
+                    !$0.settings.isMovingIn && $0.undecidedBelow == nil && $0.freeze == nil
+                }
+                ?? false
             let versions = left.prefix(DeleteVersionsChange.countMax).prefix {
                 $0.version != nil && ($0.version != .null || batchesNull)
             }
