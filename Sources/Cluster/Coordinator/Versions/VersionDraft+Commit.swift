@@ -226,6 +226,10 @@ extension VersionDraft {
                 $0.refusal
             }
             if outcome.addedVersion?.id == self.id { self.state = .added }
+            if outcome.refusal == .locked, !self.target.bucket.settings.hasObjectLock {
+                // The version was to replace the null version; the client's retry adds a new one.
+                throw ClusterError(.busy, "the bucket has got object lock")
+            }
             return outcome
         } catch {
             if error.code == .outcomeUnknown { self.state = .unknown }

@@ -94,14 +94,6 @@ struct LiveMoveTests {
 
     @Test("A condition that was checked before the move began hides no object of the source")
     func beginning() throws {
-        struct SlowBody: BodySource {
-            let wait: @Sendable () async throws -> Void
-
-            func next() async throws -> ByteBuffer? {
-                try await self.wait()
-                return nil
-            }
-        }
         try ImportTests.run(isLive: true) { cluster, remote in
             let name = object("a", in: bucket("later"))
             let settings = try await cluster[0].bucket(photos).settings
@@ -113,7 +105,7 @@ struct LiveMoveTests {
                 condition: .absent,
                 announcedBytes: nil
             )
-            let body = SlowBody {
+            let body = HeldBody {
                 try await cluster[1].imports.begin(name.bucket.name, settings: settings)
             }
             #expect(await code { _ = try await cluster[0].put(request, body: body) } == .busy)

@@ -55,6 +55,21 @@ struct LockTests {
         }
     }
 
+    @Test("A put that began before object lock is asked to retry, and is not denied for good")
+    func enabledDuringPut() throws {
+        try TestCluster.run { cluster in
+            try await cluster[0].put(Self.key, content(10))
+            let request = PutRequest(name: Self.key, metadata: ObjectMetadata(), announcedBytes: 0)
+            let body = HeldBody {
+                try await Self.enable(cluster)
+                _ = try await cluster[1].edit(Self.key, nil, .legalHold(true), ifStill: nil)
+            }
+            #expect(await code { _ = try await cluster[0].put(request, body: body) } == .busy)
+            #expect(try await cluster[0].get(Self.key) == content(10))
+            try await cluster[0].put(Self.key, content(20))
+        }
+    }
+
     @Test("One clock of three ends no retention; two do")
     func ending() throws {
         try TestCluster.run { cluster in
