@@ -101,7 +101,11 @@ extension JobClient {
             let result = await self.cluster.execute("list jobs") {
                 coordinator throws(ClusterError) in try await coordinator.jobs.jobs()
             }
-            if let jobs = try? result?.get(), !jobs.contains(where: \.state.isActive) {
+            // The end of an import rightly waits for a node that is lost for good (rule UP-7).
+            let lacksNode = self.cluster.all.contains(where: \.isRetired)
+            if let jobs = try? result?.get(),
+                jobs.allSatisfy({ !$0.state.isActive || lacksNode && $0.run?.phase == .closing })
+            {
                 return jobs
             }
             await self.simulator.sleep(nanoseconds: 1_000_000_000)
