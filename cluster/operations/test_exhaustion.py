@@ -64,7 +64,8 @@ def test_crash(fresh_cluster, time_limit):
         assert is_closed(client, within=time_limit(8))
     assert_serves(s3, "crash")
     log = (cluster.directory / "n2" / "log").read_text(errors="replace")
-    assert "crashed" not in log and "Backtrace" not in log
+    # The node writes one line of its own, and the Swift runtime writes no report.
+    assert log.count("crashed") == log.count('"msg":"the node has crashed"') == 1 and "Backtrace" not in log
     cluster.restart(2)
     wait_until(lambda: cluster.readiness(2) == "ready", "n2 does not serve again")
     assert_serves(cluster.s3(2, **PATIENT), "crash")
