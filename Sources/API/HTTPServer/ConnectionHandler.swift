@@ -22,6 +22,8 @@ final class ConnectionHandler: ChannelInboundHandler {
     private var writer: CheckedContinuation<Void, any Error>?
     private var readTimer: LoopTimer?
     private var writeTimer: LoopTimer?
+    /// The bytes that the client had acknowledged when ``writeTimer`` was set.
+    private var acknowledgedBytes: UInt64 = 0
     /// Called once if the client closes the connection before the next request.
     private var onClose: (@Sendable () -> Void)?
 
@@ -149,7 +151,23 @@ final class ConnectionHandler: ChannelInboundHandler {
             return
         }
         self.writer = writer
+        self.awaitProgress()
+    }
+
+    private func awaitProgress() {
+        self.acknowledgedBytes = self.context?.channel.acknowledgedBytes ?? 0
         self.writeTimer?.set(in: self.state.limits.idleTimeout)
+    }
+
+    /// Resets the connection unless the client has taken ``HTTPLimits/progressBytes`` meanwhile.
+    ///
+    /// Writability does not show that: the kernel accepts more only after a third of its buffer,
+    /// which has megabytes, has left.
+    private func writeTimedOut() {
+        let wanted = self.acknowledgedBytes + UInt64(self.state.limits.progressBytes)
+        if self.context?.channel.acknowledgedBytes ?? 0 >= wanted { return self.awaitProgress() }
+        self.failWriter(.responseNotRead)
+        self.reset()
     }
 
     var isWritable: Bool {
@@ -200,11 +218,7 @@ final class ConnectionHandler: ChannelInboundHandler {
     func closeGracefully() {
         guard let context = self.context else { return }
         switch self.state.beginClosing() {
-        case .afterWrites:
-            self.writeTimer?.set(in: self.state.limits.idleTimeout)
-            context.writeAndFlush(self.wrapOutboundOut(ByteBuffer()))
-                .assumeIsolated()
-                .whenComplete { _ in self.abort() }
+        case .afterWrites: self.closeAfterWrites()
         case .lingering:
             self.finish(.stopping)
             context.flush()
@@ -212,6 +226,21 @@ final class ConnectionHandler: ChannelInboundHandler {
             context.read()
             self.readTimer?.set(in: self.state.limits.lingerTimeout)
         }
+    }
+
+    /// Closes a connection that has no request; its client may still be reading the last response.
+    func closeIdle() {
+        // Before the end of a TLS handshake no write completes.
+        if self.state.exchange.response == .ended { self.closeAfterWrites() } else { self.abort() }
+    }
+
+    /// Closes once the kernel has all that was written.
+    private func closeAfterWrites() {
+        guard let context = self.context else { return }
+        self.awaitProgress()
+        context.writeAndFlush(self.wrapOutboundOut(ByteBuffer()))
+            .assumeIsolated()
+            .whenComplete { _ in self.abort() }
     }
 
     /// Closes at once; unsent data is lost.
@@ -239,8 +268,7 @@ extension ConnectionHandler {
         self.context = context
         self.readTimer = LoopTimer(on: context.eventLoop) { [unowned self] in self.readTimedOut() }
         self.writeTimer = LoopTimer(on: context.eventLoop) { [unowned self] in
-            self.failWriter(.responseNotRead)
-            self.reset()
+            self.writeTimedOut()
         }
     }
 

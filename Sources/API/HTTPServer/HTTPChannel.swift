@@ -221,6 +221,8 @@ package struct HTTPChannel: Sendable {
             // The connection closes even if the client does not read the response.
             _ = try? await exchange.send(response)
             await connection.with { $0.closeRejected() }
+        } else if error == .idle {
+            await connection.with { $0.closeIdle() }
         } else {
             await connection.with { $0.abort() }
         }

@@ -9,8 +9,12 @@ package struct HTTPLimits: Hashable, Sendable {
     package var headerFields = 256
     /// From the first to the last byte of a request's head.
     package var headerTimeout: Duration = .seconds(10)
-    /// Between two requests of a connection, and for a client that does not read its response.
+    /// Between two requests of a connection, and for a client to take ``progressBytes``.
     package var idleTimeout: Duration = .seconds(60)
+    /// The part of a response that a slow client has to take in each ``idleTimeout`` (64 KiB).
+    ///
+    /// The docs demand four times as much, since its kernel reports what it has read in steps.
+    package var progressBytes = 64 << 10
     /// Time of waiting for a body over which ``bodyRate`` is measured.
     package var bodyWindow: Duration = .seconds(30)
     /// Lowest rate of a body, in bytes per second; only time spent waiting for the client counts.
