@@ -161,6 +161,7 @@ package enum NodeProcess {
 
         // The jobs that only a real process has; those of every node are in `ClusterNode.workers`.
         let workers: [(any Worker)?] = [
+            tokens.worker,
             MemoryTrimmer(engine: engine),
             DiskWatcher(
                 node: node,

@@ -3,6 +3,7 @@
 import base64
 import contextlib
 import json
+import socket
 import ssl
 import threading
 import time
@@ -13,7 +14,7 @@ import pytest
 import urllib3
 from botocore.exceptions import ClientError
 from joserfc import jwk, jwt
-from lib.cluster import code, wait_until
+from lib.cluster import code, started, wait_until
 from lib.identities import Key, allow, deny, new_policy, policy, role_arn, unique
 
 pytestmark = pytest.mark.filterwarnings("ignore:EdDSA")
@@ -229,3 +230,74 @@ def test_https_needs_a_trusted_certificate(cluster, tmp_path):
     assert code(issuer.key) == "IDPCommunicationError" and issuer.requests == []
     cluster.command("issuer", "set", issuer.name, issuer.url, "--ca-file", str(tmp_path / "ca.pem"))
     issuer.key().s3.list_buckets()
+
+
+def test_every_principal_that_sts_shows_binds(issuer, root, bucket):
+    alice, bob = issuer.key(sub="a/lice"), issuer.key(sub="bob")
+    shown = alice.sts.get_caller_identity()
+    account = shown["Account"]
+    for principal, binds_bob in [
+        ({"AWS": shown["Arn"]}, False),
+        ({"AWS": shown["Arn"].replace("000000000000", account)}, False),
+        ({"CanonicalUser": shown["UserId"]}, False),
+        ({"AWS": account}, True),
+        ({"AWS": f"arn:aws:iam::{account}:role/{issuer.name}"}, True),
+        ({"AWS": role_arn(f"path/{issuer.name}")}, True),
+    ]:
+        root.s3.put_bucket_policy(
+            Bucket=bucket, Policy=policy(deny("s3:GetObject", f"{bucket}/*", Principal=principal))
+        )
+        refusals = [code(key.s3.get_object, Bucket=bucket, Key="open") for key in (alice, bob)]
+        assert refusals == [DENIED, DENIED if binds_bob else None], principal
+    other = {"AWS": f"arn:aws:iam::111111111111:role/{issuer.name}"}
+    root.s3.put_bucket_policy(Bucket=bucket, Policy=policy(allow("s3:PutObject", f"{bucket}/*", Principal=other)))
+    assert code(alice.s3.put_object, Bucket=bucket, Key="new") == DENIED
+
+
+def test_an_existing_role_narrows_the_session_of_a_key_and_never_widens_it(issuer, cluster, root, bucket):
+    def assume(parent, **more):
+        answer = parent.sts.assume_role(RoleArn=role_arn(issuer.name), RoleSessionName="test", **more)
+        return Key.issued(cluster, answer)
+
+    def rights(key):
+        return [code(call, Bucket=bucket, Key="open") for call in (key.s3.get_object, key.s3.put_object)]
+
+    def set_policy(statement):
+        root.s3.put_bucket_policy(Bucket=bucket, Policy=policy(statement))
+
+    of_role = {"AWS": role_arn(issuer.name)}
+    session, stranger = assume(root), assume(Key.create(cluster))
+    assert rights(session) == [None, DENIED] and rights(stranger) == [DENIED, DENIED]
+    assert rights(assume(root, Policy=policy(allow("s3:PutObject", "*")))) == [DENIED, DENIED]
+    set_policy(allow("s3:*", f"{bucket}/*", Principal=of_role))
+    assert rights(session) == [None, DENIED] and rights(stranger) == [DENIED, DENIED]
+    set_policy(deny("s3:GetObject", f"{bucket}/*", Principal=of_role))
+    assert rights(session) == [DENIED, DENIED] and rights(root.session()) == [None, None]
+    root.s3.delete_bucket_policy(Bucket=bucket)
+
+    issuer.set_role("--policy", "writeonly")
+    assert rights(session) == [DENIED, None]
+    cluster.command("role", "disable", issuer.name)
+    assert rights(session) == ["InvalidToken"] * 2 and code(assume, parent=root) == DENIED
+    cluster.command("role", "delete", issuer.name, "--yes")
+    assert rights(session) == ["InvalidToken"] * 2
+
+
+def test_forged_tokens_keep_no_valid_one_waiting(tmp_path):
+    for node in started(tmp_path, nodes=1, environment={"TRIOLET_S3_REQUESTS": "64"}):
+        issuer = Issuer(node)
+        issuer.key()
+        forged = urlencode({"Action": "AssumeRoleWithWebIdentity", "WebIdentityToken": issuer.token()[:-8] + "A" * 8})
+        issuer.fault, fetches = "slow", len(issuer.requests)
+        with contextlib.ExitStack() as stack:
+
+            def send(source):
+                link = socket.create_connection(("127.0.0.1", node.base_port), source_address=(source, 0))
+                stack.enter_context(link).sendall(f"GET /?{forged} HTTP/1.1\r\nHost: s\r\n\r\n".encode())
+
+            # The node fetches keys only after a pause; from then on forged tokens wait for the issuer.
+            wait_until(lambda: send("127.0.0.9") or time.sleep(0.5) or len(issuer.requests) > fetches, "no fetch")
+            for number in range(60):
+                send(f"127.0.0.{9 + number % 6}")
+            time.sleep(0.5)
+            assert issuer.key().token

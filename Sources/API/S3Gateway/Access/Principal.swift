@@ -58,7 +58,8 @@ extension S3User {
             canonicalID: self.id,
             name: self.displayName,
             account: self.account,
-            role: self.role?.name
+            role: self.role?.name,
+            narrowingRole: self.session?.claims.narrowingRole
         )
     }
 

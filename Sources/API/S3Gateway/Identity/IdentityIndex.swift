@@ -101,6 +101,28 @@ final class IdentityIndex: Sendable {
         }
     }
 
+    /// The parent of the sessions that a key has in a role: the role's policies are a boundary.
+    ///
+    /// - Returns: nil if the role does not exist or is disabled.
+    func narrow(_ key: Credential, toRole name: String) -> Credential? {
+        guard let role = self.record.identities.roles[name], !role.isDisabled else { return nil }
+        var rules = key.owner.rules
+        rules.boundaries.append(
+            IdentityPolicy(
+                uniting: role.policies.compactMap { self.policies[$0] },
+                origin: "the role \(name)"
+            )
+        )
+        var status = key.status
+        status.generation.append(role.epoch)
+        return Credential(
+            secret: key.secret,
+            owner: S3User(key.owner, rules: rules),
+            previousSecret: key.previousSecret,
+            status: status
+        )
+    }
+
     /// The parent of the sessions of a web identity; nil if its role does not exist or is disabled.
     ///
     /// Its id follows from the issuer's URL and the subject. Its name is `ISSUER:SUBJECT` with

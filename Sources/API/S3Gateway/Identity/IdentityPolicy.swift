@@ -19,6 +19,17 @@ final class IdentityPolicy: Sendable {
         self.parsed = (try? stored.parsed()) ?? .denial
         self.conditionKeys = Set(self.parsed.statements.flatMap(\.conditions).map(\.key))
     }
+
+    /// One policy with the statements of all; its text serves only for comparisons.
+    init(uniting policies: [IdentityPolicy], origin: String) {
+        self.origin = origin
+        self.stored = StoredPolicy(
+            policies.map(\.stored.text).joined(separator: "\n"),
+            isWidened: policies.allSatisfy(\.stored.isWidened)
+        )
+        self.parsed = BucketPolicy(statements: policies.flatMap(\.parsed.statements))
+        self.conditionKeys = Set(policies.flatMap(\.conditionKeys))
+    }
 }
 
 extension StoredPolicy {

@@ -43,7 +43,7 @@ extension BucketPolicy.Statement {
         _ budget: inout PolicyBudget
     ) -> Bool {
         let action = Wildcard.characters(request.action.lowercased())
-        return self.principals.contains(request.principal)
+        return self.principals.contains(request.principal, isDenying: !self.isAllowing)
             && self.actions.contains(
                 action,
                 in: request.context,

@@ -16,13 +16,19 @@ struct IssuerMetadata: Sendable {
 ///
 /// Any client can send a token, so no token may cause unbounded work. One fetch per issuer runs at
 /// a time, and ``pause`` lies between two. While an issuer fails, only one request waits for it.
+/// A token whose key was fetched within ``renewalAge`` never waits.
 /// Source: docs/protocol/identities.md, "Issuers".
 final class IssuerCache: Sendable {
     /// The age at which keys are fetched again, so that a withdrawn one stops counting.
     static let renewalAge = Duration.seconds(300)
+    /// The age at which ``renew(among:)`` fetches keys, so that no request has to.
+    static let backgroundAge = Duration.seconds(240)
     /// The age up to which keys count while their issuer fails.
     static let ageMax = Duration.seconds(3_600)
     static let pause = Duration.seconds(5)
+    /// The requests that may wait for one issuer although its keys are recent: any forged token
+    /// does that, and takes a request slot meanwhile.
+    static let waitersMax = 16
 
     private final class Entry: Sendable {
         struct State {
@@ -33,11 +39,13 @@ final class IssuerCache: Sendable {
         }
 
         let state = Mutex(State())
+        let waiters = Atomic(0)
     }
 
     private let transport: any IssuerTransport
     private let environment: Environment
-    private let entries = Mutex(BoundedCache<IssuerRecord, Entry>(countMax: 1_024))
+    /// Only administrators name issuers, and ``renew(among:)`` removes those that they delete.
+    private let entries = Mutex<[IssuerRecord: Entry]>([:])
 
     init(transport: any IssuerTransport, environment: Environment) {
         self.transport = transport
@@ -58,8 +66,8 @@ final class IssuerCache: Sendable {
         -> IssuerMetadata
     {
         let entry = self.entries.withLock { entries in
-            let entry = entries.value(for: issuer) ?? Entry()
-            entries.insert(entry, for: issuer)
+            let entry = entries[issuer] ?? Entry()
+            entries[issuer] = entry
             return entry
         }
         func known(within age: Duration) -> IssuerMetadata? {
@@ -69,13 +77,45 @@ final class IssuerCache: Sendable {
             return known.metadata
         }
         if !needsNew, let metadata = known(within: Self.renewalAge) { return metadata }
-        await self.refresh(entry, of: issuer)
+        let waiters = entry.waiters.add(1, ordering: .relaxed).newValue
+        defer { entry.waiters.subtract(1, ordering: .relaxed) }
+        if needsNew, waiters > Self.waitersMax, entry.state.withLock({ $0.fetch != nil }) {
+            throw .issuer("too many tokens wait for its new keys")
+        }
+        await self.refresh(entry, of: issuer)?.value
         let error = entry.state.withLock { $0.last?.error }
         if !needsNew || error == nil, let metadata = known(within: Self.ageMax) { return metadata }
         throw error ?? .issuer("its keys are not known yet")
     }
 
-    private func refresh(_ entry: Entry, of issuer: IssuerRecord) async {
+    /// Begins to fetch the keys that have reached ``backgroundAge``, and forgets deleted issuers.
+    ///
+    /// Without this an idle node would miss a withdrawal, and accept the key again for the rest of
+    /// ``ageMax`` if the issuer then failed. `issuers` returns nil if they cannot be read.
+    func renew(among issuers: () async -> Set<IssuerRecord>?) async {
+        let now = self.environment.time.now
+        let due = self.entries.withLock { $0 }.filter { _, entry in
+            let state = entry.state.withLock { $0 }
+            let age = state.known.map { now.elapsed(since: $0.since) } ?? Self.ageMax
+            return age >= Self.backgroundAge && state.fetch == nil
+        }
+        guard !due.isEmpty else { return }
+        let present = await issuers()
+        for (issuer, entry) in due {
+            let since = entry.state.withLock { $0.known?.since }
+            if present?.contains(issuer) == false {
+                self.entries.withLock { $0[issuer] = nil }
+            } else if let since, now.elapsed(since: since) < Self.ageMax {
+                // Older keys do not count any more, so the next token fetches new ones.
+                _ = self.refresh(entry, of: issuer)
+            }
+        }
+    }
+
+    /// Begins a fetch unless one runs or has just ended.
+    ///
+    /// - Returns: the fetch for which a request should wait.
+    private func refresh(_ entry: Entry, of issuer: IssuerRecord) -> AsyncPromise<Void>? {
         let own = AsyncPromise<Void>()
         let awaited: AsyncPromise<Void>? = entry.state.withLock { state in
             if let fetch = state.fetch { return state.last?.error == nil ? fetch : nil }
@@ -91,8 +131,9 @@ final class IssuerCache: Sendable {
             // The fetch runs in the background, since the request that begins it may be cancelled.
             self.environment.background.run {
                 var state = entry.state.withLock { $0 }
+                let start = self.environment.time.now
                 do throws(STSError) {
-                    state.known = (try await self.discover(issuer), self.environment.time.now)
+                    state.known = (try await self.discover(issuer), start)
                     state.last = (self.environment.time.now, nil)
                 } catch { state.last = (self.environment.time.now, error) }
                 state.fetch = nil
@@ -100,7 +141,7 @@ final class IssuerCache: Sendable {
                 own.fulfil(())
             }
         }
-        await awaited?.value
+        return awaited
     }
 
     /// Reads the discovery document and the keys, without the cache.
@@ -133,7 +174,7 @@ final class IssuerCache: Sendable {
                     IssuerRequest(url: location, caFile: issuer.caFile, authorization: proof)
                 )
             )
-        else { throw .issuer("it has no key for signatures") }
+        else { throw .issuer("its jwks_uri has no key set") }
         return IssuerMetadata(
             keys: keys,
             authorization: address("authorization_endpoint"),

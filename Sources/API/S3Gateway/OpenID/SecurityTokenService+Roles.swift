@@ -87,7 +87,7 @@ extension SecurityTokenService {
         self.keys.issue(
             to: .web(accepted.identity),
             as: accepted.credential,
-            seconds: min(seconds, max(1, Int64(accepted.role.sessionSecondsMax))),
+            seconds: accepted.role.shortened(seconds),
             policy: policy
         )
     }
@@ -100,6 +100,15 @@ extension SecurityTokenService {
 
     /// Fetches the keys of an issuer now, and returns their number.
     package func check(_ issuer: IssuerRecord) async throws(STSError) -> Int {
-        try await self.issuers.discover(issuer).keys.count
+        let count = try await self.issuers.discover(issuer).keys.count
+        guard count > 0 else { throw .issuer("it has no key for signatures") }
+        return count
+    }
+}
+
+extension RoleRecord {
+    /// The duration of a session for which a client has requested `seconds`.
+    func shortened(_ seconds: Int64) -> Int64 {
+        min(seconds, max(1, Int64(self.sessionSecondsMax)))
     }
 }

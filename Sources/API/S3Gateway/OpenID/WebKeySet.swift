@@ -8,16 +8,19 @@ struct WebKeySet: Sendable {
 
     private let keys: [(id: String?, algorithm: String?, key: PublicKey)]
 
-    /// Skips keys of unknown kinds, and those for encryption; nil if no key is left.
+    /// Skips keys of unknown kinds, and those for encryption; nil if the document is no key set.
+    ///
+    /// The set is empty once the issuer has withdrawn its last key. Go writes `null` for that list.
     init?(_ document: JSONValue) {
-        guard case .list(let entries)? = document["keys"] else { return nil }
+        guard
+            case .list(let entries)? = document["keys"].map({ $0 == .null ? .list([]) : $0 })
+        else { return nil }
         self.keys = entries.compactMap { entry in
             guard entry["use"]?.text ?? "sig" == "sig", let key = Self.key(of: entry) else {
                 return nil
             }
             return (entry["kid"]?.text, entry["alg"]?.text, key)
         }
-        if self.keys.isEmpty { return nil }
     }
 
     var count: Int { self.keys.count }

@@ -44,7 +44,10 @@ struct WebToken: Sendable, CustomReflectable {
         }
         guard let issuer = claims["iss"]?.text, let subject = claims["sub"]?.text,
             (1...WebIdentity.subjectBytesMax).contains(subject.utf8.count),
-            subject.utf8.allSatisfy({ $0 >= 0x20 })
+            // STS has to show the subject as it is, so that policies can name it.
+            subject.unicodeScalars.allSatisfy({
+                $0.value >= 0x20 && $0.value != 0xFFFE && $0.value != 0xFFFF
+            })
         else { throw .token("needs the claim iss, and sub with 1 to 255 printable bytes") }
         self.algorithm = algorithm
         self.keyID = header["kid"]?.text

@@ -36,6 +36,8 @@ struct BucketPolicy: Hashable, Sendable {
         let account: String
         /// The name of the role that a web identity has assumed.
         var role: String?
+        /// The name of the role that a user has named in AssumeRole.
+        var narrowingRole: String?
     }
 
     /// The elements of one statement, all of which have to match.
@@ -130,7 +132,7 @@ struct BucketPolicy: Hashable, Sendable {
             && statements.contains { statement in
                 let isDenying = !statement.isAllowing
                 return budget.spend(16 + 8 * statement.principals.names.count)
-                    && statement.principals.contains(request.principal)
+                    && statement.principals.contains(request.principal, isDenying: isDenying)
                     && statement.actions.contains(
                         action,
                         in: context,

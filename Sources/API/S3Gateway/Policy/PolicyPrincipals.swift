@@ -12,9 +12,11 @@ struct PolicyPrincipals: Hashable, Sendable {
         /// A user by name or canonical id; of any account if that is nil.
         case user(String, account: String?)
         case canonicalUser(String)
-        /// The web identities that have assumed a role of this cluster.
-        case role(String)
-        /// A role, a session or a service of AWS, none of which sends requests to this server.
+        /// The web identities in a role; with `session` only the one that has this name.
+        ///
+        /// The account is that of all roles, or that of the identity's issuer.
+        case role(String, account: String, session: String? = nil)
+        /// A service of AWS or a user of GetFederationToken, which send no requests to this server.
         case absent
         /// Users of an identity provider of AWS: none here, but the public in S3.
         case federated
@@ -25,7 +27,18 @@ struct PolicyPrincipals: Hashable, Sendable {
 
     static let all = PolicyPrincipals(names: [.everyone], isNegated: false)
 
-    func contains(_ principal: BucketPolicy.Principal?) -> Bool {
+    /// Whether a statement with this element applies to a sender.
+    ///
+    /// A role that only narrows the session of a user counts in a Deny, and never in an Allow.
+    func contains(_ principal: BucketPolicy.Principal?, isDenying: Bool) -> Bool {
+        if self.contains(principal) { return true }
+        guard isDenying, let principal, let role = principal.narrowingRole else { return false }
+        return self.contains(
+            .init(canonicalID: "", name: "", account: principal.account, role: role)
+        )
+    }
+
+    private func contains(_ principal: BucketPolicy.Principal?) -> Bool {
         // An account in `NotPrincipal` does not exempt its users: each has to be named.
         self.names.contains { name in
             if self.isNegated, case .account = name { return false }
@@ -51,7 +64,10 @@ extension PolicyPrincipals.Name {
                 && (name.hasSameBytes(as: principal.name)
                     || name.hasSameBytes(as: principal.canonicalID))
         case .canonicalUser(let id): id.hasSameBytes(as: principal.canonicalID)
-        case .role(let name): principal.role?.hasSameBytes(as: name) == true
+        case .role(let name, let account, let session):
+            principal.role?.hasSameBytes(as: name) == true
+                && (account == KeyUser.root.account || account == principal.account)
+                && session?.hasSameBytes(as: principal.name) != false
         case .absent, .federated: false
         }
     }
@@ -81,14 +97,19 @@ extension PolicyPrincipals.Name {
         case ("iam", "root", 1) where hasAccount: self = .account(String(parts[4]))
         case ("iam", "user", 2) where hasAccount || parts[4].isEmpty:
             self = .user(String(resource[1]), account: hasAccount ? String(parts[4]) : nil)
-        case ("iam", "role", 2) where parts[4] == KeyUser.root.account:
-            self = .role(String(resource[1]))
-        case ("iam", "role", 2) where hasAccount: self = .absent
+        case ("iam", "role", 2) where hasAccount:
+            // As in `RoleArn`, a path before the name does not count.
+            let name = resource[1].split(separator: "/").last ?? ""
+            self = .role(String(name), account: String(parts[4]))
+        case ("sts", "assumed-role", 2) where hasAccount:
+            let names = resource[1].utf8.split(separator: UInt8(ascii: "/"), maxSplits: 1).map {
+                String(decoding: $0, as: UTF8.self)
+            }
+            guard let role = names.first else { return nil }
+            self = .role(role, account: String(parts[4]), session: names.dropFirst().first)
         // An origin access identity.
         case ("iam", "user", 2) where parts[4] == "cloudfront": self = .absent
-        case ("sts", "assumed-role", 2), ("sts", "federated-user", 2):
-            guard hasAccount else { return nil }
-            self = .absent
+        case ("sts", "federated-user", 2) where hasAccount: self = .absent
         default: return nil
         }
     }

@@ -21,6 +21,8 @@ final class SessionCache: Sendable {
         let accessKey: String
         let credential: Credential
         let secrets: [SecretKey]
+        /// The credential of the root key, if that is the parent.
+        let root: Credential?
         /// The ``IdentityIndex``, or the credential of the root key.
         weak var source: (any AnyObject & Sendable)?
     }
@@ -82,11 +84,14 @@ extension KeyDirectory {
             accessKey == cached?.accessKey ?? claims.accessKey
         else { return nil }
         let secrets = self.clusterSecrets()
+        let root: Credential? =
+            if case .key(let id, _) = claims.parent { self.rootCredential(for: id) } else { nil }
 
         func session(from source: any AnyObject & Sendable, parent: @autoclosure () -> Credential?)
             -> Credential?
         {
-            if let cached, cached.source === source, cached.secrets == secrets {
+            if let cached, cached.source === source, cached.root === root, cached.secrets == secrets
+            {
                 return cached.credential
             }
             guard let credential = parent()?.session(of: text, clusterSecrets: secrets) else {
@@ -96,6 +101,7 @@ extension KeyDirectory {
                 accessKey: accessKey,
                 credential: credential,
                 secrets: secrets,
+                root: root,
                 source: source
             )
             self.sessions.entries.withLock {
@@ -104,8 +110,13 @@ extension KeyDirectory {
             return credential
         }
         switch claims.parent {
-        case .key(let id):
-            if let root = self.rootCredential(for: id) { return session(from: root, parent: root) }
+        case .key(let id, let role?):
+            return try await self.find { index in
+                let key = root ?? index.credentials[id]
+                return session(from: index, parent: key.flatMap { index.narrow($0, toRole: role) })
+            }
+        case .key(let id, nil):
+            if let root { return session(from: root, parent: root) }
             return try await self.find { session(from: $0, parent: $0.credentials[id]) }
         case .web(let identity):
             return try await self.find { session(from: $0, parent: $0.credential(of: identity)) }

@@ -18,7 +18,8 @@ struct WebIdentity: Hashable, Sendable {
 /// Bytes: docs/protocol/identities.md, "Tokens".
 struct SessionClaims: Hashable, Sendable {
     enum Parent: Hashable, Sendable {
-        case key(String)
+        /// A permanent key, and the role that narrows its rights.
+        case key(String, role: String? = nil)
         case web(WebIdentity)
     }
 
@@ -35,6 +36,10 @@ struct SessionClaims: Hashable, Sendable {
     let policy: String?
 
     var end: CalendarTime { CalendarTime(seconds: self.issued.seconds + Int64(self.seconds)) }
+
+    var narrowingRole: String? {
+        if case .key(_, let role) = self.parent { role } else { nil }
+    }
 
     var accessKey: String {
         Self.keyPrefix + String(self.number | 1 << 63, radix: 16, uppercase: true)
@@ -65,7 +70,10 @@ extension SessionClaims: BinaryRecord {
             }
             self.parent = .web(identity)
         } else {
-            self.parent = .key(try reader.readString(limit: Limit.accessKeyBytes))
+            self.parent = .key(
+                try reader.readString(limit: Limit.accessKeyBytes),
+                role: try reader.readOptional(name)
+            )
         }
         self.policy =
             try reader.readBool() ? try reader.readString(limit: Self.policyBytesMax) : nil
@@ -82,9 +90,10 @@ extension SessionClaims: BinaryRecord {
             writer.writeString(identity.role)
             writer.writeString(identity.subject)
             writer.writeOptional(identity.policies) { $0.writeList($1) { $0.writeString($1) } }
-        case .key(let accessKey):
+        case .key(let accessKey, let role):
             writer.write(false)
             writer.writeString(accessKey)
+            writer.writeOptional(role) { $0.writeString($1) }
         }
         writer.writeOptional(self.policy) { $0.writeString($1) }
     }

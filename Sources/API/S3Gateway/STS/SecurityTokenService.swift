@@ -2,7 +2,7 @@ package import HTTPServer
 import NIOCore
 import NIOHTTP1
 import ObjectStore
-import Runtime
+package import Runtime
 import S3Protocol
 import StoreModel
 
@@ -33,6 +33,15 @@ package final class SecurityTokenService: Sendable {
         self.keys = keys
         self.audit = audit
         self.issuers = IssuerCache(transport: transport, environment: keys.environment)
+    }
+
+    /// Fetches the keys of issuers again before they are too old, also while no token arrives.
+    package var worker: any Worker {
+        PeriodicWorker("renew-issuer-keys", every: IssuerCache.pause) {
+            await self.issuers.renew {
+                (try? await self.keys.index()).map { Set($0.record.identities.issuers.values) }
+            }
+        }
     }
 
     func answer(_ request: GatewayRequest, id: String, in gateway: S3Service) async
@@ -105,14 +114,45 @@ package final class SecurityTokenService: Sendable {
         else {
             throw .denied("A policy denies sts:AssumeRole.")
         }
-        let key = self.keys.issue(
-            to: .key(signer.accessKey),
-            as: signer.credential,
-            seconds: try call.seconds(),
-            policy: try call.policy()
-        )
+        let key = try await self.assumeRole(call, as: signer)
         event.accessKey = key.accessKey
         return key.write
+    }
+
+    /// Issues a key with the rights of its parent, narrowed by the role if that exists.
+    private func assumeRole(
+        _ call: STSRequest,
+        as signer: (accessKey: String, credential: Credential)
+    )
+        async throws(STSError) -> TemporaryKey
+    {
+        var parent = SessionClaims.Parent.key(signer.accessKey)
+        var credential = signer.credential
+        var seconds = try call.seconds()
+        // Clients that were written for MinIO send the name of a role that does not exist.
+        if let name = call.role, case let index = try await self.latestIndex(),
+            let role = index.record.identities.roles[name]
+        {
+            guard let narrowed = index.narrow(credential, toRole: name) else {
+                throw .denied("The role is disabled.")
+            }
+            parent = .key(signer.accessKey, role: name)
+            credential = narrowed
+            seconds = role.shortened(seconds)
+        }
+        return self.keys.issue(
+            to: parent,
+            as: credential,
+            seconds: seconds,
+            policy: try call.policy()
+        )
+    }
+
+    /// The identities by a new read: a role that the cache lacks would not narrow the session.
+    private func latestIndex() async throws(STSError) -> IdentityIndex {
+        do throws(ClusterError) { return try await self.keys.latestIndex() } catch {
+            throw STSError(error)
+        }
     }
 
     private func assumeRole(withWebIdentity call: STSRequest, event: inout AuditEvent)
@@ -148,8 +188,8 @@ extension TemporaryKey {
 
 extension S3User {
     fileprivate var callerARN: String {
-        self.role.map { "arn:aws:sts::\(self.account):assumed-role/\($0.name)/\(self.displayName)" }
-            ?? self.arn
+        guard let role = self.role else { return self.arn }
+        return "arn:aws:sts::\(KeyUser.root.account):assumed-role/\(role.name)/\(self.displayName)"
     }
 }
 

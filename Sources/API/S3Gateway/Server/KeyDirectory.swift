@@ -89,6 +89,11 @@ package final class KeyDirectory: Credentials {
         try await self.current(self.now).index
     }
 
+    /// The keys and identities by a read that begins after this call; callers share such reads.
+    func latestIndex() async throws(ClusterError) -> IdentityIndex {
+        try await self.snapshot(begunFrom: self.now).index
+    }
+
     /// Makes all later requests wait for a new read, since the register has changed.
     package func invalidate() { self.state.withLock { $0.changed = self.now } }
 

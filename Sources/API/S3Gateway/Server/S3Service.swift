@@ -31,6 +31,8 @@ package final class S3Service: HTTPResponder {
     private let slots: RequestSlots
     /// Request slots of anonymous clients, counted per address; they use part of ``slots``.
     private let anonymousSlots: RequestSlots
+    /// The same for the requests of STS and `mc admin`, whose handlers authenticate them.
+    private let keyRequestSlots: RequestSlots
     let forms: PendingForms
     private let shedder = LoadShedder()
     private let dates = DateHeader()
@@ -102,6 +104,7 @@ package final class S3Service: HTTPResponder {
         self.instruments = S3Instruments()
         self.slots = RequestSlots(count: settings.requestsMax)
         self.anonymousSlots = RequestSlots(count: max(1, settings.requestsMax * 3 / 4))
+        self.keyRequestSlots = RequestSlots(count: max(1, settings.requestsMax * 3 / 4))
         self.forms = PendingForms(countMax: max(8, settings.requestsMax / 4))
         self.overload = OverloadLog(requestsMax: settings.requestsMax, logger: logger)
         self.logger = logger
@@ -195,10 +198,11 @@ package final class S3Service: HTTPResponder {
                 target: request.target,
                 headers: request.headers
             ) != nil
-        let address =
-            request.sender.user == nil && !isForKeys ? request.exchange.client.limitKey : nil
-        if let address, !self.anonymousSlots.take(for: address, atMost: share) { throw Self.noSlot }
-        defer { address.map(self.anonymousSlots.release) }
+        // Within each of the two, the addresses share the slots as users do.
+        let address = request.sender.user == nil ? request.exchange.client.limitKey : nil
+        let addresses = isForKeys ? self.keyRequestSlots : self.anonymousSlots
+        if let address, !addresses.take(for: address, atMost: share) { throw Self.noSlot }
+        defer { address.map(addresses.release) }
         let user = request.sender.user?.id ?? (isForKeys ? "other APIs" : "")
         guard self.slots.take(for: user, atMost: address == nil ? share : .max) else {
             throw Self.noSlot

@@ -17,6 +17,8 @@ struct IssuerCacheTests {
         struct State {
             var status = 200
             var key = IssuerCacheTests.key
+            /// The list of keys, in place of one with `key`.
+            var list: String?
             var keysURL = "https://other/keys"
             var requests: [IssuerRequest] = []
         }
@@ -28,7 +30,8 @@ struct IssuerCacheTests {
         func send(_ request: IssuerRequest) -> (status: Int, text: String) {
             self.state.withLock { state in
                 state.requests.append(request)
-                let keys = #"{"keys":[{"kty":"OKP","crv":"Ed25519","x":"\#(state.key)"}]}"#
+                let list = state.list ?? #"[{"kty":"OKP","crv":"Ed25519","x":"\#(state.key)"}]"#
+                let keys = #"{"keys":\#(list)}"#
                 let discovery = #"{"issuer":"https://i","jwks_uri":"\#(state.keysURL)"}"#
                 return (state.status, request.url.text == state.keysURL ? keys : discovery)
             }
@@ -87,6 +90,34 @@ struct IssuerCacheTests {
         #expect(await self.refusal() == nil)
         self.issuer.state.withLock { $0.key = "" }
         #expect(await self.refusal(after: IssuerCache.renewalAge) == "InvalidIdentityToken")
+    }
+
+    @Test(
+        "The last key ends with its withdrawal, also if no token arrives until the issuer fails",
+        arguments: ["[]", "null", #"[{"use":"enc"}]"#]
+    )
+    func lastKey(list: String) async {
+        #expect(await self.refusal() == nil)
+        self.issuer.state.withLock { $0.list = list }
+        self.time.advance(milliseconds: UInt64(IssuerCache.backgroundAge / .milliseconds(1)))
+        await self.cache.renew { [IssuerRecord(url: "https://i")] }
+        while self.issuer.requests.count < 4 { await Task.yield() }
+        self.issuer.state.withLock { $0.status = 500 }
+        #expect(
+            await self.refusal(after: IssuerCache.renewalAge - IssuerCache.backgroundAge) != nil
+        )
+    }
+
+    @Test("A deleted issuer gets no further request")
+    func deleted() async {
+        #expect(await self.refusal() == nil)
+        self.time.advance(milliseconds: UInt64(IssuerCache.backgroundAge / .milliseconds(1)))
+        await self.cache.renew { [] }
+        await self.cache.renew {
+            Issue.record("The cache still has the issuer.")
+            return []
+        }
+        #expect(self.issuer.requests.count == 2)
     }
 
     @Test("The keys of a failing issuer count for an hour")
