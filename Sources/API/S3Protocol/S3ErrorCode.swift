@@ -18,6 +18,7 @@ extension S3Error {
         case idempotencyParameterMismatch = "IdempotencyParameterMismatch"
         case illegalLocationConstraint = "IllegalLocationConstraintException"
         case illegalVersioningConfiguration = "IllegalVersioningConfigurationException"
+        case importFromItself = "ImportFromItself"
         case incompleteBody = "IncompleteBody"
         case internalError = "InternalError"
         case invalidAccessKeyId = "InvalidAccessKeyId"
@@ -103,7 +104,7 @@ extension S3Error {
                 404
             case .methodNotAllowed: 405
             case .bucketAlreadyExists, .bucketAlreadyOwnedByYou, .bucketNotEmpty,
-                .conditionalRequestConflict, .invalidBucketState:
+                .conditionalRequestConflict, .invalidBucketState, .importFromItself:
                 409
             case .missingContentLength: 411
             case .preconditionFailed: 412
@@ -222,6 +223,9 @@ extension S3Error {
                 "The specified bucket does not have a website configuration"
             case .notImplemented: "A header or operation you used is not implemented."
             case .notModified: "Not Modified"
+            case .importFromItself:
+                "The address of the source leads to the import's own target bucket. Correct it, or"
+                    + " abandon the import."
             case .invalidBucketState:
                 "The request is not valid for the current state of the bucket."
             case .invalidRetentionPeriod:

@@ -14,6 +14,7 @@ struct ClientOperations: Sendable {
     let opener: ObjectOpener
     /// The other parts add versions through this one.
     let versions: VersionWriter
+    let redundancy: RedundancyMonitor
     let writer: ObjectWriter
     let deleter: ObjectDeleter
     let copier: ObjectCopier
@@ -42,6 +43,7 @@ struct ClientOperations: Sendable {
             connector: settings.jobs.remotes,
             logger: logger
         )
+        self.redundancy = maintenance.redundancy
         self.copies = CopyTable(metadata.environment)
         self.buckets = BucketRegistry(metadata: metadata, membership: membership)
         self.lister = ObjectLister(

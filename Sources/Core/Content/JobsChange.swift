@@ -93,7 +93,8 @@ package enum JobsChange: RegisterChange {
     /// Makes room for one more job.
     ///
     /// The user with the most ended jobs loses the one that has ended first, so that no user pushes
-    /// the reports of the others out.
+    /// the reports of the others out. The last run of an import goes last if it has failed, since
+    /// the status of the cluster and its alerts follow from that.
     private static func forgetEnded(_ jobs: inout [JobRecord]) {
         var bytes = jobs.reduce(0) { $0 + ($1.state.isActive ? 0 : $1.encoded.count) }
         while jobs.count >= Limit.jobs || bytes > Self.bytesMax {
@@ -102,9 +103,14 @@ package enum JobsChange: RegisterChange {
             }
             let counts = Dictionary(ended.map { (jobs[$0].sender.user, 1) }, uniquingKeysWith: +)
             let most = counts.values.max()
-            guard let index = ended.first(where: { counts[jobs[$0].sender.user] == most }) else {
-                return
+            let candidates = ended.filter { counts[jobs[$0].sender.user] == most }
+            let harmless = candidates.first { index in
+                let job = jobs[index]
+                let hasFailed = job.state == .failed || job.progress.failed.keys > 0
+                return !hasFailed || job.run?.phase == .closing
+                    || jobs.importing(job.targetBucket)?.id != job.id
             }
+            guard let index = harmless ?? candidates.first else { return }
             bytes -= jobs.remove(at: index).encoded.count
         }
     }

@@ -95,8 +95,16 @@ extension ObjectRecord {
                 place != nil,
                 "At most one version is new, as the first; the others keep their order."
             )
+            // A `ReplaceContentChange` lists the old stored bytes as garbage.
+            let isRenewed = self.garbage.last.map {
+                $0.entry == .version(version.id) && !old.garbage.contains($0)
+            }
             assert(
-                place.map { older[$0].isSameContent(as: version) } ?? true,
+                place.map {
+                    isRenewed == true
+                        ? older[$0].comparable == version.comparable
+                        : older[$0].isSameContent(as: version)
+                } ?? true,
                 "Only tags, grants, lock and key of a version can change."
             )
             older = older[((place ?? older.startIndex) + 1)...]

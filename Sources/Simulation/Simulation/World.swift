@@ -157,6 +157,7 @@ package struct World: Sendable {
             settings.maintenance.lifecycleDay = ExpiryClient.day
         }
         settings.jobs.pageEntries = 5
+        settings.jobs.refetchesAllContent = scenario.seed % 4 >= 2
         settings.jobs.interval = .milliseconds(200)
         // In half of the runs nodes take jobs from runners that are merely slow.
         settings.jobs.takeoverDelay = .milliseconds(scenario.seed.isMultiple(of: 2) ? 100 : 1_000)

@@ -29,17 +29,18 @@ struct JobsChangeTests {
         _ number: Int,
         user: String = "",
         key: String = "key",
-        prefix: String = "a/"
+        prefix: String = "a/",
+        operation: JobDefinition.Operation = .move
     ) throws
         -> JobRecord
     {
         let bucket = try #require(BucketName("photos"))
         let definition = JobDefinition(
-            .move,
+            operation,
             try #require(KeyPrefix(prefix, in: bucket)),
-            to: KeyPrefix(prefix, in: bucket)
+            to: operation == .move ? KeyPrefix(prefix, in: bucket) : nil
         )
-        return JobRecord(
+        var job = JobRecord(
             id: JobID(value: UInt64(number)),
             definition: definition,
             sender: try #require(JobSender(accessKey: key, user: user)),
@@ -47,6 +48,8 @@ struct JobsChangeTests {
             created: HybridTime(microseconds: UInt64(number)),
             runner: Self.first
         )
+        if operation == .import { job.run = ImportRun(.copy) }
+        return job
     }
 
     @Test("A user has four active jobs, and no key takes the last places of the administrator")
@@ -101,6 +104,18 @@ struct JobsChangeTests {
         }
         #expect(try list.jobs.count == Limit.jobs)
         #expect(try list.jobs.prefix(3).map(\.id.value) == [0, 1, 13])
+    }
+
+    @Test("Later jobs do not push out the last run of an import if that has failed")
+    func failedImport() throws {
+        var list = List()
+        for number in 0...(Limit.jobs + 10) {
+            var job = try Self.job(number, user: "ada", operation: number < 2 ? .import : .move)
+            try list.apply(.create(job))
+            job.end(as: .failed, failure: .quotaExceeded)
+            try list.apply(.update(job))
+        }
+        #expect(try list.jobs.prefix(2).map(\.id.value) == [1, 12])
     }
 
     @Test("The largest jobs fit into one value, and are decoded as they were encoded")

@@ -44,6 +44,12 @@ final class AccessControl: StoreClient {
             return request
         }
         try await self.checkExpectedOwner(request)
+        // The address of an old store often goes to the cluster that replaces it (rule UP-11).
+        if let target = request.headers.first(RemoteClient.targetHeader),
+            try await target == "\(self.bucket(request).id)"
+        {
+            throw S3Error(.importFromItself)
+        }
         if Authorizer.isUnrestricted(user) { return request }
         var access = await BucketAccess(
             try await self.bucket(request),

@@ -207,6 +207,22 @@ extension JobProblem {
             ("VersionsLeftBehind", "It was changed here early, or its versions are not listed.")
         case .unsupportedKey: ("UnsupportedKey", "The other store cannot have this key.")
         case .outdated: ("Outdated", "A client has edited it here, but the source's is newer.")
+        case .contentLost:
+            (
+                "ContentLost",
+                "Its content is lost here. A run fetches it again if the source has it."
+            )
+        case .lossUnknown:
+            (
+                "LossUnknown",
+                "Disks or nodes have failed during the search for lost content: run again."
+            )
+        case .opaqueETagsFound:
+            (
+                "OpaqueETagsFound",
+                "Objects with OpaqueETag may be damaged at the source, so the move is not finished:"
+                    + " check them, then pass --accept-opaque-etags."
+            )
         case .keysFailed: ("KeysFailed", "Keys have failed, so the move is not finished.")
         }
     }

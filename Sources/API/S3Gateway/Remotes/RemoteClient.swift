@@ -12,6 +12,8 @@ import StoreModel
 package final class RemoteClient: Sendable {
     /// Longest document, in bytes: a list of 1,000 keys in which every byte is escaped has half.
     static let documentBytesMax = 8 << 20
+    /// Has the id of the bucket into which an import reads; that bucket refuses the request.
+    static let targetHeader = "x-triolet-import-target"
 
     /// An answer with an error.
     struct Refusal {
@@ -27,8 +29,19 @@ package final class RemoteClient: Sendable {
                 && ["XMinioInvalidObjectName", "XMinioInvalidResourceName"].contains(self.code)
         }
 
+        /// Whether the request of an import has reached the import's own target.
+        var isFromTarget: Bool { self.code == S3Error.Code.importFromItself.rawValue }
+
         var error: RemoteError {
             let message = self.fields?["Message"] ?? ""
+            if self.code == "XMinioBackendDown" {
+                var outage = RemoteError(
+                    .sourceUnavailable,
+                    "\(self.status) \(self.code) \(message)"
+                )
+                outage.isOfTier = true
+                return outage
+            }
             // An error without a code comes from a proxy, whose store may be restarting.
             let isTransient =
                 self.isTransient
@@ -45,7 +58,8 @@ package final class RemoteClient: Sendable {
     }
 
     private let signer: RequestSigner
-    private let host: HeaderField
+    /// The headers of every request.
+    private let headers: [HeaderField]
     private let transport: any RemoteTransport
     let time: any TimeSource
 
@@ -53,14 +67,17 @@ package final class RemoteClient: Sendable {
         _ remote: RemoteRecord,
         at url: ServerURL,
         transport: any RemoteTransport,
-        time: any TimeSource
+        time: any TimeSource,
+        target: BucketID? = nil
     ) {
         self.signer = RequestSigner(
             accessKey: remote.accessKey,
             secret: SecretKey(remote.secret.revealed),
             region: remote.region
         )
-        self.host = HeaderField("host", url.authority)
+        self.headers =
+            [HeaderField("host", url.authority)]
+            + (target.map { [HeaderField(Self.targetHeader, "\($0)")] } ?? [])
         self.transport = transport
         self.time = time
     }
@@ -135,7 +152,7 @@ package final class RemoteClient: Sendable {
         let signed = self.signer.signed(
             method: method.rawValue,
             target: target,
-            headers: headers + [self.host],
+            headers: headers + self.headers,
             payload: payload,
             at: self.time.calendarTime
         )

@@ -108,7 +108,9 @@ package struct RemoteSettings: Sendable {
                 _ = try await self.source.list(.probe, from: nil)
                 return nil
             }
-            guard refusal.error.problem != .sourceUnavailable, refusal.code != "NoSuchBucket" else {
+            guard refusal.error.problem != .sourceUnavailable, refusal.code != "NoSuchBucket",
+                !refusal.isFromTarget
+            else {
                 throw refusal.error
             }
             if ![204, 404, 405, 501].contains(response.status) {
@@ -148,19 +150,29 @@ package struct RemoteSettings: Sendable {
     }
 
     /// The lifecycle rules that are valid here, each whole or not at all.
+    ///
+    /// Only transitions are left out of a rule: they say where an object is, not how long it lasts.
     private static func rules(in body: [UInt8], dropped: inout [String]) throws(S3Error) -> [UInt8]?
     {
         let rules = try XMLNode(parsing: body).all("Rule")
         guard rules.count <= Limit.lifecycleRules else { throw S3Error(.malformedXML) }
         var valid: [XMLNode] = []
-        for rule in rules {
+        for whole in rules {
+            let rule = whole.removing(["Transition", "NoncurrentVersionTransition"])
+            let name = "lifecycle rule \(rule["ID"] ?? "without an id")"
+            if rule != whole {
+                dropped.append("The Transition of the \(name): this store has no tiers.")
+                let actions = [
+                    "Expiration", "NoncurrentVersionExpiration", "AbortIncompleteMultipartUpload",
+                    "DelMarkerExpiration",
+                ]
+                if rule.removing(actions) == rule { continue }
+            }
             do throws(S3Error) {
                 _ = try LifecycleDocument.read(rules: [rule], headers: [])
                 valid.append(rule)
             } catch {
-                dropped.append(
-                    "The lifecycle rule \(rule["ID"] ?? "without an id"): \(error.message)"
-                )
+                dropped.append("The \(name): \(error.message)")
             }
         }
         return valid.isEmpty ? nil : try LifecycleDocument.read(rules: valid, headers: []).encoded

@@ -68,18 +68,21 @@ package struct S3Connector: RemoteConnector {
     }
 
     /// Sends nothing yet.
-    package func client(of remote: RemoteRecord) throws(RemoteError) -> RemoteClient {
+    package func client(of remote: RemoteRecord, importingInto target: BucketID? = nil)
+        throws(RemoteError) -> RemoteClient
+    {
         guard let url = ServerURL(remote.url, allowsPlain: true),
             let transport = try? self.dial(url, remote.authorities)
         else {
             throw RemoteError(.sourceInvalid, "the remote's URL or certificates are not valid")
         }
-        return RemoteClient(remote, at: url, transport: transport, time: self.time)
+        return RemoteClient(remote, at: url, transport: transport, time: self.time, target: target)
     }
 
-    package func store(_ bucket: String, at remote: RemoteRecord) throws(RemoteError)
+    package func store(_ bucket: String, at remote: RemoteRecord, for target: BucketID)
+        throws(RemoteError)
         -> any RemoteStore
     {
-        RemoteBucket(bucket, client: try self.client(of: remote))
+        RemoteBucket(bucket, client: try self.client(of: remote, importingInto: target))
     }
 }

@@ -39,6 +39,13 @@ package struct XMLNode: Hashable, Sendable {
 
     private init(name: String) { self.name = name }
 
+    /// The element without its children of these names.
+    package func removing(_ names: [String]) -> XMLNode {
+        var node = self
+        node.children.removeAll { names.contains($0.name) }
+        return node
+    }
+
     /// Recursion is limited by ``XMLReader/depthMax``.
     private mutating func readContent(
         _ reader: inout XMLReader,

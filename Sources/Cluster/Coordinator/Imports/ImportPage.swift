@@ -5,6 +5,15 @@ import Runtime
 import StoreModel
 import Synchronization
 
+/// The work of a run at one key, which ``ImportPage`` repeats after a transient error.
+protocol KeyVisitor {
+    /// The result of the last attempt.
+    var result: KeyResult { get set }
+
+    /// - Throws: `JobProblem`, `RemoteError` or `ClusterError`.
+    mutating func attempt() async throws
+}
+
 /// Imports the keys of one page side by side: with retries, within limits, and yielding to clients.
 final class ImportPage: Sendable {
     /// Tries of a key for which the source fails, although it answers other requests.
@@ -49,6 +58,14 @@ final class ImportPage: Sendable {
     ///
     /// - Throws: if the source is down, if all further keys would fail, and after a cancellation.
     func process(_ keys: [RemoteKey]) async throws {
+        try await self.process(keys) { KeyImporter(of: $0, page: self) }
+    }
+
+    /// The same with other work at each key.
+    func process<Visitor: KeyVisitor & SendableMetatype>(
+        _ keys: [RemoteKey],
+        by visitor: @escaping @Sendable (RemoteKey) -> Visitor
+    ) async throws {
         let taken = Atomic(0)
         let failure = await RequestBatcher.batching {
             await withTaskGroup(of: (any Error)?.self) { group -> (any Error)? in
@@ -57,7 +74,9 @@ final class ImportPage: Sendable {
                         while case let index = taken.add(1, ordering: .relaxed).oldValue,
                             index < keys.count
                         {
-                            do { try await self.process(key: keys[index]) } catch { return error }
+                            do {
+                                try await self.process(key: keys[index], by: visitor(keys[index]))
+                            } catch { return error }
                         }
                         return nil
                     }
@@ -70,26 +89,32 @@ final class ImportPage: Sendable {
         if let failure { throw failure }
     }
 
-    private func process(key entry: RemoteKey) async throws {
+    private func process(key entry: RemoteKey, by visitor: some KeyVisitor) async throws {
         let start = self.time.now
-        var importer = KeyImporter(of: entry, page: self)
+        var visitor = visitor
         var pause = self.step.registry.settings.retryPause
         for number in 1...PageRun.triesMax {
             guard !Task.isCancelled else { throw ClusterError(.cancelled) }
-            do { try await importer.attempt() } catch {
+            do { try await visitor.attempt() } catch {
                 guard !Task.isCancelled else { throw ClusterError(.cancelled) }
+                // All objects on that tier would fail, so the run waits as for the whole store.
+                if let outage = RemoteError(behind: error), outage.isOfTier,
+                    !self.step.run.acceptsLoss
+                {
+                    throw outage
+                }
                 let problem = JobProblem(ofImport: error)
                 if try await number < self.triesMax(after: problem) {
                     await self.time.sleep(for: pause)
                     pause *= 2
                     continue
                 }
-                importer.result.note(problem)
-                importer.result.detail = "\(error)"
+                visitor.result.note(problem)
+                visitor.result.detail = "\(error)"
             }
             break
         }
-        self.step.tally.record(importer.result, of: entry)
+        self.step.tally.record(visitor.result, of: entry)
         // A limit is the administrator's own choice of what clients can spare.
         if self.step.run.bytesPerSecond == 0, self.step.registry.activity.areClientsActive() {
             await self.time.sleep(
@@ -109,6 +134,22 @@ final class ImportPage: Sendable {
             return problem == .sourceDenied ? 1 : Self.sourceTriesMax
         default: return 1
         }
+    }
+
+    /// Lists the versions of one key, which should have about `count`; nil if it is omitted.
+    func versions(of key: ObjectKey, about count: Int) async throws -> RemoteKey? {
+        var query = self.query
+        query.prefix = key
+        query.isForOneKey = true
+        // The key comes before all others that begin with it.
+        query.limit = min(query.limit, 50)
+        // All keys of a page may do this at once.
+        query.versionsMax = min(query.versionsMax, count + Limit.listEntries)
+        let found = try await self.request { try await $0.list(query, from: nil) }.keys.first {
+            $0.key == key
+        }
+        if let problem = found?.problem { throw problem }
+        return found
     }
 
     /// Runs `work` when it is its turn to use the source; it expects to read `bytes` of content.

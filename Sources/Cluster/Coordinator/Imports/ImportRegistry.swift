@@ -233,11 +233,19 @@ extension MetadataClient {
     /// The source of a move, with the key that its remote has now.
     ///
     /// - Throws: `RemoteError`, or a `ClusterError`.
-    func source(of upstream: Upstream, through connector: (any RemoteConnector)?) async throws
+    func source(
+        of upstream: Upstream,
+        for target: BucketID,
+        through connector: (any RemoteConnector)?
+    ) async throws
         -> any RemoteStore
     {
         guard let connector else { throw RemoteError(.sourceDenied, "this node has no remotes") }
-        return try connector.store(upstream.bucket, at: try await self.remote(upstream.remote))
+        return try connector.store(
+            upstream.bucket,
+            at: try await self.remote(upstream.remote),
+            for: target
+        )
     }
 
     /// A remote with its plain secret.

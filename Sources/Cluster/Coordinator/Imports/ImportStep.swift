@@ -1,11 +1,15 @@
+import Maintenance
 import MetadataClient
 import ObjectStore
+import Placement
+import Register
 import Runtime
 import StoreModel
 
 /// One step of an import between two checkpoints: one page of its present phase.
 ///
-///     count ─► listed keys ─► keys that only we know ─► omitted keys ─► close, for a finish
+///     count ─► listed keys ─► keys that only we know ─► omitted keys ─► lost content
+///                                                                      ─► close, for a finish
 ///
 /// Unlike a ``JobStep`` it sends heartbeats all the time, since even a list of the source may take
 /// minutes, and it waits for a source that is down. Source: docs/protocol/imports.md, "A run".
@@ -126,6 +130,7 @@ struct ImportStep: Sendable {
             into: bucket,
             from: try await self.metadata.source(
                 of: upstream,
+                for: bucket.id,
                 through: self.registry.settings.remotes
             )
         )
@@ -133,6 +138,7 @@ struct ImportStep: Sendable {
         case .listedKeys: return try await self.visitListedKeys(page)
         case .unlistedKeys: return try await self.visitUnlistedKeys(page)
         case .omittedKeys: return try await self.visitOmittedKeys(page)
+        case .lostContent: return try await self.visitLostContent(page)
         case .closing: preconditionFailure("The end of a move needs no source.")
         }
     }
@@ -149,6 +155,7 @@ struct ImportStep: Sendable {
         } catch {
             guard error.code == .snapshotUnavailable else { throw error }
             job.run?.waitingSince = self.run.waitingSince ?? self.began
+            job.run?.sourceError = RemoteError(.unavailable, error.detail).description
         }
         return job
     }
@@ -238,16 +245,113 @@ struct ImportStep: Sendable {
         var job = job
         // After a failure another run has to follow, and the failed keys would count twice.
         let mayEnd = job.progress.failed.keys == 0 || self.run.acceptsLoss
-        if job.definition.includesVersions, mayEnd, self.run.phase != .omittedKeys {
-            job.run?.phase = .omittedKeys
-        } else if self.run.mode != .finish {
-            job.end(as: .done)
-        } else if mayEnd {
+        let readsObjects =
+            job.definition.includesVersions && mayEnd && self.run.phase != .omittedKeys
+        job.run?.phase = readsObjects ? .omittedKeys : .lostContent
+        job.position = nil
+        return job
+    }
+
+    /// Searches a page of the bucket's keys for lost content, unless the cluster has lost none.
+    private func visitLostContent(_ page: ImportPage) async throws -> JobRecord {
+        guard let redundancy = await self.registry.operations.redundancy.check() else {
+            throw ClusterError(.notReady)
+        }
+        if redundancy.isKnown, redundancy.deficit.lostChunks == 0,
+            !self.registry.settings.refetchesAllContent
+        {
+            return self.afterSearch(self.tally.job, isComplete: true)
+        }
+        let own = try await self.imports.origins(
+            in: self.name,
+            bucket: page.bucket,
+            after: self.job.position,
+            limit: self.registry.settings.pageEntries
+        )
+        let nodes = redundancy.up.sorted()
+        func search(_ keys: [ObjectKey]) async throws {
+            try await page.process(keys.map { RemoteKey($0) }) {
+                ContentRefetcher(of: $0.key, on: nodes, page: page)
+            }
+        }
+        try await search(own.keys.map(\.key))
+        // A client may have renamed or copied lost content to a key that the search has passed.
+        if own.next == nil, self.tally.job.progress.failed.keys == 0 {
+            try await search(self.owners(of: redundancy.deficit.lostManifests))
+        }
+        var job = self.tally.job
+        if self.job.position == nil { job.run?.losses = redundancy.losses }
+        job.position = own.next
+        guard own.next == nil else { return job }
+        let last = await self.registry.operations.redundancy.check()
+        return self.afterSearch(job, isComplete: last?.losses == job.run?.losses)
+    }
+
+    /// The keys of the bucket that have references to these manifests, in order.
+    private func owners(of manifests: Set<ManifestID>) async throws(ClusterError) -> [ObjectKey] {
+        let bodies = await self.metadata.inBatches(manifests.sorted()) { manifest in
+            await outcome { () throws(ClusterError) in
+                try await self.metadata.read(.manifest(manifest)).body
+            }
+        }
+        guard bodies.count == manifests.count else { throw ClusterError(.cancelled) }
+        var keys: Set<ObjectKey> = []
+        for (_, body) in bodies {
+            let record = try body.get().flatMap { try? ManifestRecord(decoding: $0) }
+            for case .version(.object(self.job.targetBucket, let key), _) in record?.references.map(
+                \.owner
+            ) ?? [] {
+                keys.insert(key)
+            }
+        }
+        return keys.sorted()
+    }
+
+    /// Ends a run, or lets a finish close the move.
+    ///
+    /// `isComplete` is false if content may have been lost behind the search.
+    private func afterSearch(_ job: JobRecord, isComplete: Bool) -> JobRecord {
+        var job = job
+        job.position = nil
+        let isFinish = self.run.mode == .finish
+        var obstacle: JobProblem?
+        if isFinish, !self.run.acceptsOpaqueETags, job.run?.counts[.opaqueETags] != 0 {
+            obstacle = .opaqueETagsFound
+        }
+        if !isComplete, self.run.mode != .copy { obstacle = .lossUnknown }
+        if isFinish, job.progress.failed.keys > 0 { obstacle = .keysFailed }
+
+        if let obstacle, !self.run.acceptsLoss {
+            job.end(as: .failed, failure: obstacle)
+        } else if isFinish {
             job.run?.phase = .closing
         } else {
-            job.end(as: .failed, failure: .keysFailed)
+            job.end(as: .done)
         }
         return job
+    }
+}
+
+extension Redundancy {
+    /// See `ImportRun.losses`.
+    fileprivate var losses: UInt64 {
+        Idempotency.hash { writer in
+            for (node, report) in self.reports.sorted(by: { $0.key < $1.key }) {
+                node.encode(into: &writer)
+                writer.write(report.events.diskLoss)
+                writer.write(report.events.damage)
+            }
+        }
+    }
+}
+
+extension RemoteError {
+    /// The error of the source that has caused any error of an import; nil if there is none.
+    init?(behind error: any Error) {
+        guard let cause = ((error as? ClusterError)?.cause ?? error) as? RemoteError else {
+            return nil
+        }
+        self = cause
     }
 }
 

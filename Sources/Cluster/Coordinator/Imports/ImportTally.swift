@@ -54,7 +54,11 @@ final class ImportTally: Sendable {
     func record(_ result: KeyResult, of entry: RemoteKey) {
         // A store that lists out of order may have listed such a key, which then counts already.
         let isUnlisted = entry.versions.isEmpty
-        if isUnlisted, !result.isChanged, result.problem == nil { return }
+        if isUnlisted, !result.isChanged, result.problem == nil {
+            return self.state.withLock {
+                $0.job.run?.counts[.refetched] += result.counts[.refetched]
+            }
+        }
         let count = entry.count
         let bucket = self.state.withLock { state in
             state.ofPage += count

@@ -10,7 +10,7 @@ import StoreModel
 /// Each attempt reads the key's record, then asks the source, and writes only if the record still
 /// has the origin that was read. So attempts may be repeated, and may run on two nodes at once.
 /// Source: docs/protocol/imports.md, "One key".
-struct KeyImporter {
+struct KeyImporter: KeyVisitor {
     private let page: ImportPage
     private let target: ObjectLocation
     private let entry: RemoteKey
@@ -50,7 +50,6 @@ struct KeyImporter {
         )
     }
 
-    /// - Throws: `JobProblem`, `RemoteError` or `ClusterError`.
     mutating func attempt() async throws {
         self.result = KeyResult()
         defer { self.isRetry = true }
@@ -61,7 +60,8 @@ struct KeyImporter {
         let includesVersions = self.job.definition.includesVersions
         guard self.origin != .local else {
             self.result.isLocal = true
-            return self.result.note(try await self.problem(ofLocal: record))
+            self.result.note(try await self.problem(ofLocal: record))
+            return try await self.countDoubtful(in: record)
         }
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.importTrustsList), self.entry.versions.isEmpty,
@@ -104,6 +104,19 @@ struct KeyImporter {
         }
         return self.entry.versions.contains { self.transfer.mark(of: $0) == record.current?.id.low }
             ? .outdated : .versionsLeftBehind
+    }
+
+    /// Counts the doubtful ETags that a key has kept after a client has tagged or locked it.
+    private mutating func countDoubtful(in record: ObjectRecord) async throws {
+        guard let current = record.current, current.hasOpaqueETag else { return }
+        let listed = self.entry.versions.first { self.transfer.mark(of: $0) == current.id.low }
+        guard listed != nil || current.id.low >> 40 == self.transfer.keyHash,
+            let object = try await self.describe(listed?.id, like: nil),
+            object.etag == current.etag,
+            ContentProof(of: current, claimed: object, parts: current.parts.parts) == .doubtful
+        else { return }
+        self.result.counts[.opaqueETags] += 1
+        self.result.note(.opaqueETag)
     }
 
     private mutating func importCurrent(_ listed: RemoteVersion?, over stored: Version?)
@@ -308,7 +321,9 @@ struct KeyImporter {
         guard let object else { return }
         let proof = ContentProof(of: stored, claimed: object, parts: stored.parts.parts)
         self.result.counts[proof.subject] += 1
-        if proof == .doubtful { self.result.note(.opaqueETag) }
+        guard proof == .doubtful else { return }
+        self.result.counts[.opaqueETags] += 1
+        self.result.note(.opaqueETag)
     }
 
     private func isCopy(_ stored: Version, of object: RemoteObject) -> Bool {
@@ -326,17 +341,7 @@ struct KeyImporter {
 
     /// The versions that the source lists now; the page's if the source only lists them there.
     private func listAgain() async throws -> [RemoteVersion] {
-        var query = self.page.query
-        query.prefix = self.key
-        query.isForOneKey = true
-        // The key comes before all others that begin with it.
-        query.limit = min(query.limit, 50)
-        // All keys of a page may do this at once.
-        query.versionsMax = min(query.versionsMax, self.entry.versions.count + Limit.listEntries)
-        let found = try await self.page.request { try await $0.list(query, from: nil) }.keys.first {
-            $0.key == self.key
-        }
-        if let problem = found?.problem { throw problem }
+        let found = try await self.page.versions(of: self.key, about: self.entry.versions.count)
         // A store that lists folders first may have the key on a later page. The old list then has
         // to do, unless its delete marker could replace a newer null version.
         let hasNullMarker = self.entry.versions.contains {

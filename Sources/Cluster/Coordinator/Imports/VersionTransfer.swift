@@ -63,6 +63,61 @@ struct VersionTransfer: Sendable {
         }
     }
 
+    /// Downloads the content of `stored` again, and puts it in the place of its manifest.
+    ///
+    /// - Returns: false if the source does not have this content, or the key not this version.
+    func refetch(_ stored: Version, from id: String?) async throws(ClusterError) -> Bool {
+        guard let page = self.page, case .manifest(let lost, _, _, _) = stored.content else {
+            preconditionFailure("Only a run fetches content again, and only that of a manifest.")
+        }
+        // The version counts in the quotas already.
+        return try await self.versions.withDraft(
+            at: self.target,
+            admission: .diskOnly,
+            id: stored.id
+        ) {
+            draft throws(ClusterError) in
+            let content: DraftContent?
+            do {
+                content = try await page.request(bytes: stored.size) { _ in
+                    try await self.download(like: stored, from: id, into: draft)
+                }
+            } catch { throw error as? ClusterError ?? ClusterError(.bodyInvalid, cause: error) }
+            guard let content else { return false }
+            await self.metadata.environment.failpoint(.job)
+            return try await draft.replaceContent(
+                lost,
+                by: draft.version(of: content, like: stored)
+            )
+        }
+    }
+
+    /// - Returns: nil unless the source's version has the digests that `stored` had on its arrival.
+    private func download(like stored: Version, from id: String?, into draft: VersionDraft)
+        async throws -> DraftContent?
+    {
+        guard let remote = try await self.source.open(self.key, version: id),
+            remote.object.size == stored.size, remote.object.etag ?? stored.etag == stored.etag,
+            [PartRun](sizes: remote.partSizes) == stored.parts
+        else { return nil }
+        let parts: @Sendable () async -> PartList? = { await remote.partsAtEnd()?.list }
+        // With a new content key, a rotation that has read the old one would overwrite it.
+        let key = try stored.encryption.map { try self.metadata.keyring.unwrap($0.key, with: nil) }
+        let content = try await draft.store(
+            ImportedBody(remote, size: stored.size, of: self),
+            announced: stored.size,
+            as: stored.storageClass,
+            bytesMax: stored.size,
+            key: key,
+            parts: remote.partSizes.isEmpty ? nil : parts
+        )
+        let etag = await remote.partsAtEnd()?.etag ?? content.etag
+        guard await remote.checksumsAtEnd().last == stored.checksums.last,
+            stored.hasOpaqueETag || etag == stored.etag.lowercased()
+        else { throw RemoteError(.sourceDamaged, "the content is not what was imported") }
+        return content
+    }
+
     /// The first 24 bits of a mark without a version id; they tell an import from a client's write.
     var keyHash: UInt64 { Idempotency.hash { self.key.encode(into: &$0) } >> 40 }
 

@@ -39,7 +39,7 @@ final class ReadThrough: Sendable {
     private let links = Mutex(BoundedCache<String, UpstreamLink>(countMax: 100))
     /// A new key of a remote takes effect when these have expired.
     private let sources = Mutex(
-        BoundedCache<Upstream, any RemoteStore>(countMax: 1_000, ageMax: .seconds(1))
+        BoundedCache<BucketID, any RemoteStore>(countMax: 1_000, ageMax: .seconds(1))
     )
 
     init(versions: VersionWriter, connector: (any RemoteConnector)?, logger: Logger) {
@@ -184,12 +184,16 @@ final class ReadThrough: Sendable {
             return link
         }
         let now = self.metadata.environment.time.now
-        if let source = self.sources.withLock({ $0.value(for: upstream, at: now) }) {
+        if let source = self.sources.withLock({ $0.value(for: bucket.id, at: now) }) {
             return (source, link)
         }
         do {
-            let source = try await self.metadata.source(of: upstream, through: self.connector)
-            self.sources.withLock { $0.insert(source, for: upstream, at: now) }
+            let source = try await self.metadata.source(
+                of: upstream,
+                for: bucket.id,
+                through: self.connector
+            )
+            self.sources.withLock { $0.insert(source, for: bucket.id, at: now) }
             return (source, link)
         } catch { throw link.failure(error) }
     }

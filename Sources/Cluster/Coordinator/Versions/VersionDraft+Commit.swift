@@ -198,6 +198,25 @@ extension VersionDraft {
         }
     }
 
+    /// Gives an imported version the draft's content in place of a lost manifest (rule UP-10).
+    ///
+    /// - Returns: false if the key no longer has the version with that manifest.
+    /// - Throws: as ``commit(imported:isNull:after:)``.
+    func replaceContent(_ lost: ManifestID, by version: Version) async throws(ClusterError) -> Bool
+    {
+        let outcome = try await self.propose(version) { terms throws(ClusterError) in
+            var terms = terms
+            terms.keepsOrigin = true
+            return try await self.manifests.archive.change(self.target, terms) {
+                bucket throws(ClusterError) in
+                try bucket.checkAcceptsImports()
+                return ReplaceContentChange(of: lost, by: version)
+            }
+        }
+        if let refusal = outcome.refusal { throw ClusterError(refusal) }
+        return outcome != .overtaken
+    }
+
     /// Runs the change of the key, again after a compaction if its record is full, and records
     /// whether the version was added.
     private func propose<Outcome: AdditionOutcome>(
@@ -312,6 +331,15 @@ extension ImportChange.Outcome: AdditionOutcome {
     }
 
     var refusal: WriteRefusal? {
+        if case .refused(let refusal) = self { refusal } else { nil }
+    }
+}
+
+extension ReplaceContentChange.Outcome: AdditionOutcome {
+    fileprivate var addedVersion: Version? {
+        if case .replaced(let version) = self { version } else { nil }
+    }
+    fileprivate var refusal: WriteRefusal? {
         if case .refused(let refusal) = self { refusal } else { nil }
     }
 }

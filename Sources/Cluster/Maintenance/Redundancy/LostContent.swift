@@ -109,11 +109,15 @@ package struct LostContent: MaintenancePart {
                 case .object(let bucket, let key) = register,
                 let object = try? ObjectRecord(try await self.metadata.read(register).value)
             else { continue }
+            // The version is deleted, or an import has given it other chunks.
+            guard
+                !object.garbage.contains(where: {
+                    $0.entry == .version(id) && $0.manifest == manifest
+                })
+            else { continue }
             let holder = object.holders.first { $0.id == id }
             // An archived version is in no record, and its reference is confirmed (rule V14).
-            let isArchived =
-                reference.confirmed && object.archive != nil
-                && !object.garbage.contains { $0.entry == .version(id) }
+            let isArchived = reference.confirmed && object.archive != nil
             guard holder != nil || isArchived else { continue }
             var item = Item(
                 bucket: await self.name(of: bucket),

@@ -3,7 +3,10 @@ package import StoreModel
 /// Reaches other stores: the gateway has one for real ones, and the simulation has its own.
 package protocol RemoteConnector: Sendable {
     /// Sends nothing yet; the secret of `remote` is plain.
-    func store(_ bucket: String, at remote: RemoteRecord) throws(RemoteError) -> any RemoteStore
+    ///
+    /// All requests fail if they reach the bucket `target` of this cluster (rule UP-11).
+    func store(_ bucket: String, at remote: RemoteRecord, for target: BucketID) throws(RemoteError)
+        -> any RemoteStore
 }
 
 /// One bucket of another store, which can only be read.
@@ -163,6 +166,8 @@ package struct RemoteError: Error, Hashable, Sendable, CustomStringConvertible {
     package let problem: JobProblem
     /// Printable ASCII, at most `ImportRun.errorBytes`: it may quote the other store.
     package let description: String
+    /// Whether the store answers, but not the remote tier that has the object's content.
+    package var isOfTier = false
 
     package init(_ problem: JobProblem, _ detail: String) {
         self.problem = problem

@@ -21,6 +21,8 @@ package struct ImportRun: Hashable, Sendable, BinaryRecord {
         case unlistedKeys = 2
         /// In a move with versions the job visits the objects that their list has omitted.
         case omittedKeys = 4
+        /// The job fetches the content again that this cluster has lost, or reports it.
+        case lostContent = 5
         /// The job ends the move.
         case closing = 3
     }
@@ -35,6 +37,8 @@ package struct ImportRun: Hashable, Sendable, BinaryRecord {
     package var deletesVanished = false
     /// Whether a finish ends the move although keys have failed.
     package var acceptsLoss = false
+    /// Whether a finish ends the move although objects have the problem `opaqueETag`.
+    package var acceptsOpaqueETags = false
     /// Whether the bucket had no keys at the start, so that none can be unlisted.
     package var isFirst = false
     /// The limit of the content that is read; 0 for none.
@@ -43,12 +47,15 @@ package struct ImportRun: Hashable, Sendable, BinaryRecord {
     package var phase = Phase.listedKeys
     /// The position in the source's list; nil at its beginning.
     package var cursor: [UInt8]?
+    /// A hash of the responding nodes and their losses when the search for lost content began;
+    /// another one at its end means that keys before the position may have lost content.
+    package var losses: UInt64 = 0
     package var counts = ImportCounts()
     /// What is done of the page in progress, including the bytes of unfinished objects.
     package var ofPage = KeyCount()
     /// Since when the job waits for the source, or in the last phase for all nodes; else nil.
     package var waitingSince: HybridTime?
-    /// Why the job waits for the source, or has failed because of it; otherwise empty.
+    /// Why the job waits, or has failed because of the source; otherwise empty.
     package var sourceError = ""
 
     package init(_ mode: Mode) { self.mode = mode }
@@ -57,12 +64,14 @@ package struct ImportRun: Hashable, Sendable, BinaryRecord {
         self.mode = try Mode(from: &reader)
         self.deletesVanished = try reader.readBool()
         self.acceptsLoss = try reader.readBool()
+        self.acceptsOpaqueETags = try reader.readBool()
         self.isFirst = try reader.readBool()
         self.bytesPerSecond = try reader.read()
         self.phase = try Phase(from: &reader)
         self.cursor = try reader.readOptional { reader throws(RecordError) in
             try reader.readBytes(limit: Self.cursorBytes)
         }
+        self.losses = try reader.read()
         for subject in ImportCounts.Subject.allCases { self.counts[subject] = try reader.read() }
         self.ofPage = try KeyCount(from: &reader)
         self.waitingSince = try reader.readOptional(HybridTime.init(from:))
@@ -75,10 +84,12 @@ package struct ImportRun: Hashable, Sendable, BinaryRecord {
         self.mode.encode(into: &writer)
         writer.write(self.deletesVanished)
         writer.write(self.acceptsLoss)
+        writer.write(self.acceptsOpaqueETags)
         writer.write(self.isFirst)
         writer.write(self.bytesPerSecond)
         self.phase.encode(into: &writer)
         writer.writeOptional(self.cursor) { $0.writeBytes($1) }
+        writer.write(self.losses)
         for subject in ImportCounts.Subject.allCases { writer.write(self.counts[subject]) }
         self.ofPage.encode(into: &writer)
         writer.writeOptional(self.waitingSince) { $1.encode(into: &$0) }
@@ -95,6 +106,9 @@ package struct ImportCounts: Hashable, Sendable {
         case copiedBytes
         // These count keys.
         case unchanged, writtenHere, vanished, deleted, absent
+        // These count versions: those whose ETag is doubtful, and those whose content was lost
+        // here and has arrived again, or has not.
+        case opaqueETags, refetched, lost
     }
 
     private var values = [UInt64](repeating: 0, count: Subject.allCases.count)

@@ -104,6 +104,12 @@ package enum JobProblem: UInt8, Error, Hashable, Sendable, BinaryRecord, CaseIte
     case outdated = 42
     /// The target of a replication cannot have a key with this name.
     case unsupportedKey = 43
+    /// This cluster has lost the content of a version, and the run has not fetched it again.
+    case contentLost = 44
+    /// A node has lost a disk or chunks while the run was searching for lost content.
+    case lossUnknown = 45
+    /// A finish has left the move open because of objects with the problem `opaqueETag`.
+    case opaqueETagsFound = 46
 
     /// Whether the request has asked for this outcome, so that it is no failure.
     package var isSkip: Bool {

@@ -71,7 +71,9 @@ package final class SimulatedRemote: RemoteConnector, RemoteStore {
         }
     }
 
-    package func store(_ bucket: String, at remote: RemoteRecord) -> any RemoteStore { self }
+    package func store(_ bucket: String, at remote: RemoteRecord, for target: BucketID)
+        -> any RemoteStore
+    { self }
 
     package func list(_ query: RemoteQuery, from cursor: [UInt8]?) async throws(RemoteError)
         -> RemotePage

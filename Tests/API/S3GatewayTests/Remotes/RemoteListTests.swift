@@ -60,7 +60,8 @@ struct RemoteListTests {
         )
         let store = try S3Connector(time: TestTime(seconds: 0)) { _, _ in FaultyStore() }.store(
             "b",
-            at: remote
+            at: remote,
+            for: .unstored
         )
         var query = RemoteQuery(includesVersions: includesVersions)
         query.limit = limit

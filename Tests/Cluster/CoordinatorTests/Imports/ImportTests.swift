@@ -17,7 +17,8 @@ struct ImportTests {
     private final class Connector: RemoteConnector {
         let remote = Mutex<SimulatedRemote?>(nil)
 
-        func store(_ bucket: String, at record: RemoteRecord) throws(RemoteError) -> any RemoteStore
+        func store(_ bucket: String, at record: RemoteRecord, for target: BucketID)
+            throws(RemoteError) -> any RemoteStore
         {
             guard let remote = self.remote.withLock({ $0 }),
                 record.secret == SimulatedRemote.record.secret
@@ -32,10 +33,12 @@ struct ImportTests {
     static func run(
         hasVersions: Bool = false,
         isLive: Bool = false,
+        disks: Int = 0,
         _ body: @escaping @Sendable (TestCluster, SimulatedRemote) async throws -> Void
     ) throws {
         let connector = Connector()
         try TestCluster.run(
+            disks: disks,
             settings: {
                 $0.jobs.remotes = connector
                 $0.jobs.pageEntries = 4

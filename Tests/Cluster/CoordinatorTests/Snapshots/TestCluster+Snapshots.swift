@@ -83,14 +83,14 @@ extension TestCluster {
 
     /// Waits for the end of a job.
     @discardableResult
-    func end(of started: JobRecord) async throws -> JobRecord {
+    func end(of started: JobRecord, as state: JobRecord.State = .done) async throws -> JobRecord {
         var job = started
         for _ in 0..<600 where job.state.isActive {
             await self.wait(.seconds(1))
             job = try await self[1].jobs.jobs().first { $0.id == started.id } ?? job
         }
         await self.wait(.seconds(1))
-        #expect(job.state == .done)
+        #expect(job.state == state)
         return job
     }
 
