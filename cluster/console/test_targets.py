@@ -25,6 +25,8 @@ def test_a_replication_shows_its_conflicts_and_its_lag(admin, cluster):
     admin.sees("777")
     admin.click("Stop: sent")
     admin.click("Stop")
+    admin.sees("not sent yet: 1")
+    admin.click("Go on anyway")
     admin.sees("No bucket has a target")
     cluster.command("remote", "delete", remote)
     cluster.wait_until_healthy()

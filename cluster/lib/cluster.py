@@ -365,3 +365,18 @@ def content(seed, size):
 
 def digest(data):
     return hashlib.sha256(data).hexdigest()
+
+
+def call(cluster, method, path, body=None):
+    """Calls the admin API of the first node; returns the status, the decoded body and the headers."""
+    request = urllib.request.Request(
+        f"http://127.0.0.1:{cluster.base_port + 1}/v1{path}",
+        method=method,
+        data=None if body is None else json.dumps(body).encode(),
+        headers={"Content-Type": "application/json"},
+    )
+    try:
+        response = urllib.request.urlopen(request, timeout=30)
+    except urllib.error.HTTPError as error:
+        response = error
+    return response.status, json.loads(response.read() or "null"), response.headers

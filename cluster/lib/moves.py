@@ -1,5 +1,6 @@
 """Moves from other stores: a proxy in front of the source, the commands, and what has to arrive."""
 
+import collections
 import contextlib
 import http.client
 import json
@@ -15,6 +16,7 @@ from botocore.config import Config
 from .cluster import code, content, wait_until
 from .identities import unique
 
+CHECKSUM = "x-amz-checksum-crc64nvme"
 MIB = 1 << 20
 
 
@@ -79,6 +81,24 @@ class TapHandler(BaseHTTPRequestHandler):
             self.close_connection = length != str(len(answer.body))
 
     do_GET = do_HEAD = do_PUT = do_POST = do_DELETE = forward
+
+
+def by_key(**changes):
+    """Applies `change(answer, number)` to the answers about its key; `number` counts their GETs."""
+    counts = collections.Counter()
+
+    def tamper(answer):
+        key = answer.path.split("/", 2)[-1]
+        counts[key] += answer.method == "GET"
+        if key in changes:
+            changes[key](answer, counts[key])
+
+    return tamper
+
+
+def error(status, code):
+    body = f"<Error><Code>{code}</Code></Error>".encode()
+    return lambda answer, _=None: vars(answer).update(status=status, body=body)
 
 
 def client(origin, key, region="us-east-1"):

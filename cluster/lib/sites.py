@@ -103,7 +103,10 @@ class Pair:
         ]
 
     def status(self):
-        return self.command("status")[0]
+        result = self.cluster.command("replication", "status", self.bucket, "--json", check=False)
+        report = SimpleNamespace(**{"error": None, "sender": None} | json.loads(result.stdout))
+        assert result.returncode == (3 if report.failed or report.error else 0), result.stderr
+        return report
 
     def settle(self):
         """Waits until no key waits, and returns the problems of the failed keys."""

@@ -1,25 +1,8 @@
 """The endpoints of the admin port, as programs other than `triolet` call them (docs/reference/admin-api.md)."""
 
 import json
-import urllib.error
-import urllib.request
 
-from lib.cluster import content, wait_until
-
-
-def call(cluster, method, path, body=None):
-    """Returns the status, the decoded body and the headers."""
-    request = urllib.request.Request(
-        f"http://127.0.0.1:{cluster.base_port + 1}/v1{path}",
-        method=method,
-        data=None if body is None else json.dumps(body).encode(),
-        headers={"Content-Type": "application/json"},
-    )
-    try:
-        response = urllib.request.urlopen(request, timeout=30)
-    except urllib.error.HTTPError as error:
-        response = error
-    return response.status, json.loads(response.read() or "null"), response.headers
+from lib.cluster import call, content, wait_until
 
 
 def test_keys_grants_and_buckets(cluster):

@@ -218,6 +218,26 @@ tests:
             exp_annotations: { summary: Dead letters take more than half of their bound }
   - interval: 1m
     input_series:
+      - { series: 'triolet_import_open{instance="n1",bucket="photos",live="true"}', values: 1x1500 }
+    alert_rule_test:
+      - { alertname: TrioletImportOpen, eval_time: 23h }
+      - alertname: TrioletImportOpen
+        eval_time: 25h
+        exp_alerts:
+          - exp_labels: { bucket: photos, live: "true", severity: warning }
+            exp_annotations: { summary: An import is not finished }
+  - interval: 1m
+    input_series:
+      - { series: 'triolet_import_failed{instance="n1",bucket="photos",live="true"}', values: 0x12 1x20 }
+    alert_rule_test:
+      - { alertname: TrioletImportFailed, eval_time: 12m }
+      - alertname: TrioletImportFailed
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: { bucket: photos, live: "true", severity: warning }
+            exp_annotations: { summary: The run of an open import has failed }
+  - interval: 1m
+    input_series:
       - { series: 'triolet_replication_lag_seconds{instance="n1",bucket="photos"}', values: 900x12 901x20 }
     alert_rule_test:
       - { alertname: TrioletReplicationDelayed, eval_time: 12m }

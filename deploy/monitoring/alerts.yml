@@ -105,6 +105,16 @@ groups:
         for: 5m
         labels: { severity: critical }
         annotations: { summary: Dead letters take more than half of their bound }
+      - alert: TrioletImportOpen
+        expr: max by (bucket, live) (triolet_import_open) > 0
+        for: 1d
+        labels: { severity: warning }
+        annotations: { summary: An import is not finished }
+      - alert: TrioletImportFailed
+        expr: max by (bucket, live) (triolet_import_failed) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations: { summary: The run of an open import has failed }
       - alert: TrioletReplicationDelayed
         expr: max by (bucket) (triolet_replication_lag_seconds) > 900
         for: 5m

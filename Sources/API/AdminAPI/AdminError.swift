@@ -14,6 +14,8 @@ package struct AdminError: Error, Hashable, Sendable {
         case wrongMethod(allowed: String)
         /// A change in progress, or the present state, prevents the change.
         case conflict
+        /// The change may lose data, and the request lacks the parameter `confirm=true`.
+        case unconfirmed
         /// The body is larger than ``AdminRequest/bodyBytesMax``.
         case tooLarge
         /// The body is not declared as JSON.

@@ -43,6 +43,7 @@ extension AdminError {
         case .unknown: .notFound
         case .wrongMethod: .methodNotAllowed
         case .conflict: .conflict
+        case .unconfirmed: .preconditionRequired
         case .tooLarge: .payloadTooLarge
         case .notJSON: .unsupportedMediaType
         case .misdirected: .misdirectedRequest

@@ -48,7 +48,9 @@ package struct AdminRouter: HTTPResponder {
                 }
                 try await self.authorize(request, route.access)
             }
-            response = try await route.handler(request)
+            response = try await AuditNote.$current.withValue(note) { [request] in
+                try await route.handler(request)
+            }
         } catch let error as AdminError {
             // The message of an invalid request may quote a secret of its body.
             note.event.error = error.kind == .invalid ? "invalid request" : error.message

@@ -229,6 +229,8 @@ package struct PlanReport: Hashable, Sendable, Codable {
     /// With all nodes up.
     package var before = ToleranceReport()
     package var after = ToleranceReport()
+    /// The content that the change may lose; it then needs the parameter `confirm`.
+    package var loss: String?
 
     package init() {}
 }

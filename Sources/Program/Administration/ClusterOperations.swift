@@ -13,6 +13,8 @@ import StoreModel
 struct ClusterOperations: Sendable {
     /// Pause after a node has closed its connections, so that no two are without them at once.
     private static let reconnectPause = Duration.milliseconds(300)
+    /// The longest wait for the repair rounds that count the lost content.
+    private static let countTimeout = Duration.seconds(10)
 
     let relay: NodeRelay
     let access: NodeAccess
@@ -46,6 +48,7 @@ struct ClusterOperations: Sendable {
         let hasQuorum = FaultTolerance(of: layout, up: redundancy.up).nodes >= 0
         let sizes = hasQuorum ? try? await self.access.sizes() : nil
         var report = StatusReport(redundancy, replies, sizes, now: Date().timeIntervalSince1970)
+        if hasQuorum, let moves = try? await self.access.openImports() { report.add(moves) }
         let keyring = self.admin.coordinator.metadata.keyring
         if let keys = keyring.lastRecord {
             report.addKeys(keys, own: keyring.keys.versions, layout)
@@ -69,12 +72,15 @@ struct ClusterOperations: Sendable {
 
     func plan(_ request: LayoutChangeRequest) async throws(AdminError) -> PlanReport {
         let (layout, change) = try await self.admin.resolve(request)
+        let loss = try await self.loss(by: request)
         do throws(LayoutPlanError) {
-            return PlanReport(
+            var plan = PlanReport(
                 Layout(try change.joint(after: layout.record)),
                 after: layout,
                 await self.statuses()
             )
+            plan.loss = loss
+            return plan
         } catch {
             throw AdminError(.invalid, "no valid layout with these nodes: \(error)")
         }
@@ -111,6 +117,52 @@ struct ClusterOperations: Sendable {
         let node = try request.node.map(self.member) ?? self.admin.node.description
         return DiskList(disks: try await self.relay.send(.disks(change: request), to: node))
     }
+
+    // MARK: Losses
+
+    /// What the change may lose: the only copies on a member that is down; nil for nothing.
+    func loss(by change: LayoutChangeRequest) async throws(AdminError) -> String? {
+        guard let name = change.remove ?? change.replace?.old else { return nil }
+        let node = try LayoutCandidates.find(
+            name,
+            in: self.members.filter { $0.capacityBytes > 0 },
+            kind: "member"
+        )
+        guard await self.admin.redundancy.check()?.up.contains(node.id) != true else { return nil }
+        return await self.lossText().map { "\(node.name) is down, and \($0)" }
+    }
+
+    /// The same for a failed disk.
+    func loss(by request: DiskRequest) async throws(AdminError) -> String? {
+        guard request.action == .forget else { return nil }
+        let node = try request.node.map(self.member) ?? self.admin.node.description
+        let disks: [DiskReport] = try await self.relay.send(.disks(change: nil), to: node)
+        let path = NodeConfiguration.diskPath(request.path)
+        guard
+            let failed = disks.first(where: {
+                $0.state == .failed && ($0.path == path || $0.number == Int(request.path))
+            })
+        else { return nil }
+        return await self.lossText().map { "\(failed.path) is not given up: \($0)" }
+    }
+
+    /// Says how much content the responding nodes lack; nil if they are known to lack none.
+    private func lossText() async -> String? {
+        let redundancy = await self.admin.redundancy.check(
+            within: Self.countTimeout,
+            until: \.isCounted
+        )
+        guard let redundancy, redundancy.isCounted else {
+            return "whether it has the only copy of some content is unknown, checking"
+                + " (see triolet status)"
+        }
+        let deficit = redundancy.deficit
+        guard deficit.lostChunks > 0 else { return nil }
+        return "it may have the only copy of \(ByteSize.text(bytes: deficit.lostBytes))"
+            + " in \(deficit.lostChunks) chunks (see triolet repair lost)"
+    }
+
+    // MARK: Single nodes
 
     func copies(of node: String) async throws(AdminError) -> CopiesReport {
         try await self.relay.send(.copies, to: try self.member(node))

@@ -61,11 +61,6 @@ extension NodeAdmin {
     /// Changes the layout.
     ///
     /// - Returns: whether the change is complete; otherwise it continues in the background.
-    func change(_ change: LayoutChangeRequest) async throws(AdminError) -> Bool {
-        try await self.begin(self.resolve(change).1)
-    }
-
-    /// - Returns: as ``change(_:)``.
     func begin(_ resolved: MembershipChange) async throws(AdminError) -> Bool {
         let done: LayoutRecord?
         do throws(ClusterError) {

@@ -44,7 +44,9 @@ class Subscription:
         return self.cluster.command("events", verb, self.bucket, self.receiver.name, *options, **keywords)
 
     def status(self):
-        reports = map(json.loads, self.cluster.command("events", "status", "--json").stdout.splitlines())
+        result = self.cluster.command("events", "status", "--json", check=False)
+        reports = list(map(json.loads, result.stdout.splitlines()))
+        assert result.returncode == 3 * any(it["dead_letters"] > 0 or bool(it.get("error")) for it in reports)
         return next(it for it in reports if (it["bucket"], it["webhook"]) == (self.bucket, self.receiver.name))
 
 

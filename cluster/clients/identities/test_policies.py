@@ -241,7 +241,7 @@ def test_the_audit_log_has_each_change_and_issued_key_and_no_secret(node, tmp_pa
     for verb in "export", "import":
         node.command("settings", verb, str(tmp_path / "export"))
     text = (tmp_path / "audit").read_text()
-    lines = [json.loads(line) for line in text.splitlines()]
+    lines = [line for line in map(json.loads, text.splitlines()) if "entry" not in line]
     assert [(line["actor"], line["action"], line["status"], line.get("access_key")) for line in lines] == [
         ("local client", "createKey", 201, "ALICE"),
         ("local client", "changeIdentity", 204, None),
@@ -262,4 +262,4 @@ def test_the_audit_log_has_each_change_and_issued_key_and_no_secret(node, tmp_pa
     (tmp_path / "audit").unlink()
     (tmp_path / "audit").symlink_to("/dev/full")
     node.command("user", "disable", "alice")
-    assert node.log(1)[-1]["detail"] == '{"disabled":true}'
+    assert node.log(1)[-2]["detail"] == '{"disabled":true}'

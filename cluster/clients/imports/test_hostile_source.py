@@ -1,26 +1,10 @@
 """The answers of another store can only cause an error."""
 
-import collections
 import re
 
 import pytest
 from lib.cluster import content
-from lib.moves import MIB, describe
-
-CHECKSUM = "x-amz-checksum-crc64nvme"
-
-
-def by_key(**changes):
-    """Applies `change(answer, number)` to the answers about its key; `number` counts their GETs."""
-    counts = collections.Counter()
-
-    def tamper(answer):
-        key = answer.path.split("/", 2)[-1]
-        counts[key] += answer.method == "GET"
-        if key in changes:
-            changes[key](answer, counts[key])
-
-    return tamper
+from lib.moves import CHECKSUM, MIB, by_key, describe, error
 
 
 def header(name, value):
@@ -34,11 +18,6 @@ def cut(answer, length):
 
 def flip(answer, index):
     answer.body = answer.body and answer.body[:index] + bytes([answer.body[index] ^ 1]) + answer.body[index + 1 :]
-
-
-def error(status, code):
-    body = f"<Error><Code>{code}</Code></Error>".encode()
-    return lambda answer, _=None: vars(answer).update(status=status, body=body)
 
 
 def test_no_short_changed_or_invalid_object_is_committed(move):

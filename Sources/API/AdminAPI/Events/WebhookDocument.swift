@@ -28,9 +28,10 @@ package struct WebhookDocument: Sendable, Codable, AuditedBody, CustomReflectabl
     /// For the audit log, which gets only the host: a path may be a secret, too.
     package var withoutSecrets: Self {
         var document = self.listed
-        let origin = document.url?.split(separator: "/", omittingEmptySubsequences: false).prefix(3)
-        // A URL with a password is refused, but audited, too.
-        document.url = self.url?.contains("@") == true ? "" : origin?.joined(separator: "/")
+        document.url = self.url?.urlWithoutSecrets
+            .split(separator: "/", omittingEmptySubsequences: false).prefix(3).joined(
+                separator: "/"
+            )
         return document
     }
 

@@ -40,7 +40,7 @@ package struct IdentityDocument: Sendable, Codable, AuditedBody {
         package init(name: String) { self.name = name }
     }
 
-    package struct Issuer: Sendable, Codable, CustomReflectable {
+    package struct Issuer: Sendable, Codable, AuditedBody, CustomReflectable {
         package var name: String
         package var url: String
         package var caFile: String?
@@ -52,6 +52,13 @@ package struct IdentityDocument: Sendable, Codable, AuditedBody {
         package init(name: String, url: String) {
             self.name = name
             self.url = url
+        }
+
+        package var withoutSecrets: Self {
+            var issuer = self
+            issuer.url = self.url.urlWithoutSecrets
+            issuer.clientSecret = nil
+            return issuer
         }
 
         package var customMirror: Mirror { Mirror(self, children: ["name": self.name]) }
@@ -105,7 +112,7 @@ package struct IdentityDocument: Sendable, Codable, AuditedBody {
 
     package var withoutSecrets: Self {
         var document = self
-        for index in (self.issuers ?? []).indices { document.issuers?[index].clientSecret = nil }
+        document.issuers = self.issuers?.map(\.withoutSecrets)
         return document
     }
 }

@@ -20,8 +20,8 @@ package struct RemoteDocument: Sendable, Codable, AuditedBody, CustomReflectable
     package var withoutSecrets: Self {
         var document = self
         document.secretKey = nil
-        // A URL with a password and a file with a private key are refused, but audited, too.
-        if self.url.contains("@") { document.url = "" }
+        document.url = self.url.urlWithoutSecrets
+        // A file with a private key is refused, but audited, too.
         document.authorities = nil
         return document
     }

@@ -173,8 +173,7 @@ function section(page, kind, all) {
 
     function edit(old = {}) {
         function submit(values) {
-            if (all[kind].some((other) => other.name === values.name)) throw new Error(`This ${noun} exists already.`);
-            return call("PUT", "/v1/identities", {
+            return call("PUT", `/v1/identities?only_new=${!old.name}`, {
                 [kind]: [{ name: old.name ?? values.name, ...entry(values, old) }],
             });
         }

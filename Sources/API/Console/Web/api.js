@@ -2,6 +2,7 @@
 //
 // The session's token is in the storage of this origin, which pages of other ports cannot read. There is no cookie.
 
+import { dialog, notice } from "./dom.js";
 import { sentence } from "./format.js";
 
 export const TOKEN = "triolet.session";
@@ -67,11 +68,20 @@ function refusal(status, text) {
     }
 }
 
-/** Calls an endpoint below /api or /v1; resolves to its JSON, or to null if it has none. */
+/**
+ * Calls an endpoint below /api or /v1; resolves to its JSON, or to null if it has none.
+ * If the node names a loss that the change may cause, the user has to confirm it.
+ */
 export async function call(method, path, body, signal) {
     const headers = method === "GET" ? {} : { "Content-Type": "application/json" };
     const response = await send(method, path, { body: body && JSON.stringify(body), headers, signal });
-    if (response.status >= 300) throw refusal(response.status, response.responseText);
+    if (response.status >= 300) {
+        const error = refusal(response.status, response.responseText);
+        const isConfirmed = response.status === 428 &&
+            await dialog("Go on?", notice("warn", error.message), { action: "Go on anyway", isDangerous: true });
+        if (!isConfirmed) throw error;
+        return call(method, `${path}?confirm=true`, body, signal);
+    }
     return response.responseText ? JSON.parse(response.responseText) : null;
 }
 

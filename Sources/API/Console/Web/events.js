@@ -35,13 +35,16 @@ async function edit(old) {
             hint: "Those that may subscribe, such as photos logs-*, or * for all.",
         }),
         field("Bearer token", { name: "token", type: "password", hint: optional }),
+        old && checkbox("Remove the present token; a new URL never gets it", { name: "drops" }),
         field("Certificates", { name: "authorities", rows: 3, hint: `A private authority, as PEM. ${optional}` }),
     ], {
         action: "Save",
         async submit(values) {
             const given = Object.fromEntries(Object.entries(values).filter(([, value]) => value));
             const buckets = values.buckets.split(/[\s,]+/).filter(Boolean);
-            stored = await call("POST", "/v1/webhooks", { name: old?.name, ...given, buckets });
+            if (given.drops) given.token ??= "";
+            delete given.drops;
+            stored = await call("POST", `/v1/webhooks?only_new=${!old}`, { name: old?.name, ...given, buckets });
         },
     });
     if (!stored?.signing_secret) return;

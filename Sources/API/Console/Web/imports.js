@@ -169,6 +169,7 @@ function finish(bucket) {
         }),
         checkbox("Trust the lists of MinIO without that file", { name: "trusts" }),
         checkbox("Delete the keys that have vanished there", { name: "deletes" }),
+        checkbox("Accept objects whose ETag is not their MD5", { name: "opaque" }),
         checkbox("Finish although keys fail", { name: "accepts" }),
     ], {
         action: "Finish",
@@ -185,6 +186,7 @@ function finish(bucket) {
                 mode: "finish",
                 keys_complete: keys.length > 0 || "trusts" in values,
                 delete: "deletes" in values,
+                accept_opaque_etags: "opaque" in values,
                 accept_loss: "accepts" in values,
             });
         },
@@ -211,6 +213,7 @@ const result = (run) =>
     counted({
         "copied": run.copied_keys,
         "unchanged": run.unchanged_keys,
+        "versions fetched again": run.refetched_versions,
         "changed here": run.local_keys,
         "vanished": run.vanished_keys,
         "deleted": run.deleted_keys,
@@ -240,7 +243,9 @@ async function report(bucket) {
 
 function runState(run) {
     if (run.state === "stalled") return badge("stalled: the cluster cannot store its progress", "warn");
-    if (run.state === "sealing") return badge("the source is no longer used; waiting for all nodes", "warn");
+    if (run.state === "sealing") {
+        return [badge("the source is no longer used; waiting for all nodes", "warn"), " ", name(run.failure ?? "")];
+    }
     if (run.state === "waiting") return [badge("waiting for the source", "warn"), " ", name(run.failure)];
     if (!ACTIVE.includes(run.state)) {
         return [

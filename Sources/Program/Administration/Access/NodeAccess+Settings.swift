@@ -2,6 +2,7 @@ import AdminAPI
 import Content
 import Coordinator
 import FoundationEssentials
+import HTTPServer
 import MetadataClient
 import ObjectStore
 package import StoreModel
@@ -38,6 +39,8 @@ extension NodeAccess {
             settings.pauseReplication(at: self.store.metadata.ballots.now())
             return (try Self.bucketName(bucket.name, kind: .invalid), settings)
         }
+        let present = try await self.store.accessKeys().remotes
+        for (name, remote) in remotes { try present[name]?.checkAddress(of: remote, named: name) }
         for webhook in document.webhooks ?? [] { _ = try await self.set(webhook) }
         if !keys.isEmpty || document.identities != nil {
             try await self.set(
@@ -49,7 +52,16 @@ extension NodeAccess {
             try await self.restore(name, settings: settings)
         }
         for (name, remote) in remotes { try await self.set(remote, named: name) }
-        for quota in document.quotas { try await self.set(quota, isUserKnown: true) }
+        for quota in document.quotas {
+            try await self.set(quota, isUserKnown: true)
+            let subject = quota.bucket.map { "buckets/\($0)" } ?? "users/\(quota.user ?? "")"
+            self.audit(quota, of: "quotas/" + subject, .changed)
+        }
+    }
+
+    /// Gives an entry a line in the audit log, since that of the request cuts a long document.
+    private func audit(_ values: some Encodable, of entry: String, _ kind: AuditEvent.Change.Kind) {
+        AuditNote.current?.record([.init(of: entry, kind, values: AuditNote.text(of: values))])
     }
 
     /// The keys that the cluster lacks.
@@ -72,8 +84,13 @@ extension NodeAccess {
     }
 
     private func restore(_ name: BucketName, settings: BucketSettings) async throws(ClusterError) {
+        let values = SettingsDocument.Bucket(
+            name: name.text,
+            settings: Data(settings.encoded).base64EncodedString()
+        )
         do throws(ClusterError) {
-            return try await self.store.restoreBucket(name, settings: settings)
+            try await self.store.restoreBucket(name, settings: settings)
+            return self.audit(values, of: "buckets/\(name)", .created)
         } catch {
             guard error.code == .bucketAlreadyOwned else { throw error }
         }
@@ -95,6 +112,8 @@ extension NodeAccess {
         for kind in BucketDocument.Kind.restored where settings[kind] != present[kind] {
             changes.append(.document(kind, settings[kind]))
         }
+        // The line precedes the changes, since only some of them may succeed.
+        if !changes.isEmpty { self.audit(values, of: "buckets/\(name)", .changed) }
         for change in changes { try await self.store.set(change, of: bucket) }
     }
 }

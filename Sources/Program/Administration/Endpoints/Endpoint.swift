@@ -24,6 +24,19 @@ package struct Endpoint<Body: Codable & Sendable, Response: Codable & Sendable>:
         let audit: AuditNote
         /// The status of the response, if the handler succeeds.
         var status: HTTPResponseStatus
+
+        /// Whether the request has the parameter `only_new`.
+        var wantsOnlyNew: Bool { self.query["only_new"] == "true" }
+
+        /// Refuses a change that may lose something, unless the request confirms it.
+        ///
+        /// `risk` says what may be lost, or returns nil. So every client has the safeguard.
+        func confirm(_ risk: () async throws -> String?) async throws {
+            guard self.query[OperationDescription.Parameter.confirmName] != "true",
+                let text = try await risk()
+            else { return }
+            throw AdminError(.unconfirmed, text)
+        }
     }
 
     package let method: HTTPMethod
@@ -96,6 +109,15 @@ package struct Endpoint<Body: Codable & Sendable, Response: Codable & Sendable>:
     }
 }
 
+extension OperationDescription.Parameter {
+    package static let confirmName = "confirm"
+
+    /// The parameter of the endpoints that call `Endpoint.Call.confirm`.
+    static let confirm = Self(confirmName, "true accepts the loss that the status 428 has named.")
+    /// The parameter with which a request that would replace an entry is refused.
+    static let onlyNew = Self("only_new", "true refuses a name that is taken, with 409.")
+}
+
 /// An ``Endpoint`` without the types of its bodies.
 package protocol AnyEndpoint: Sendable {
     var method: HTTPMethod { get }
@@ -113,6 +135,8 @@ package protocol CommandReport: Codable, Sendable {
     static var command: (name: String, abstract: String) { get }
     /// The text output, with the header as the first row.
     var table: [[String]] { get }
+    /// Whether the report shows a failure, so that the command exits with 3.
+    var hasFailed: Bool { get }
 }
 
 /// All endpoints of the admin API.
@@ -129,5 +153,7 @@ package enum Endpoints {
 }
 
 extension CommandReport {
+    package var hasFailed: Bool { false }
+
     fileprivate static var anyEndpoint: any AnyEndpoint { self.endpoint }
 }

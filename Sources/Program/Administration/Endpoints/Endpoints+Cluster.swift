@@ -55,10 +55,13 @@ extension Endpoints {
         .POST, "/v1/layout/change", access: .localReads,
         .init(
             "changeLayout", "Add, remove, replace, change or forget one node.",
+            query: [.confirm],
             statuses: [.ok, .accepted]
         )
     ) { admin, call in
-        if try await !admin.local.change(call.body) { call.status = .accepted }
+        let change = try await admin.local.resolve(call.body).1
+        try await call.confirm { try await admin.cluster.loss(by: call.body) }
+        if try await !admin.local.begin(change) { call.status = .accepted }
         return await admin.local.layout()
     }
 

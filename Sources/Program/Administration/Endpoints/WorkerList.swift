@@ -38,6 +38,8 @@ struct WorkerList: CommandReport {
         )
     }
 
+    var hasFailed: Bool { self.workers.contains { $0.state == "failing" } }
+
     var table: [[String]] {
         [["worker", "state", "steps", "failures", "last error"]]
             + self.workers.map {

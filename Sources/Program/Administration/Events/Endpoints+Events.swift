@@ -21,13 +21,17 @@ extension Endpoints {
 
     package static let setWebhook = Endpoint<WebhookDocument, WebhookDocument>(
         .POST, "/v1/webhooks", access: .token,
-        .init("setWebhook", "Create a webhook, or change the given fields of one.")
-    ) { admin, call in try await admin.access.set(call.body) }
+        .init("setWebhook", "Create a webhook, or change the given fields.", query: [.onlyNew])
+    ) { admin, call in try await admin.access.set(call.body, onlyIfNew: call.wantsOnlyNew) }
 
     package static let deleteWebhook = Endpoint<EmptyBody, EmptyBody>(
         .DELETE, "/v1/webhooks/{webhook}", access: .token,
-        .init("deleteWebhook", "Forget a webhook; its events wait.", statuses: [.noContent])
+        .init(
+            "deleteWebhook", "Forget a webhook; its events wait.",
+            query: [.confirm], statuses: [.noContent]
+        )
     ) { admin, call in
+        try await call.confirm { try await admin.access.use(ofWebhook: call.names[0]) }
         try await admin.access.deleteWebhook(call.names[0])
         return EmptyBody()
     }

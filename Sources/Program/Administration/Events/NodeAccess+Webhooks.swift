@@ -17,16 +17,29 @@ extension NodeAccess {
         )
     }
 
+    /// Creates or changes a webhook; neither of its secrets follows it to another URL.
+    ///
     /// - Returns: the webhook, with its signing secret only if this call has generated that.
-    func set(_ document: WebhookDocument) async throws -> WebhookDocument {
+    func set(_ document: WebhookDocument, onlyIfNew: Bool = false) async throws -> WebhookDocument {
         let name = document.name
         try self.checkIsNotFixed(webhook: name)
         let old = try await self.store.feed.webhooks.read()[name]
         guard old != nil || document.url != nil else {
             throw AdminError(.invalid, "no such webhook: \(name) (a new one needs a URL)")
         }
+        guard old == nil || !onlyIfNew else {
+            throw AdminError(.conflict, "the webhook \(name) exists already")
+        }
         var document = document
-        let isGenerated = old == nil && document.signingSecret == nil
+        let isNewReceiver = old == nil || document.url ?? old?.url != old?.url
+        guard !isNewReceiver || document.token != nil || old?.token.isEmpty != false else {
+            throw AdminError(
+                .conflict,
+                "the webhook \(name) has another URL, and its bearer token is only for that one:"
+                    + " give a token with the new URL, or an empty one (--no-bearer)"
+            )
+        }
+        let isGenerated = isNewReceiver && document.signingSecret == nil
         if isGenerated {
             document.signingSecret = WebhookFormat.signingSecret(
                 ofKey: Array(SecretFile.random(33).text.utf8)
@@ -54,6 +67,17 @@ extension NodeAccess {
         var response = WebhookDocument(name: name, webhook).listed
         if isGenerated { response.signingSecret = document.signingSecret }
         return response
+    }
+
+    /// What the deletion of a webhook would do to its subscribers; nil if it has none.
+    func use(ofWebhook name: String) async throws -> String? {
+        guard try await self.store.accessKeys().webhooks[name] != nil else { return nil }
+        return try await self.store.metadata.listing().buckets(keeping: [.notification])
+            .flatMap(Subscription.all).map(SubscriptionReport.init).first { $0.webhook == name }
+            .map {
+                "\($0.bucket) subscribes to it, and its events would wait for the next webhook"
+                    + " of this name: remove its rules first"
+            }
     }
 
     func deleteWebhook(_ name: String) async throws {

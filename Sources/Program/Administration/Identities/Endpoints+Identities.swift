@@ -16,9 +16,12 @@ extension Endpoints {
 
     package static let setIdentities = Endpoint<IdentityDocument, EmptyBody>(
         .PUT, "/v1/identities", access: .token,
-        .init("setIdentities", "Create or replace the given entries.", statuses: [.noContent])
+        .init(
+            "setIdentities", "Create or replace the given entries.",
+            query: [.onlyNew], statuses: [.noContent]
+        )
     ) { admin, call in
-        try await admin.access.set(call.body)
+        try await admin.access.set(call.body, onlyIfNew: call.wantsOnlyNew)
         return EmptyBody()
     }
 

@@ -25,6 +25,21 @@ struct IdentityEditor {
 
     // MARK: Whole entries
 
+    /// Refuses a document that names an entry which exists.
+    func checkAreNew(_ document: IdentityDocument) throws(AdminError) {
+        let present = self.identities
+        let taken: [(IdentityKind, String?)] = [
+            (.policies, document.policies?.first { present.allPolicies[$0.name] != nil }?.name),
+            (.users, document.users?.first { self.roster.hasUser(named: $0.name) }?.name),
+            (.groups, document.groups?.first { present.groups[$0.name] != nil }?.name),
+            (.issuers, document.issuers?.first { present.issuers[$0.name] != nil }?.name),
+            (.roles, document.roles?.first { present.roles[$0.name] != nil }?.name),
+        ]
+        for case (let kind, let name?) in taken {
+            throw AdminError(.conflict, "the \(kind.singular) \(name) exists already")
+        }
+    }
+
     mutating func set(_ policy: StoredPolicy, named name: String) throws(AdminError) {
         try Self.check(name, of: .policies)
         guard policy != self.identities.policies[name] ?? StoredPolicy.builtIn[name] else { return }

@@ -2,10 +2,12 @@ import AdminAPI
 import Content
 import Coordinator
 import MetadataClient
+import ObjectStore
 import Runtime
 import S3Gateway
 import S3Protocol
 import StoreModel
+import Synchronization
 
 /// Policies, users, groups, issuers and roles.
 extension NodeAccess {
@@ -20,16 +22,26 @@ extension NodeAccess {
         -> AccessKeysRecord
     {
         let old: AccessKeysRecord
+        // The edit runs again after a conflict. This has the last one that has changed something.
+        let proposed = LastEdit()
         do {
             old = try await self.store.changeAccessKeys { record in
+                let before = record
                 var editor = IdentityEditor(record, settings: self.settings)
                 try edit(&editor)
                 record.keys = editor.keys
                 record.identities = editor.identities
                 record.remotes = editor.remotes
                 record.webhooks = editor.webhooks
+                if record != before { proposed.records.withLock { $0 = (before, record) } }
             }
-        } catch let refusal as AccessKeysChange.Refusal { throw AdminError(refusal) }
+        } catch let refusal as AccessKeysChange.Refusal {
+            throw AdminError(refusal)
+        } catch let error as ClusterError where error.code == .outcomeUnknown {
+            self.audit(proposed)
+            throw error
+        }
+        self.audit(proposed)
         self.tokens.keys.invalidate()
         await withDiscardingTaskGroup { group in
             for node in self.store.layout?.nodes ?? [] where node.capacityBytes > 0 {
@@ -48,6 +60,15 @@ extension NodeAccess {
         return old
     }
 
+    private final class LastEdit: Sendable {
+        let records = Mutex<(old: AccessKeysRecord, new: AccessKeysRecord)?>(nil)
+    }
+
+    private func audit(_ edit: LastEdit) {
+        guard let (old, new) = edit.records.withLock({ $0 }) else { return }
+        AuditNote.current?.record(new.changes(since: old))
+    }
+
     /// All identities without secrets, also built-in policies and users that have only keys.
     func identities() async throws -> IdentityDocument {
         let record = try await self.store.accessKeys()
@@ -57,7 +78,10 @@ extension NodeAccess {
         where user.name != KeyUser.root.name && identities.users[user.name] == nil {
             identities.users[user.name] = KeyUser(checking: user).map(UserRecord.init)
         }
-        var document = IdentityDocument(identities).withoutSecrets
+        var document = IdentityDocument(identities)
+        for index in (document.issuers ?? []).indices {
+            document.issuers?[index].clientSecret = nil
+        }
         for (index, policy) in (document.policies ?? []).enumerated() {
             document.policies?[index].builtIn = record.identities.policies[policy.name] == nil
         }
@@ -65,7 +89,9 @@ extension NodeAccess {
     }
 
     /// Creates or replaces all entries of a document, or none, and adds keys in the same change.
-    func set(_ document: IdentityDocument, adding keys: [AccessKey] = []) async throws {
+    func set(_ document: IdentityDocument, adding keys: [AccessKey] = [], onlyIfNew: Bool = false)
+        async throws
+    {
         let policies = try await self.store.metadata.environment.threads.run {
             Result {
                 try (document.policies ?? []).map {
@@ -82,6 +108,7 @@ extension NodeAccess {
         var stored: [AccessKey] = []
         for key in keys { stored.append(try await self.store.protected(key)) }
         try await self.change { [issuers, stored] editor in
+            if onlyIfNew { try editor.checkAreNew(document) }
             editor.keys += stored
             for (name, policy) in policies { try editor.set(policy, named: name) }
             for user in document.users ?? [] { try editor.set(user) }

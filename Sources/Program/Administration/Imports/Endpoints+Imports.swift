@@ -23,8 +23,12 @@ extension Endpoints {
 
     package static let deleteRemote = Endpoint<EmptyBody, EmptyBody>(
         .DELETE, "/v1/remotes/{remote}", access: .token,
-        .init("deleteRemote", "Forget another store and its key.", statuses: [.noContent])
+        .init(
+            "deleteRemote", "Forget another store and its key.",
+            query: [.confirm], statuses: [.noContent]
+        )
     ) { admin, call in
+        try await call.confirm { try await admin.access.use(ofRemote: call.names[0]) }
         try await admin.access.deleteRemote(call.names[0])
         return EmptyBody()
     }

@@ -40,16 +40,17 @@ struct ImportPlanner: Sendable {
         self.request = request
         self.name = name
         self.access = access
-        self.source = RemoteBucket(
-            request.source,
-            client: try await access.client(of: request.remote)
-        )
+        var target: BucketRecord?
         do throws(ClusterError) {
-            self.present = try await access.store.metadata.bucketRecord(name).settings
+            target = try await access.store.metadata.bucketRecord(name)
         } catch {
             guard error.code == .bucketNotFound else { throw error }
-            self.present = nil
         }
+        self.present = target?.settings
+        self.source = RemoteBucket(
+            request.source,
+            client: try await access.client(of: request.remote, importingInto: target?.id)
+        )
     }
 
     private var store: Coordinator { self.access.store }

@@ -101,6 +101,14 @@ package struct ImportReport: Sendable, Codable {
         self.state = [.open, .finished].contains(upstream.state) ? "\(upstream.state)" : "closing"
         self.run = job.flatMap { RunReport($0, at: now) }
     }
+
+    /// Why the last run of an unfinished move needs an administrator; nil if it does not.
+    package var failure: String? {
+        guard let run = self.run, self.state != "finished" else { return nil }
+        if run.state == "stalled" { return "The cluster cannot store the progress of the run." }
+        if run.state == "failed" { return run.failure ?? "The run has failed." }
+        return run.differingKeys > 0 ? "\(run.differingKeys) keys are not as at the source." : nil
+    }
 }
 
 /// The progress or the result of one run of a move.
@@ -137,10 +145,14 @@ package struct RunReport: Sendable, Codable {
     package var absentKeys: UInt64
     /// In a check these include the keys that differ.
     package var failedKeys: UInt64
-    /// Copied and unchanged versions, by the proof that they have had when they arrived.
+    /// Copied and unchanged versions, by the proof that they have had when they arrived; all
+    /// three are 0 if `lostVersions` is not.
     package var verifiedByMd5: UInt64
     package var verifiedByChecksum: UInt64
     package var verifiedByLength: UInt64
+    /// Versions whose content this cluster had lost: those that have arrived again, and the others.
+    package var refetchedVersions: UInt64
+    package var lostVersions: UInt64
     /// Why the job waits, or has ended early.
     package var failure: String?
     /// The first keys with a problem; the log of the job's node has all.
@@ -179,14 +191,22 @@ package struct RunReport: Sendable, Codable {
         self.deletedKeys = run.counts[.deleted]
         self.absentKeys = run.counts[.absent]
         self.failedKeys = progress.failed.keys
-        self.verifiedByMd5 = run.counts[.verifiedByMD5]
-        self.verifiedByChecksum = run.counts[.verifiedByChecksum]
-        self.verifiedByLength = run.counts[.verifiedByLength]
+        self.refetchedVersions = run.counts[.refetched]
+        self.lostVersions = run.counts[.lost]
+        let proofs = self.lostVersions == 0 ? run.counts : ImportCounts()
+        self.verifiedByMd5 = proofs[.verifiedByMD5]
+        self.verifiedByChecksum = proofs[.verifiedByChecksum]
+        self.verifiedByLength = proofs[.verifiedByLength]
         self.failure =
             [job.failure?.text.message, run.sourceError.unlessEmpty].compactMap(\.self).joined(
                 separator: " "
             ).unlessEmpty
         self.problems = progress.report.map { KeyProblem($0.problem, of: $0.key) }
+    }
+
+    /// The keys that have failed, and in a check those that have vanished.
+    package var differingKeys: UInt64 {
+        self.failedKeys + (self.mode == "check" ? self.vanishedKeys : 0)
     }
 
     package var isActive: Bool {

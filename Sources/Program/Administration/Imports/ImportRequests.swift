@@ -64,6 +64,8 @@ package struct RunRequest: Sendable, Codable {
     package var delete: Bool?
     /// For a finish: whether the move ends although keys fail.
     package var acceptLoss: Bool?
+    /// For a finish: whether the move ends although objects have the problem `OpaqueETag`.
+    package var acceptOpaqueEtags: Bool?
     /// For a finish from MinIO: that all keys which its lists omit have been named.
     package var keysComplete: Bool?
 

@@ -23,14 +23,10 @@ extension NodeAccess {
     func add(_ document: RemoteDocument) async throws -> RemoteDocument {
         var document = document
         var remote = try RemoteRecord(checking: document)
-        // The next run of an open move would replace its objects by those of the other store.
-        if let old = try await self.store.accessKeys().remotes[document.name], old.url != remote.url
-        {
-            throw AdminError(
-                .conflict,
-                "\(document.name) is \(old.url): delete it first if that store has a new address"
-            )
-        }
+        try await self.store.accessKeys().remotes[document.name]?.checkAddress(
+            of: remote,
+            named: document.name
+        )
         if let region = try await self.connector.client(of: remote).check() {
             document.region = document.region ?? region
             remote = try RemoteRecord(checking: document)
@@ -45,9 +41,28 @@ extension NodeAccess {
     func set(_ remote: RemoteRecord, named name: String) async throws {
         let stored = try await self.store.protected(remote)
         try await self.change { editor in
+            try editor.remotes[name]?.checkAddress(of: remote, named: name)
             let imported = editor.remotes.updateValue(stored, forKey: name)?.importedNames
             editor.remotes[name]?.importedNames = imported ?? []
         }
+    }
+
+    /// What the deletion of a remote would do to a bucket that uses it; nil if none does.
+    func use(ofRemote name: String) async throws -> String? {
+        guard try await self.store.accessKeys().remotes[name] != nil else { return nil }
+        let listing = self.store.metadata.listing()
+        for (bucket, record) in try await listing.buckets(keeping: [.upstream, .replication]) {
+            if let upstream = record.settings.upstream, upstream.remote == name,
+                upstream.state == .open
+            {
+                return "the move of \(bucket) is open, and would go on with any store that gets"
+                    + " this name: finish it first"
+            }
+            if record.settings.replication?.target.remote == name {
+                return "\(bucket) would replicate to any store that gets this name: stop that first"
+            }
+        }
+        return nil
     }
 
     func deleteRemote(_ name: String) async throws {
@@ -65,8 +80,9 @@ extension NodeAccess {
 
     /// Swift 6.3 crashes in a release build without the attribute.
     @inline(never)
-    func client(of name: String) async throws -> RemoteClient {
-        try self.connector.client(of: try await self.remote(name))
+    func client(of name: String, importingInto target: BucketID? = nil) async throws -> RemoteClient
+    {
+        try self.connector.client(of: try await self.remote(name), importingInto: target)
     }
 
     func remote(_ name: String) async throws -> RemoteRecord {
@@ -85,18 +101,31 @@ extension NodeAccess {
     func imports() async throws -> ImportList {
         let jobs = try await self.store.jobs.jobs()
         let buckets = try await self.store.metadata.listing().buckets(keeping: [.upstream])
-        return ImportList(
-            imports: buckets.compactMap { name, bucket in
-                bucket.settings.upstream.map {
-                    ImportReport(
-                        of: name,
-                        from: $0,
-                        job: jobs.importing(bucket.id),
-                        at: self.store.metadata.ballots.now()
-                    )
-                }
+        return ImportList(imports: self.reports(of: buckets, jobs: jobs))
+    }
+
+    /// The moves that have not finished; without any it reads no jobs.
+    func openImports() async throws -> [ImportReport] {
+        let open = try await self.store.metadata.listing().buckets(keeping: [.upstream]).filter {
+            ($1.settings.moveState ?? .finished) != .finished
+        }
+        guard !open.isEmpty else { return [] }
+        return self.reports(of: open, jobs: try await self.store.jobs.jobs())
+    }
+
+    private func reports(of buckets: [(BucketName, BucketRecord)], jobs: [JobRecord])
+        -> [ImportReport]
+    {
+        buckets.compactMap { name, bucket in
+            bucket.settings.upstream.map {
+                ImportReport(
+                    of: name,
+                    from: $0,
+                    job: jobs.importing(bucket.id),
+                    at: self.store.metadata.ballots.now()
+                )
             }
-        )
+        }
     }
 
     func importStatus(of bucket: String, cancels: Bool) async throws -> ImportReport {
@@ -135,6 +164,7 @@ extension NodeAccess {
         var run = ImportRun(request.mode.stored)
         run.deletesVanished = request.delete == true
         run.acceptsLoss = request.acceptLoss == true
+        run.acceptsOpaqueETags = request.acceptOpaqueEtags == true
         run.bytesPerSecond = request.bytesPerSecond ?? 0
         guard run.mode == .finish || !run.deletesVanished && !run.acceptsLoss else {
             throw AdminError(.invalid, "only a finish deletes keys, or accepts their loss")
@@ -235,6 +265,15 @@ extension RemoteDocument {
 }
 
 extension RemoteRecord {
+    /// Refuses a replacement with another URL: the next run of an open move would replace its
+    /// objects by those of the other store, and a replication would send it all objects.
+    func checkAddress(of new: RemoteRecord, named name: String) throws(AdminError) {
+        guard new.url != self.url else { return }
+        throw AdminError(
+            .conflict,
+            "\(name) is \(self.url): delete it first if that store has a new address"
+        )
+    }
 
     init(checking document: RemoteDocument) throws(AdminError) {
         func fitsHeader(_ text: String) -> Bool {

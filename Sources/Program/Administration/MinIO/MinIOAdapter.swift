@@ -63,7 +63,10 @@ package struct MinIOAdapter: MinIOAdminHandler {
     package func answer(_ request: MinIOAdminRequest) async -> HTTPResponse {
         var call = MinIOCall(request, access: self.access)
         let body: [UInt8]
-        do { body = try await self.run(&call) } catch {
+        let note = AuditNote(call.event)
+        do {
+            body = try await AuditNote.$current.withValue(note) { try await self.run(&call) }
+        } catch {
             let refusal = Self.refusal(of: error)
             call.event.status = refusal.status
             call.event.error = refusal.code
@@ -71,6 +74,7 @@ package struct MinIOAdapter: MinIOAdminHandler {
                 JSONValue.object(["Code": .text(refusal.code), "Message": .text(refusal.message)])
                 .encoded ?? []
         }
+        call.event.changes = note.event.changes
         if !request.command.hasPrefix("GET") { self.access.tokens.audit.record(call.event) }
         return HTTPResponse(
             .init(statusCode: call.event.status),

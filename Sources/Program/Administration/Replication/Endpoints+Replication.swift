@@ -27,9 +27,18 @@ extension Endpoints {
 
     package static let stopReplication = Endpoint<EmptyBody, EmptyBody>(
         .DELETE, "/v1/replication/{bucket}", access: .token,
-        .init("stopReplication", "Forget the target; its objects stay.", statuses: [.noContent])
+        .init(
+            "stopReplication", "Forget the target; its objects stay.",
+            query: [.confirm], statuses: [.noContent]
+        )
     ) { admin, call in
-        try await ReplicationAdmin(call.names[0], of: admin).stop()
+        let replication = try ReplicationAdmin(call.names[0], of: admin)
+        try await call.confirm {
+            let report = try await replication.report()
+            let keys = report.waiting + report.failed
+            return keys == 0 ? nil : "keys that are not sent yet: \(keys)"
+        }
+        try await replication.stop()
         return EmptyBody()
     }
 

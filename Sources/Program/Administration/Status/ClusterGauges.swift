@@ -39,6 +39,8 @@ struct ClusterGauges: Worker {
         }
         if self.readySteps % Self.usageIntervals == 0 {
             self.record(try? await self.access.sizes())
+            // The series stay during an outage, so that their alerts do not start over.
+            if let moves = try? await self.access.openImports() { self.registry.record(moves) }
         }
         self.readySteps += 1
         return .after(Self.interval)

@@ -15,8 +15,11 @@ extension Endpoints {
 
     package static let changeDisk = Endpoint<DiskRequest, DiskList>(
         .POST, "/v1/disks", access: .localReads,
-        .init("changeDisk", "Add, drain or forget a disk of one node.")
-    ) { admin, call in try await admin.cluster.change(call.body) }
+        .init("changeDisk", "Add, drain or forget a disk of one node.", query: [.confirm])
+    ) { admin, call in
+        try await call.confirm { try await admin.cluster.loss(by: call.body) }
+        return try await admin.cluster.change(call.body)
+    }
 
     package static let codes = Endpoint<EmptyBody, CodeReport>(
         .GET, "/v1/codes", access: .localReads,

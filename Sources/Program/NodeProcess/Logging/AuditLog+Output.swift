@@ -2,6 +2,7 @@ import FoundationEssentials
 import Glibc
 import HTTPServer
 import Logging
+import Metrics
 import NIOCore
 import NodeSettings
 import Platform
@@ -27,12 +28,15 @@ extension AuditLog {
             }
         }
         let writing = Mutex(())
-        self.init(time: time) { event in
-            let line = Self.line(of: event, node: node)
-            if let path, writing.withLock({ _ in (try? Self.append(line, to: path)) != nil }) {
+        let suppressed = Counter(label: "audit_suppressed_total")
+        self.init(time: time, countSuppressed: { suppressed.increment() }) { event in
+            let lines = ([nil] + event.changes).flatMap {
+                Self.line(of: event, change: $0, node: node)
+            }
+            if let path, writing.withLock({ _ in (try? Self.append(lines, to: path)) != nil }) {
                 return
             }
-            LogOutput.standardError.add(line, isUrgent: true)
+            LogOutput.standardError.add(lines, isUrgent: true)
         }
     }
 
@@ -46,7 +50,10 @@ extension AuditLog {
         }
     }
 
-    private static func line(of event: AuditEvent, node: String) -> [UInt8] {
+    /// The line of the request, or that of one entry which it has changed.
+    private static func line(of event: AuditEvent, change: AuditEvent.Change?, node: String)
+        -> [UInt8]
+    {
         var line = JSONLine(milliseconds: Date().milliseconds)
         func add(_ name: String, _ text: String, bytesMax: Int = Self.textBytesMax.other) {
             line.add(name, text: String(decoding: text.utf8.prefix(bytesMax), as: UTF8.self))
@@ -55,7 +62,14 @@ extension AuditLog {
         add("actor", event.actor ?? "unknown")
         add("action", event.action)
         add("target", event.target)
-        add("detail", event.detail, bytesMax: Self.textBytesMax.detail)
+        if let change {
+            add("entry", change.entry)
+            add("change", change.kind.rawValue)
+            // The record of all keys and identities bounds the values.
+            line.add("detail", text: change.values)
+        } else {
+            add("detail", event.detail, bytesMax: Self.textBytesMax.detail)
+        }
         add("access_key", event.accessKey)
         add("remote", event.client.socket?.ipAddress ?? "unknown")
         line.add("status", signed: event.status)

@@ -82,6 +82,9 @@ struct AdminClient {
             let error: Reason
         }
         let body = try? JSONDecoder().decode(Body.self, from: Data(response.text.utf8))
+        if response.status == 428, let message = body?.error.message {
+            return Failure("\(message); add --yes to confirm", .usage)
+        }
         let kind: Failure.Kind =
             switch response.status {
             case 400, 401, 403, 415, 421, 422: .usage

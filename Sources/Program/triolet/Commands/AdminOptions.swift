@@ -79,6 +79,11 @@ extension AdminOptions {
             .response
     }
 
+    /// The query with which `--yes` accepts the loss that the server would otherwise ask about.
+    func query(confirming yes: Bool) -> String {
+        yes ? "?\(OperationDescription.Parameter.confirmName)=true" : ""
+    }
+
     /// Calls an endpoint with a body; `names` replace the `{name}` of its path.
     ///
     /// - Returns: the response, and whether the work is complete; otherwise it goes on in the node.
@@ -86,9 +91,10 @@ extension AdminOptions {
     func send<Body, Response>(
         _ body: Body,
         to endpoint: Endpoint<Body, Response>,
-        of names: String...
+        of names: String...,
+        query: String = ""
     ) async throws -> (response: Response, isComplete: Bool) {
-        try await self.send(body, to: endpoint, at: endpoint.target(of: names))
+        try await self.send(body, to: endpoint, at: endpoint.target(of: names) + query)
     }
 
     private func send<Body, Response>(
@@ -151,5 +157,12 @@ extension AdminOptions {
             decoding: try AdminJSON.encode(value, as: [.withoutEscapingSlashes]),
             as: UTF8.self
         )
+    }
+}
+
+extension ExitCode {
+    /// Ends a status command with the exit code 3 if its report shows that something has failed.
+    static func degraded(if hasFailed: Bool) throws(ExitCode) {
+        if hasFailed { throw ExitCode(Failure.Kind.degraded.rawValue) }
     }
 }

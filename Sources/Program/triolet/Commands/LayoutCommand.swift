@@ -51,15 +51,10 @@ struct LayoutCommand: AsyncParsableCommand {
         @OptionGroup var change: LayoutChangeOptions
 
         func run() async throws {
-            let port = self.change.port
-            if try await port.isDown(self.old) {
-                if !self.change.plan {
-                    try await port.confirmLoss(of: self.old, isConfirmed: self.yes)
-                } else if let loss = try await port.lossText() {
-                    Terminal.printError("warning: \(self.old) is down, and \(loss)")
-                }
-            }
-            try await self.change.run(.init(replace: .init(old: self.old, new: self.new)))
+            try await self.change.run(
+                .init(replace: .init(old: self.old, new: self.new)),
+                isConfirmed: self.yes
+            )
         }
     }
 
@@ -158,16 +153,18 @@ struct LayoutCommand: AsyncParsableCommand {
 
         func run() async throws {
             guard self.yes || self.change.plan else {
-                let port = self.change.port
                 // The question is the same without a cluster that responds.
-                let loss = try? await port.isDown(self.node) ? await port.lossText() : nil
+                let loss = try? await self.change.port.send(
+                    .init(remove: self.node),
+                    to: Endpoints.planLayout
+                ).response.loss
                 throw Failure(
                     "this removes \(self.node) from the cluster" + (loss.map { "; \($0)" } ?? "")
                         + " (add --yes to confirm)",
                     .usage
                 )
             }
-            try await self.change.run(.init(remove: self.node))
+            try await self.change.run(.init(remove: self.node), isConfirmed: self.yes)
         }
     }
 }
@@ -175,14 +172,6 @@ struct LayoutCommand: AsyncParsableCommand {
 extension AdminOptions {
     fileprivate func layout() async throws -> LayoutReport {
         try await self.call(Endpoints.layout)
-    }
-
-    /// Whether a member with this name, prefix of its id or address does not respond.
-    fileprivate func isDown(_ node: String) async throws -> Bool {
-        try await self.call(Endpoints.nodes).nodes.contains {
-            !$0.up && $0.capacityBytes > 0
-                && ($0.name == node || $0.address == node || $0.id.hasPrefix(node))
-        }
     }
 }
 
@@ -201,12 +190,19 @@ struct LayoutChangeOptions: ParsableArguments {
     @OptionGroup var port: AdminOption
 
     /// Changes the layout, waits until it is stable again, and prints it.
-    func run(_ change: LayoutChangeRequest) async throws {
+    func run(_ change: LayoutChangeRequest, isConfirmed: Bool = false) async throws {
         let plan: PlanReport = try await self.port.send(change, to: Endpoints.planLayout).response
+        if let loss = plan.loss, self.plan || isConfirmed {
+            Terminal.printError("warning: \(loss)")
+        }
         guard !self.plan else { return try self.port.print(plan, LayoutText.lines(plan)) }
         if let note = LayoutText.note(plan) { Terminal.printError(note) }
         let before = try await self.port.layout()
-        var (report, isDone) = try await self.port.send(change, to: Endpoints.changeLayout)
+        var (report, isDone) = try await self.port.send(
+            change,
+            to: Endpoints.changeLayout,
+            query: self.port.query(confirming: isConfirmed)
+        )
         if !isDone {
             // A change takes two epochs: joint, stable.
             isDone = try await self.port.wait(for: \.isMigration, atMost: self.wait.duration) {

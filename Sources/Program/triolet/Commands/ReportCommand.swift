@@ -12,6 +12,7 @@ struct ReportCommand<Report: CommandReport>: AsyncParsableCommand {
     func run() async throws {
         let report = try await self.port.call(Report.endpoint)
         try self.port.print(report, TextTable.lines(report.table))
+        try ExitCode.degraded(if: report.hasFailed)
     }
 }
 

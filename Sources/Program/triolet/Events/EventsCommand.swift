@@ -53,7 +53,8 @@ struct EventsCommand: AsyncParsableCommand {
     struct Status: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "status",
-            abstract: "Show each subscription, with its undelivered events."
+            abstract: "Show each subscription, with its undelivered events.",
+            discussion: "Exit code 3 if one has dead letters, or its last delivery has failed."
         )
 
         @OptionGroup var port: AdminOption
@@ -72,6 +73,7 @@ struct EventsCommand: AsyncParsableCommand {
                 [["bucket", "webhook", "waiting", "oldest", "dead letters", "last error"]] + rows,
                 empty: "no subscriptions"
             )
+            try ExitCode.degraded(if: all.contains { $0.deadLetters > 0 || $0.error != nil })
         }
     }
 

@@ -31,6 +31,9 @@ struct WebhookCommand: AsyncParsableCommand {
         @Option(help: "File whose first line is the bearer token that the receiver expects.")
         var bearerFile: String?
 
+        @Flag(help: "Send no bearer token any more. A new URL needs this or --bearer-file.")
+        var noBearer = false
+
         @Option(help: "File with the signing secret, whsec_ and Base64. Default: a generated one.")
         var secretFile: String?
 
@@ -49,6 +52,12 @@ struct WebhookCommand: AsyncParsableCommand {
             var webhook = WebhookDocument(name: self.name, url: self.url)
             webhook.buckets = self.bucket.isEmpty ? nil : self.bucket
             webhook.token = try self.bearerFile.map(ArgumentFile.secret)
+            if self.noBearer {
+                guard webhook.token == nil else {
+                    throw Failure("--no-bearer does not go with --bearer-file", .usage)
+                }
+                webhook.token = ""
+            }
             webhook.signingSecret = try self.secretFile.map(ArgumentFile.secret)
             webhook.authorities = try self.caFile.map(ArgumentFile.text)
             webhook.deadLettersMax = self.deadLetters
@@ -106,16 +115,11 @@ struct WebhookCommand: AsyncParsableCommand {
         @OptionGroup var port: AdminOption
 
         func run() async throws {
-            let subscriptions =
-                self.yes ? [] : try await self.port.call(Endpoints.subscriptions).subscriptions
-            if let used = subscriptions.first(where: { $0.webhook == self.name }) {
-                throw Failure(
-                    "\(used.bucket) subscribes to it, and its events would wait for the next"
-                        + " webhook of this name (remove its rules, or add --yes to confirm)",
-                    .usage
-                )
-            }
-            _ = try await self.port.call(Endpoints.deleteWebhook, of: self.name)
+            _ = try await self.port.call(
+                Endpoints.deleteWebhook,
+                of: self.name,
+                query: self.port.query(confirming: self.yes)
+            )
             try self.port.print(["deleted": self.name], ["webhook \(self.name): deleted"])
         }
     }

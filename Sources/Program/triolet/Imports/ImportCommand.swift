@@ -33,6 +33,12 @@ struct ImportCommand: AsyncParsableCommand {
         @Flag(help: "Finish although keys fail; they stay missing or old.")
         var acceptLoss = false
 
+        @Flag(
+            name: .customLong("accept-opaque-etags"),
+            help: "Finish although objects have an ETag that is not their MD5; they may be damaged."
+        )
+        var acceptOpaqueETags = false
+
         @Flag(help: "Delete the keys that have vanished from the source; needs --yes.")
         var delete = false
 
@@ -51,6 +57,7 @@ struct ImportCommand: AsyncParsableCommand {
             var request = try self.runner.request(.finish, isForAll: self.all)
             request.delete = self.delete
             request.acceptLoss = self.acceptLoss
+            request.acceptOpaqueEtags = self.acceptOpaqueETags
             request.keysComplete = self.trustLists || self.runner.keys != nil
             let buckets = try await self.runner.port.buckets(
                 movingAs: self.bucket,
@@ -63,7 +70,9 @@ struct ImportCommand: AsyncParsableCommand {
     struct Status: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "status",
-            abstract: "List all moves, or show the progress or the report of one."
+            abstract: "List all moves, or show the progress or the report of one.",
+            discussion:
+                "Exit code 3 if the last run of an open move has failed, or keys of it have."
         )
 
         @Argument(help: "The bucket here, or REMOTE/BUCKET.")
@@ -81,20 +90,22 @@ struct ImportCommand: AsyncParsableCommand {
                 let rows = moves.map {
                     [$0.bucket, $0.source, $0.stateText, $0.run?.summary ?? "-"]
                 }
-                return try self.port.print(
+                try self.port.print(
                     moves,
                     [["bucket", "source", "move", "last run"]] + rows,
                     empty: "no moves"
                 )
+                return try ExitCode.degraded(if: moves.contains { $0.failure != nil })
             }
             let move = try await self.port.call(
                 Endpoints.importStatus,
                 of: self.port.bucket(movingAs: name)
             )
             if self.watch {
-                try await self.port.watch(move)
+                try await self.port.watch(move, failingAs: .degraded)
             } else {
                 try self.port.print(move, move.lines)
+                try ExitCode.degraded(if: move.failure != nil)
             }
         }
     }

@@ -181,17 +181,17 @@ extension AdminOption {
     /// Shows the progress of a run, and then its report.
     ///
     /// - Throws: ``Failure`` unless the run has done all that it was asked for.
-    func watch(_ started: ImportReport) async throws {
+    func watch(_ started: ImportReport, failingAs kind: Failure.Kind = .failed) async throws {
         let move = try await self.awaitEnd(of: started)
         try self.print(move, move.lines)
         guard let run = move.run, move.state != "finished" else { return }
-        let differing = run.failedKeys + (run.mode == "check" ? run.vanishedKeys : 0)
+        let differing = run.differingKeys
         guard run.state != "done" || differing > 0 else { return }
         let cause =
             run.failure
             ?? (run.state == "cancelled"
                 ? "The run was cancelled." : "\(differing) keys are not as at the source.")
         let cure = run.mode == "finish" && differing > 0 ? " Mend them, or pass --accept-loss." : ""
-        throw Failure("\(move.bucket): \(cause)\(cure)")
+        throw Failure("\(move.bucket): \(cause)\(cure)", kind)
     }
 }

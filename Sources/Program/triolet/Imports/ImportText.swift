@@ -77,7 +77,10 @@ extension RunReport {
         case "counting": return "counting: \(self.totalKeys) keys"
         case "waiting": return "waiting for the source: \(self.failure ?? "")"
         case "sealing":
-            return "sealing: the source is no longer used; waiting for all nodes (triolet status)"
+            let cause = self.failure.map { ": \($0)" } ?? ""
+            return
+                "sealing: the source is no longer used; waiting for all nodes\(cause)"
+                + " (triolet status)"
         case "stalled": return "stalled: the cluster cannot store its progress (triolet status)"
         case "running":
             return ProgressLine.bar(self.fraction)
@@ -89,6 +92,8 @@ extension RunReport {
             let counts = counted([
                 "copied (\(ByteSize.text(bytes: self.copiedBytes)))": self.copiedKeys,
                 "unchanged": self.unchangedKeys,
+                "versions fetched again": self.refetchedVersions,
+                "versions lost here": self.lostVersions,
                 "changed here": self.localKeys, "vanished": self.vanishedKeys,
                 "deleted": self.deletedKeys,
                 "not at the source": self.absentKeys,

@@ -83,28 +83,11 @@ struct RemoteCommand: AsyncParsableCommand {
         @OptionGroup var port: AdminOption
 
         func run() async throws {
-            if !self.yes,
-                let move = try await self.port.moves(from: self.name).first(where: {
-                    $0.state == "open"
-                })
-            {
-                throw Failure(
-                    "the move of \(move.bucket) is open, and would go on with any store that gets"
-                        + " this name (finish it, or add --yes to confirm)",
-                    .usage
-                )
-            }
-            if !self.yes,
-                let used = try await self.port.call(Endpoints.replications).replications.first(
-                    where: { $0.target.hasPrefix(self.name + "/") })
-            {
-                throw Failure(
-                    "\(used.bucket) would replicate to any store that gets this name"
-                        + " (stop that, or add --yes to confirm)",
-                    .usage
-                )
-            }
-            _ = try await self.port.call(Endpoints.deleteRemote, of: self.name)
+            _ = try await self.port.call(
+                Endpoints.deleteRemote,
+                of: self.name,
+                query: self.port.query(confirming: self.yes)
+            )
             try self.port.print(["deleted": self.name], ["remote \(self.name): deleted"])
         }
     }

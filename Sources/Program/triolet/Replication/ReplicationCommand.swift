@@ -25,7 +25,7 @@ struct ReplicationCommand: AsyncParsableCommand {
     struct Status: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "status",
-            abstract: "Show what the targets lack."
+            abstract: "Show what the targets lack. Exit code 3 after an error, or if keys fail."
         )
 
         @Argument(help: "Only this bucket.")
@@ -39,9 +39,9 @@ struct ReplicationCommand: AsyncParsableCommand {
         func run() async throws {
             guard let bucket = self.bucket else {
                 guard !self.wait else { throw Failure("--wait needs a bucket", .usage) }
-                return try self.port.print(
-                    try await self.port.call(Endpoints.replications).replications
-                )
+                let reports = try await self.port.call(Endpoints.replications).replications
+                try self.port.print(reports)
+                return try ExitCode.degraded(if: reports.contains(where: \.hasFailed))
             }
             var report = try await self.port.call(Endpoints.replication, of: bucket)
             let progress = ProgressLine()
@@ -62,13 +62,14 @@ struct ReplicationCommand: AsyncParsableCommand {
             }
             progress.clear()
             try self.port.print([report])
-            guard self.wait else { return }
+            guard self.wait else { return try ExitCode.degraded(if: report.hasFailed) }
             guard report.state == .active else {
-                throw Failure("the replication is \(report.state)")
+                throw Failure("the replication is \(report.state)", .degraded)
             }
             guard report.failed == 0 else {
                 throw Failure(
-                    "some keys cannot be sent (see: triolet replication failed \(bucket))"
+                    "some keys cannot be sent (see: triolet replication failed \(bucket))",
+                    .degraded
                 )
             }
         }
@@ -148,17 +149,11 @@ struct ReplicationCommand: AsyncParsableCommand {
 
         func run() async throws {
             let bucket = self.selection.bucket
-            if !self.yes {
-                let report = try await self.selection.port.call(Endpoints.replication, of: bucket)
-                let keys = report.waiting + report.failed
-                guard keys == 0 else {
-                    throw Failure(
-                        "keys that are not sent yet: \(keys) (add --yes to confirm)",
-                        .usage
-                    )
-                }
-            }
-            _ = try await self.selection.port.call(Endpoints.stopReplication, of: bucket)
+            _ = try await self.selection.port.call(
+                Endpoints.stopReplication,
+                of: bucket,
+                query: self.selection.port.query(confirming: self.yes)
+            )
             try self.selection.port.print(["stopped": bucket], ["\(bucket) has no target any more"])
         }
     }
@@ -179,4 +174,8 @@ extension AdminOption {
         }
         try self.print(reports, [header] + rows, empty: "no bucket has a target")
     }
+}
+
+extension ReplicationReport {
+    fileprivate var hasFailed: Bool { self.failed > 0 || self.error != nil }
 }

@@ -150,6 +150,16 @@ extension Salvage {
         if !coverage.hasSettings {
             lines.append("- Buckets, keys and policies may lack changes: check them afterwards.")
         }
+        for (name, record) in self.buckets where record.settings.isMovingIn {
+            guard let upstream = record.settings.upstream else { continue }
+            lines.append(
+                "- The \(upstream.isLive ? "live " : "")import of \(upstream) into \(name)"
+                    + " was open, and ends: the bucket lacks what had not arrived,"
+            )
+            lines.append(
+                "  and its lifecycle rules. Keep that store, and import it into a new bucket."
+            )
+        }
         for source in self.sources {
             lines += source.volumes.unreadable.map {
                 "- Unreadable in \(source.name)/chunks: \($0)."

@@ -62,18 +62,7 @@ struct DiskCommand: AsyncParsableCommand {
 
         @OptionGroup var disks: Selection
 
-        func run() async throws {
-            let port = self.disks.port
-            // A node may be named by its id, so a disk of any node with that path counts.
-            let failed = try await port.call(Endpoints.disks).disks.first { disk in
-                disk.state == .failed
-                    && self.disks.paths.contains {
-                        NodeConfiguration.diskPath($0) == disk.path || Int($0) == disk.number
-                    }
-            }
-            if let failed { try await port.confirmLoss(of: failed.path, isConfirmed: self.yes) }
-            try await self.disks.run(.forget)
-        }
+        func run() async throws { try await self.disks.run(.forget, isConfirmed: self.yes) }
     }
 
     /// Some disks of one node.
@@ -84,13 +73,16 @@ struct DiskCommand: AsyncParsableCommand {
         var node: String?
         @OptionGroup var port: AdminOption
 
-        func run(_ action: DiskRequest.Action) async throws {
+        func run(_ action: DiskRequest.Action, isConfirmed: Bool = false) async throws {
             var disks: [DiskReport] = []
             for path in self.paths {
                 let request = DiskRequest(action, path: path, node: self.node)
                 do {
-                    disks = try await self.port.send(request, to: Endpoints.changeDisk).response
-                        .disks
+                    disks = try await self.port.send(
+                        request,
+                        to: Endpoints.changeDisk,
+                        query: self.port.query(confirming: isConfirmed)
+                    ).response.disks
                 } catch {
                     // The earlier disks have been changed, which the operator has to see.
                     if !disks.isEmpty { try DiskCommand.print(disks, to: self.port) }
