@@ -13,8 +13,9 @@ package struct JobSettings: Sendable {
     package var retryPause = Duration.milliseconds(100)
     /// How long an import waits for a source that does not answer, before its job fails.
     package var sourceOutageMax = Duration.seconds(24 * 3_600)
-    /// Whether imports fetch all content again, as if it were lost. Only the simulation sets this,
-    /// since its faults never lose content.
+    /// Whether imports fetch all content again, as if it were lost.
+    ///
+    /// Only the simulation sets this, since its faults never lose content.
     package var refetchesAllContent = false
     /// Reaches the sources of imports; without it their jobs fail.
     package var remotes: (any RemoteConnector)?

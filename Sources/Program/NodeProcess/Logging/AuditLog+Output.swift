@@ -29,7 +29,9 @@ extension AuditLog {
         }
         let writing = Mutex(())
         let suppressed = Counter(label: "audit_suppressed_total")
-        self.init(time: time, countSuppressed: { suppressed.increment() }) { event in
+        self.init(time: time) {
+            suppressed.increment()
+        } write: { event in
             let lines = ([nil] + event.changes).flatMap {
                 Self.line(of: event, change: $0, node: node)
             }
