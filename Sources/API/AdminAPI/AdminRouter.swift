@@ -40,6 +40,7 @@ package struct AdminRouter: HTTPResponder {
             let route = try self.route(&request)
             if let description = route.description {
                 note.event.action = description.id
+                note.event.target += request.target.loggedQuery(among: description.query)
                 isAudited = isAudited || description.revealsSecrets
             }
             if route.access != .open {
@@ -107,8 +108,19 @@ package struct AdminRouter: HTTPResponder {
 }
 
 extension HTTPRequestHead {
-    /// The first KiB of the target, since a client needs no proof to cause a line in the log.
+    /// The first KiB of the path, since a client needs no proof to cause a line in the log.
     fileprivate var loggedTarget: String {
-        String(decoding: self.uri.utf8.prefix(1 << 10), as: UTF8.self)
+        let path = self.uri.utf8.prefix { $0 != UInt8(ascii: "?") }
+        return String(decoding: path.prefix(1 << 10), as: UTF8.self)
+    }
+}
+
+extension RequestTarget {
+    /// The parameters that the operation has; any other may be a token in the wrong place.
+    fileprivate func loggedQuery(among known: [OperationDescription.Parameter]) -> String {
+        let items = known.compactMap { parameter in
+            self[parameter.name].map { "\(parameter.name)=\($0)" }
+        }
+        return items.isEmpty ? "" : "?" + items.joined(separator: "&")
     }
 }

@@ -32,6 +32,8 @@ package struct AuditEvent: Sendable {
     package var detail = ""
     /// The id of the key that was issued or has signed in.
     package var accessKey = ""
+    /// The role that narrows the key which AssumeRole has issued.
+    package var role = ""
     package let client: ClientAddress
     /// The status of the response.
     package var status = 200

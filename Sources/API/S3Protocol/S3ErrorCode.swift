@@ -224,7 +224,7 @@ extension S3Error {
             case .notImplemented: "A header or operation you used is not implemented."
             case .notModified: "Not Modified"
             case .importFromItself:
-                "The address of the source leads to the import's own target bucket. Correct it, or"
+                "The address of the source leads to the importing cluster itself. Correct it, or"
                     + " abandon the import."
             case .invalidBucketState:
                 "The request is not valid for the current state of the bucket."

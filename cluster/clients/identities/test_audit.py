@@ -4,7 +4,7 @@ import json
 
 import pytest
 from lib.cluster import call, started
-from lib.identities import Key, allow, policy
+from lib.identities import Key, allow, policy, role_arn
 
 
 @pytest.fixture
@@ -65,5 +65,17 @@ def test_no_line_has_the_password_of_a_url(node, url):
     call(node, "POST", "/webhooks", webhook)
     call(node, "PUT", "/identities", identities)
     call(node, "PUT", "/settings", settings | {"identities": identities, "remotes": [remote], "webhooks": [webhook]})
-    assert len([line for line in node.audit() if "entry" not in line]) == 4
+    call(node, "DELETE", "/remotes/a?token=hunter2&confirm=true")
+    assert node.audit()[-1]["target"] == "/v1/remotes/a?confirm=true"
+    assert len([line for line in node.audit() if "entry" not in line]) == 5
     assert "hunter2" not in json.dumps(node.audit())
+
+
+def test_a_session_is_logged_with_its_role_and_an_unchanged_role_is_not_logged(node):
+    role = {"name": "reader", "issuer": "corp", "audience": "s3", "claims": ["sub=a"]}
+    for _ in range(2):
+        call(node, "PUT", "/identities", {"issuers": [{"name": "corp", "url": "https://corp"}], "roles": [role]})
+    assert entries(node) == [("issuers/corp", "created"), ("roles/reader", "created")]
+    for name in "reader", "typo":
+        Key.root(node).sts.assume_role(RoleArn=role_arn(name), RoleSessionName="test")
+    assert [line.get("role") for line in node.audit()[-2:]] == ["reader", None]

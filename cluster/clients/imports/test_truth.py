@@ -72,13 +72,18 @@ def test_status_metrics_and_recover_name_a_live_move_whose_run_has_failed(new_mo
 def test_no_run_takes_the_target_for_its_source(move, new):
     move.put("early")
     move.run()
+    renamed = move.bucket + "-renamed"
+    move.command(move.source, renamed, "--yes")
     root = Key.root(new)
     move.tap.source = new.host(1)
     add_remote(new, move.tap.origin, (root.access_key, root.secret_key), name=move.remote)
-    for arguments in [move.source, "--check"], [move.source, "--yes"], ["finish", move.bucket, "--accept-loss"]:
-        assert "ImportFromItself" in move.command(*arguments, status=1)
-    # Another bucket of the same cluster is a source like any other.
+    for target in move.bucket, renamed:
+        for arguments in [move.source, target, "--check"], [move.source, target, "--yes"], ["finish", target]:
+            assert "ImportFromItself" in move.command(*arguments, status=1)
+    move.command("abandon", renamed, "--yes")
+    # Another bucket of the same cluster is a source like any other, if the move begins with it.
     assert move.report(move.source, move.bucket + "-copy", "--yes").copied_keys == 1
+    move.command("finish", move.bucket + "-copy")
 
 
 def test_a_run_waits_for_the_tier_of_its_source(move):

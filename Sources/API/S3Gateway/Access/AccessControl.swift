@@ -44,12 +44,7 @@ final class AccessControl: StoreClient {
             return request
         }
         try await self.checkExpectedOwner(request)
-        // The address of an old store often goes to the cluster that replaces it (rule UP-11).
-        if let target = request.headers.first(RemoteClient.targetHeader),
-            try await target == "\(self.bucket(request).id)"
-        {
-            throw S3Error(.importFromItself)
-        }
+        try await self.checkIsNoOwnImport(request)
         if Authorizer.isUnrestricted(user) { return request }
         var access = await BucketAccess(
             try await self.bucket(request),
@@ -142,6 +137,25 @@ final class AccessControl: StoreClient {
     private static let ownerHeaders = [
         "x-amz-expected-bucket-owner", "x-amz-source-expected-bucket-owner",
     ]
+
+    /// Refuses the request of an import into this cluster, unless that has begun with this source.
+    ///
+    /// The address of an old store often goes to the cluster that replaces it (rule UP-11).
+    private func checkIsNoOwnImport(_ request: GatewayRequest) async throws(S3Error) {
+        guard let text = request.headers.first(RemoteClient.targetHeader),
+            let name = BucketName(String(text.prefix { $0 != "/" }))
+        else { return }
+        let target: BucketSummary
+        do throws(ClusterError) { target = try await self.store.bucket(name) } catch {
+            if error.code == .bucketNotFound { return }
+            throw S3Error(error, about: request.subject)
+        }
+        guard text == "\(ImportTarget(name, id: target.id))" else { return }
+        let isTarget = try await self.bucket(request).id == target.id
+        guard !isTarget, target.settings.upstream?.isInternal != false else {
+            throw S3Error(.importFromItself)
+        }
+    }
 
     /// Throws `AccessDenied` if the request expects another bucket owner.
     private func checkExpectedOwner(_ request: GatewayRequest) async throws(S3Error) {

@@ -210,7 +210,7 @@ extension JobProblem {
         case .contentLost:
             (
                 "ContentLost",
-                "Its content is lost here. A run fetches it again if the source has it."
+                "A version of it has lost its content here (see triolet repair lost)."
             )
         case .lossUnknown:
             (

@@ -12,7 +12,7 @@ import StoreModel
 package final class RemoteClient: Sendable {
     /// Longest document, in bytes: a list of 1,000 keys in which every byte is escaped has half.
     static let documentBytesMax = 8 << 20
-    /// Has the id of the bucket into which an import reads; that bucket refuses the request.
+    /// Has the `ImportTarget` of an import, so that its cluster can refuse it.
     static let targetHeader = "x-triolet-import-target"
 
     /// An answer with an error.
@@ -29,7 +29,7 @@ package final class RemoteClient: Sendable {
                 && ["XMinioInvalidObjectName", "XMinioInvalidResourceName"].contains(self.code)
         }
 
-        /// Whether the request of an import has reached the import's own target.
+        /// Whether the request of an import has reached its own cluster in place of the source.
         var isFromTarget: Bool { self.code == S3Error.Code.importFromItself.rawValue }
 
         var error: RemoteError {
@@ -68,7 +68,7 @@ package final class RemoteClient: Sendable {
         at url: ServerURL,
         transport: any RemoteTransport,
         time: any TimeSource,
-        target: BucketID? = nil
+        target: ImportTarget? = nil
     ) {
         self.signer = RequestSigner(
             accessKey: remote.accessKey,

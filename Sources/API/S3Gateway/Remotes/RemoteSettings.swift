@@ -180,6 +180,18 @@ package struct RemoteSettings: Sendable {
 }
 
 extension RemoteBucket {
+    /// Whether the store answers that the client's import has reached its own cluster.
+    package func refusesOwnImport() async throws(RemoteError) -> Bool {
+        let response = try await self.client.send(
+            .get,
+            "/\(self.name)",
+            query: [("versioning", "")]
+        )
+        let refusal = await self.client.refusal(in: response)
+        guard !refusal.isTransient else { throw refusal.error }
+        return refusal.isFromTarget
+    }
+
     /// Whether the store is MinIO, whose lists omit keys; a proxy may hide its header `Server`.
     package func isOfMinIO() async throws(RemoteError) -> Bool {
         let response = try await self.client.send(.head, "/\(self.name)/.triolet-absent")

@@ -68,7 +68,7 @@ package struct S3Connector: RemoteConnector {
     }
 
     /// Sends nothing yet.
-    package func client(of remote: RemoteRecord, importingInto target: BucketID? = nil)
+    package func client(of remote: RemoteRecord, importingInto target: ImportTarget? = nil)
         throws(RemoteError) -> RemoteClient
     {
         guard let url = ServerURL(remote.url, allowsPlain: true),
@@ -79,7 +79,7 @@ package struct S3Connector: RemoteConnector {
         return RemoteClient(remote, at: url, transport: transport, time: self.time, target: target)
     }
 
-    package func store(_ bucket: String, at remote: RemoteRecord, for target: BucketID)
+    package func store(_ bucket: String, at remote: RemoteRecord, for target: ImportTarget)
         throws(RemoteError)
         -> any RemoteStore
     {

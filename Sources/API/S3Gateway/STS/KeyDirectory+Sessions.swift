@@ -12,6 +12,8 @@ package struct TemporaryKey: Sendable {
     /// The expiry that the client is told, which precedes the one that nodes enforce.
     package let expiry: CalendarTime
     package let user: S3User
+    /// The role that narrows the session of a permanent key.
+    let narrowingRole: String?
 }
 
 /// The tokens that were verified, so that a request parses neither its token nor its policy.
@@ -70,7 +72,8 @@ extension KeyDirectory {
                 CalendarTime(seconds: now.seconds + announced),
                 credential.status.expiry ?? claims.end
             ),
-            user: credential.owner
+            user: credential.owner,
+            narrowingRole: claims.narrowingRole
         )
     }
 

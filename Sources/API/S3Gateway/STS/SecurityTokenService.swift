@@ -116,6 +116,7 @@ package final class SecurityTokenService: Sendable {
         }
         let key = try await self.assumeRole(call, as: signer)
         event.accessKey = key.accessKey
+        event.role = key.narrowingRole ?? ""
         return key.write
     }
 

@@ -235,7 +235,7 @@ extension MetadataClient {
     /// - Throws: `RemoteError`, or a `ClusterError`.
     func source(
         of upstream: Upstream,
-        for target: BucketID,
+        for target: ImportTarget,
         through connector: (any RemoteConnector)?
     ) async throws
         -> any RemoteStore

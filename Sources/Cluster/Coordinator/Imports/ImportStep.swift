@@ -130,7 +130,7 @@ struct ImportStep: Sendable {
             into: bucket,
             from: try await self.metadata.source(
                 of: upstream,
-                for: bucket.id,
+                for: ImportTarget(self.name, id: bucket.id),
                 through: self.registry.settings.remotes
             )
         )

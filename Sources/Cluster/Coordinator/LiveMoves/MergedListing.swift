@@ -35,10 +35,12 @@ struct MergedListing {
     private let link: UpstreamLink
     private var rounds = 0
 
-    init(of bucket: BucketRecord, lister: ObjectLister) async throws(ClusterError) {
+    init(of bucket: BucketRecord, named name: BucketName, lister: ObjectLister)
+        async throws(ClusterError)
+    {
         self.bucket = bucket
         self.lister = lister
-        (self.source, self.link) = try await lister.readThrough.connect(bucket)
+        (self.source, self.link) = try await lister.readThrough.connect(bucket, named: name)
     }
 
     private var metadata: MetadataClient { self.lister.metadata }
@@ -214,7 +216,7 @@ extension ObjectLister {
         guard bucket.settings.readsThrough, request.snapshot == nil, request.limit > 0 else {
             return nil
         }
-        var listing = try await MergedListing(of: bucket, lister: self)
+        var listing = try await MergedListing(of: bucket, named: request.bucket.name, lister: self)
         let page = try await listing.page(request)
         return try await self.readThrough.isStillLive(bucket, name: request.bucket) ? page : nil
     }

@@ -134,7 +134,7 @@ final class ReadThrough: Sendable {
         guard try await self.metadata.record(target).effectiveOrigin == .untouched,
             try await self.isStillLive(target.bucket, name: target.name.bucket)
         else { return .here }
-        let (source, link) = try await self.connect(target.bucket)
+        let (source, link) = try await self.connect(target.bucket, named: target.name.bucket.name)
         let key = target.name.key
         let remote = try await link.ask { () -> RemoteObject? in
             #if INJECTED_BUGS
@@ -166,7 +166,7 @@ final class ReadThrough: Sendable {
     }
 
     /// The source of a bucket's move, and the link through which it is to be asked.
-    func connect(_ bucket: BucketRecord) async throws(ClusterError) -> (
+    func connect(_ bucket: BucketRecord, named name: BucketName) async throws(ClusterError) -> (
         any RemoteStore, UpstreamLink
     ) {
         guard let upstream = bucket.settings.upstream else {
@@ -190,7 +190,7 @@ final class ReadThrough: Sendable {
         do {
             let source = try await self.metadata.source(
                 of: upstream,
-                for: bucket.id,
+                for: ImportTarget(name, id: bucket.id),
                 through: self.connector
             )
             self.sources.withLock { $0.insert(source, for: bucket.id, at: now) }

@@ -4,9 +4,18 @@ package import StoreModel
 package protocol RemoteConnector: Sendable {
     /// Sends nothing yet; the secret of `remote` is plain.
     ///
-    /// All requests fail if they reach the bucket `target` of this cluster (rule UP-11).
-    func store(_ bucket: String, at remote: RemoteRecord, for target: BucketID) throws(RemoteError)
+    /// All requests fail if they reach this cluster in place of the source of `target` (rule UP-11).
+    func store(_ bucket: String, at remote: RemoteRecord, for target: ImportTarget)
+        throws(RemoteError)
         -> any RemoteStore
+}
+
+/// The bucket into which an import reads; no other cluster has its id.
+package struct ImportTarget: Sendable, CustomStringConvertible {
+    /// `NAME/ID`.
+    package let description: String
+
+    package init(_ name: BucketName, id: BucketID) { self.description = "\(name)/\(id)" }
 }
 
 /// One bucket of another store, which can only be read.

@@ -1,7 +1,7 @@
 /// The bucket of another store from which a bucket moves in: the bytes of its document.
 ///
 ///     state u8 | remote text | bucket text | 0, 1 (with versions) or 2 (live) u8
-///     | hash of the rules u64
+///     | hash of the rules u64 | is of this cluster u8
 ///
 /// A bucket has at most one move in its life. Source: docs/protocol/imports.md.
 package struct Upstream: Hashable, Sendable, BinaryRecord, CustomStringConvertible {
@@ -29,6 +29,8 @@ package struct Upstream: Hashable, Sendable, BinaryRecord, CustomStringConvertib
     package let isLive: Bool
     /// The ``BucketSettings/lifecycleHash`` of the source at the beginning.
     package var lifecycleHash: UInt64 = 0
+    /// Whether the source was another bucket of this cluster at the beginning (rule UP-11).
+    package var isInternal = false
 
     package init(remote: String, bucket: String, includesVersions: Bool, isLive: Bool = false) {
         precondition(!includesVersions || !isLive, "A live move has no versions.")
@@ -47,6 +49,7 @@ package struct Upstream: Hashable, Sendable, BinaryRecord, CustomStringConvertib
         self.includesVersions = kind == 1
         self.isLive = kind == 2
         self.lifecycleHash = try reader.read()
+        self.isInternal = try reader.readBool()
     }
 
     package func encode(into writer: inout ByteWriter) {
@@ -55,6 +58,7 @@ package struct Upstream: Hashable, Sendable, BinaryRecord, CustomStringConvertib
         writer.writeString(self.bucket)
         writer.write(UInt8(self.isLive ? 2 : self.includesVersions ? 1 : 0))
         writer.write(self.lifecycleHash)
+        writer.write(self.isInternal)
     }
 
     package var description: String { "\(self.remote)/\(self.bucket)" }

@@ -37,7 +37,7 @@ extension AccessKeysRecord {
             changes(of: "users", in: \.identities.users) { Document.User($1) },
             changes(of: "groups", in: \.identities.groups) { Document.Group(name: $0, $1) },
             changes(of: "issuers", in: \.identities.issuers) { Document.Issuer(name: $0, $1) },
-            changes(of: "roles", in: \.identities.roles) { Document.Role(name: $0, $1) },
+            changes(of: "roles", in: \.rolesWithoutEpochs) { Document.Role(name: $0, $1) },
             changes(of: "keys", in: \.keysByID) { _, key in
                 KeyValues(
                     user: key.user.name,
@@ -49,6 +49,15 @@ extension AccessKeysRecord {
             changes(of: "remotes", in: \.remotes) { RemoteDocument(name: $0, $1) },
             changes(of: "webhooks", in: \.webhooks) { WebhookDocument(name: $0, $1) },
         ].flatMap(\.self)
+    }
+
+    /// The change sets the epochs only after the edit.
+    private var rolesWithoutEpochs: [String: RoleRecord] {
+        self.identities.roles.mapValues { role in
+            var role = role
+            role.epoch = 0
+            return role
+        }
     }
 
     private var keysByID: [String: AccessKey] {

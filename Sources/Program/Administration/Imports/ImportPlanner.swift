@@ -49,7 +49,10 @@ struct ImportPlanner: Sendable {
         self.present = target?.settings
         self.source = RemoteBucket(
             request.source,
-            client: try await access.client(of: request.remote, importingInto: target?.id)
+            client: try await access.client(
+                of: request.remote,
+                importingInto: target.map { ImportTarget(name, id: $0.id) }
+            )
         )
     }
 
@@ -208,8 +211,25 @@ struct ImportPlanner: Sendable {
                 plan.obstacles.append(Self.disorder)
             }
         }
-        if !hasBegun { settings[.upstream] = upstream.encoded }
+        if !hasBegun {
+            upstream.isInternal = try await self.isSourceHere()
+            settings[.upstream] = upstream.encoded
+        }
         return settings
+    }
+
+    /// Whether the source is a bucket of this cluster: it then refuses an import into itself.
+    private func isSourceHere() async throws -> Bool {
+        guard let name = BucketName(self.request.source) else { return false }
+        let own: ImportTarget
+        do throws(ClusterError) {
+            own = ImportTarget(name, id: try await self.store.metadata.bucketRecord(name).id)
+        } catch {
+            guard error.code == .bucketNotFound else { throw error }
+            return false
+        }
+        let client = try await self.access.client(of: self.request.remote, importingInto: own)
+        return try await RemoteBucket(self.request.source, client: client).refusesOwnImport()
     }
 
     private func obstacle(to wanted: Upstream) async throws -> String? {

@@ -80,7 +80,8 @@ extension NodeAccess {
 
     /// Swift 6.3 crashes in a release build without the attribute.
     @inline(never)
-    func client(of name: String, importingInto target: BucketID? = nil) async throws -> RemoteClient
+    func client(of name: String, importingInto target: ImportTarget? = nil) async throws
+        -> RemoteClient
     {
         try self.connector.client(of: try await self.remote(name), importingInto: target)
     }

@@ -18,6 +18,9 @@ extension StatusReport {
                 "\(subject) \(state)" + (move.failure.map { "; its run has failed: \($0)" } ?? ""),
                 cure: "triolet import \(hasEnded ? "finish" : "status") \(move.bucket)"
             )
+            if let run = move.run, run.state == "waiting" {
+                warning.text += "; its run waits for the source: \(run.failure ?? "")"
+            }
             if move.degradesHealth {
                 if self.health == .ok { self.health = .degraded }
             } else {

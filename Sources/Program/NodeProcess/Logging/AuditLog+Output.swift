@@ -73,6 +73,7 @@ extension AuditLog {
             add("detail", event.detail, bytesMax: Self.textBytesMax.detail)
         }
         add("access_key", event.accessKey)
+        add("role", event.role)
         add("remote", event.client.socket?.ipAddress ?? "unknown")
         line.add("status", signed: event.status)
         add("error", event.error)

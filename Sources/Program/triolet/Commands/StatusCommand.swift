@@ -10,7 +10,7 @@ import NodeSettings
 struct StatusCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "status",
-        abstract: "Show health, nodes, sizes, tasks and warnings. Exit code 3 with warnings."
+        abstract: "Show health, nodes, sizes, tasks and warnings. Exit code 3 unless health is ok."
     )
 
     @Flag(help: "Show it again every two seconds, until Ctrl+C.")

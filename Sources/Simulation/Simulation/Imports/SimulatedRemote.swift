@@ -71,7 +71,7 @@ package final class SimulatedRemote: RemoteConnector, RemoteStore {
         }
     }
 
-    package func store(_ bucket: String, at remote: RemoteRecord, for target: BucketID)
+    package func store(_ bucket: String, at remote: RemoteRecord, for target: ImportTarget)
         -> any RemoteStore
     { self }
 

@@ -61,7 +61,7 @@ struct RemoteListTests {
         let store = try S3Connector(time: TestTime(seconds: 0)) { _, _ in FaultyStore() }.store(
             "b",
             at: remote,
-            for: .unstored
+            for: ImportTarget(try #require(BucketName("target")), id: .unstored)
         )
         var query = RemoteQuery(includesVersions: includesVersions)
         query.limit = limit

@@ -17,7 +17,7 @@ struct ImportTests {
     private final class Connector: RemoteConnector {
         let remote = Mutex<SimulatedRemote?>(nil)
 
-        func store(_ bucket: String, at record: RemoteRecord, for target: BucketID)
+        func store(_ bucket: String, at record: RemoteRecord, for target: ImportTarget)
             throws(RemoteError) -> any RemoteStore
         {
             guard let remote = self.remote.withLock({ $0 }),
