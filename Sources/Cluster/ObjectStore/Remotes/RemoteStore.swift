@@ -4,7 +4,7 @@ package import StoreModel
 package protocol RemoteConnector: Sendable {
     /// Sends nothing yet; the secret of `remote` is plain.
     ///
-    /// All requests fail if they reach this cluster in place of the source of `target` (rule UP-11).
+    /// All requests fail if they reach this cluster in place of the source (rule UP-11).
     func store(_ bucket: String, at remote: RemoteRecord, for target: ImportTarget)
         throws(RemoteError)
         -> any RemoteStore
