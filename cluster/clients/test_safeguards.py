@@ -70,6 +70,6 @@ def test_a_member_with_the_only_copy_is_not_given_up_unasked(tmp_path):
         cluster.kill(2)
         shutil.rmtree(cluster.data(2) / "chunks")
         start_again(cluster, 2)
-        change = {"replace": {"old": "n3", "new": "n4"}}
+        change = {"replace": {"old": "n3", "new": f"127.0.0.1:{cluster.peer_port(4)}"}}
         assert "only copy" in call(cluster, "POST", "/layout/plan", change)[1]["loss"]
         needs_confirmation(cluster, "POST", "/layout/change", change, saying="only copy")

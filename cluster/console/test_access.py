@@ -88,8 +88,13 @@ def test_chromium_signs_in_through_a_provider(admin, tabs, cluster, provider):
     tab.click("Disable role staff")
     tab.click("Disable")
     tab.sees("Your session has ended")
-    audit = [(line["action"], line["status"]) for line in cluster.log(2) if line.get("actor") == "mock:alice@staff"]
-    assert audit == [("signInWithProvider", 200), ("changeIdentity", 204)]
+    lines = [line for line in cluster.log(2) if line.get("actor") == "mock:alice@staff"]
+    audit = [(line["action"], line["status"], line.get("entry")) for line in lines]
+    assert audit == [
+        ("signInWithProvider", 200, None),
+        ("changeIdentity", 204, None),
+        ("changeIdentity", 204, "roles/staff"),
+    ]
     tab.expect_refusals(401, 404)
     tab.requests[:] = [url for url in tab.requests if not url.startswith((provider, "https://"))]
 

@@ -17,6 +17,8 @@ CONDITIONAL = {
     "triolet_dead_letters_used_ratio",
     "triolet_event_lag_seconds",
     "triolet_disk_full_in_seconds",
+    "triolet_import_failed",
+    "triolet_import_open",
     "triolet_replication_failed_keys",
     "triolet_replication_lag_seconds",
     "triolet_replication_stalled",
