@@ -150,9 +150,9 @@ struct ClusterOperations: Sendable {
     private func lossText() async -> String? {
         let redundancy = await self.admin.redundancy.check(
             within: Self.countTimeout,
-            until: \.isCounted
+            until: \.knowsAllLosses
         )
-        guard let redundancy, redundancy.isCounted else {
+        guard let redundancy, redundancy.knowsAllLosses else {
             return "whether it has the only copy of some content is unknown, checking"
                 + " (see triolet status)"
         }

@@ -88,6 +88,15 @@ struct RedundancyTests {
         }
     }
 
+    @Test("Without a quorum no survey shows that nothing is lost")
+    func noQuorum() throws {
+        var cluster = try Cluster("ABC")
+        #expect(cluster.redundancy.knowsAllLosses)
+        for index in [1, 2] { cluster[index] = nil }
+        cluster.survey(on: [0])
+        #expect(cluster.redundancy.deficit.lostChunks == 0 && !cluster.redundancy.knowsAllLosses)
+    }
+
     @Test("Damage that is replaced needs no new survey")
     func replacedDamage() throws {
         var cluster = try Cluster("ABC")

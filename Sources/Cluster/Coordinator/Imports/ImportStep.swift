@@ -257,7 +257,7 @@ struct ImportStep: Sendable {
         guard let redundancy = await self.registry.operations.redundancy.check() else {
             throw ClusterError(.notReady)
         }
-        if redundancy.isKnown, redundancy.deficit.lostChunks == 0,
+        if redundancy.knowsAllLosses, redundancy.deficit.lostChunks == 0,
             !self.registry.settings.refetchesAllContent
         {
             return self.afterSearch(self.tally.job, isComplete: true)

@@ -130,6 +130,11 @@ package struct Redundancy: Sendable {
             && self.reports.allSatisfy { $1.events.droppedWrite <= self.surveyedWrites(of: $0) }
     }
 
+    /// Whether ``deficit`` has all lost content: no survey covers a partition without a quorum.
+    package var knowsAllLosses: Bool {
+        self.isKnown && PartitionID.all.allSatisfy { self.hasQuorum($0, on: self.up) }
+    }
+
     /// The deficit in the share of one node; nil unless ``isCounted``.
     package func deficit(of node: NodeID) -> Deficit? {
         self.isCounted ? self.deficits[node] ?? Deficit() : nil
