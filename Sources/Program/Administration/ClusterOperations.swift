@@ -132,7 +132,16 @@ struct ClusterOperations: Sendable {
         return await self.lossText().map { "\(node.name) is down, and \($0)" }
     }
 
-    /// The same for a failed disk.
+    /// Refuses a layout change that lacks its majority, since no confirmation could help it.
+    func checkMajority() async throws(AdminError) {
+        guard let redundancy = await self.admin.redundancy.check() else { return }
+        for replicas in redundancy.layout.quorumSets(of: .system)
+        where replicas.count(where: redundancy.up.contains) <= replicas.count / 2 {
+            throw AdminError(.unavailable, "no quorum; nothing was changed (see triolet status)")
+        }
+    }
+
+    /// What forgetting a failed disk may lose; nil for nothing.
     func loss(by request: DiskRequest) async throws(AdminError) -> String? {
         guard request.action == .forget else { return nil }
         let node = try request.node.map(self.member) ?? self.admin.node.description

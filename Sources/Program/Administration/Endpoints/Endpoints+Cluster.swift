@@ -60,7 +60,11 @@ extension Endpoints {
         )
     ) { admin, call in
         let change = try await admin.local.resolve(call.body).1
-        try await call.confirm { try await admin.cluster.loss(by: call.body) }
+        try await call.confirm {
+            guard let loss = try await admin.cluster.loss(by: call.body) else { return nil }
+            try await admin.cluster.checkMajority()
+            return loss
+        }
         if try await !admin.local.begin(change) { call.status = .accepted }
         return await admin.local.layout()
     }
