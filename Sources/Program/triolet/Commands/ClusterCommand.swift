@@ -129,7 +129,7 @@ struct ClusterCommand: AsyncParsableCommand {
                     Terminal.print("n\(number)  \(cluster.plan.s3(number))  \(pid)  \(state.text)")
                 }
             }
-            guard areAllReady else { throw ExitCode(Failure.Kind.degraded.rawValue) }
+            try ExitCode.degraded(if: !areAllReady)
         }
     }
 

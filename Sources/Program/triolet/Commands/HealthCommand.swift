@@ -31,6 +31,6 @@ struct HealthCommand: AsyncParsableCommand {
             throw Failure("no response from \(address): \(PlainError.text(error))", .degraded)
         }
         Terminal.print(String(answer.text.prefix { $0 != "\n" }))
-        guard answer.status == 200 else { throw ExitCode(Failure.Kind.degraded.rawValue) }
+        try ExitCode.degraded(if: answer.status != 200)
     }
 }

@@ -24,9 +24,7 @@ struct LayoutCommand: AsyncParsableCommand {
         func run() async throws {
             let report = try await self.port.layout()
             try self.port.print(report, LayoutText.lines(report))
-            guard report.state == .stable else {
-                throw ExitCode(Failure.Kind.degraded.rawValue)
-            }
+            try ExitCode.degraded(if: report.state != .stable)
         }
     }
 

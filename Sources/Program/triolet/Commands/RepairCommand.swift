@@ -49,9 +49,8 @@ struct RepairCommand: AsyncParsableCommand {
             for (node, report) in reports {
                 try self.port.print(report.repair, of: node, RepairText.lines(report.repair))
             }
-            guard isComplete, reports.allSatisfy({ $0.report.repair.copiesMissing == 0 }) else {
-                throw ExitCode(Failure.Kind.degraded.rawValue)
-            }
+            let lacksCopies = reports.contains { $0.report.repair.copiesMissing != 0 }
+            try ExitCode.degraded(if: !isComplete || lacksCopies)
         }
     }
 
@@ -130,7 +129,7 @@ struct ScrubCommand: AsyncParsableCommand {
             for (node, report) in reports {
                 try self.port.print(report.scrub, of: node, RepairText.lines(report.scrub))
             }
-            guard isComplete else { throw ExitCode(Failure.Kind.degraded.rawValue) }
+            try ExitCode.degraded(if: !isComplete)
         }
     }
 }
@@ -147,7 +146,7 @@ extension NodeSelection {
         for (node, report) in started {
             try self.print(report, of: node, ["\(work.rawValue) started"])
         }
-        guard isComplete else { throw ExitCode(Failure.Kind.degraded.rawValue) }
+        try ExitCode.degraded(if: !isComplete)
         guard let time else { return }
         func isWork(_ task: TaskReport) -> Bool { task.kind.rawValue == work.rawValue }
         let isDone = try await self.wait(for: isWork, atMost: time.duration) { _ in

@@ -33,7 +33,7 @@ struct StatusCommand: AsyncParsableCommand {
         }
         let report = try await self.port.status()
         try self.port.print(report, StatusText.lines(report))
-        guard report.health == .ok else { throw ExitCode(Failure.Kind.degraded.rawValue) }
+        try ExitCode.degraded(if: report.health != .ok)
     }
 }
 

@@ -30,7 +30,7 @@ struct MayStopCommand: AsyncParsableCommand {
         guard self.wait else {
             let answer = try await client.send(.GET, "/health/may-stop", valid: [200, 503])
             Terminal.print(answer.text.trimmed())
-            guard answer.status == 200 else { throw ExitCode(Failure.Kind.degraded.rawValue) }
+            try ExitCode.degraded(if: answer.status != 200)
             return
         }
         let port = AdminTarget(admin: self.node.text, tokenFile: self.tokenFile)

@@ -23,9 +23,7 @@ struct DiskCommand: AsyncParsableCommand {
         func run() async throws {
             let disks = try await self.port.call(Endpoints.disks).disks
             try DiskCommand.print(disks, to: self.port)
-            if disks.contains(where: { $0.state == .failed }) {
-                throw ExitCode(Failure.Kind.degraded.rawValue)
-            }
+            try ExitCode.degraded(if: disks.contains { $0.state == .failed })
         }
     }
 
