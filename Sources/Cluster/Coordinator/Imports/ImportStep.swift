@@ -365,11 +365,9 @@ extension ImportRun {
 extension JobProblem {
     /// The problem behind any error of an import.
     init(ofImport error: any Error) {
-        switch error {
+        switch RemoteError(behind: error)?.problem ?? error {
         case let problem as JobProblem: self = problem
-        case let error as RemoteError: self = error.problem
-        case let error as ClusterError:
-            self = (error.cause as? RemoteError)?.problem ?? JobProblem(error.code)
+        case let error as ClusterError: self = JobProblem(error.code)
         default: self = .internalError
         }
     }

@@ -40,12 +40,7 @@ struct ImportPlanner: Sendable {
         self.request = request
         self.name = name
         self.access = access
-        var target: BucketRecord?
-        do throws(ClusterError) {
-            target = try await access.store.metadata.bucketRecord(name)
-        } catch {
-            guard error.code == .bucketNotFound else { throw error }
-        }
+        let target = try await access.existingBucket(name)
         self.present = target?.settings
         self.source = RemoteBucket(
             request.source,
@@ -220,14 +215,10 @@ struct ImportPlanner: Sendable {
 
     /// Whether the source is a bucket of this cluster: it then refuses an import into itself.
     private func isSourceHere() async throws -> Bool {
-        guard let name = BucketName(self.request.source) else { return false }
-        let own: ImportTarget
-        do throws(ClusterError) {
-            own = ImportTarget(name, id: try await self.store.metadata.bucketRecord(name).id)
-        } catch {
-            guard error.code == .bucketNotFound else { throw error }
-            return false
-        }
+        guard let name = BucketName(self.request.source),
+            let bucket = try await self.access.existingBucket(name)
+        else { return false }
+        let own = ImportTarget(name, id: bucket.id)
         let client = try await self.access.client(of: self.request.remote, importingInto: own)
         return try await RemoteBucket(self.request.source, client: client).refusesOwnImport()
     }
@@ -438,6 +429,19 @@ struct ImportPlanner: Sendable {
             if plan.problems.count < ImportPlan.problemsMax {
                 plan.problems.append(KeyProblem(error, of: key))
             }
+        }
+    }
+}
+
+extension NodeAccess {
+    /// The record of a bucket; nil if there is no such bucket.
+    fileprivate func existingBucket(_ name: BucketName) async throws(ClusterError) -> BucketRecord?
+    {
+        do throws(ClusterError) {
+            return try await self.store.metadata.bucketRecord(name)
+        } catch {
+            guard error.code == .bucketNotFound else { throw error }
+            return nil
         }
     }
 }
