@@ -48,7 +48,7 @@ struct ClusterOperations: Sendable {
         let hasQuorum = FaultTolerance(of: layout, up: redundancy.up).nodes >= 0
         let sizes = hasQuorum ? try? await self.access.sizes() : nil
         var report = StatusReport(redundancy, replies, sizes, now: Date().timeIntervalSince1970)
-        if hasQuorum, let moves = try? await self.access.openImports() { report.add(moves) }
+        if hasQuorum { report.addImports(try? await self.access.openImports()) }
         let keyring = self.admin.coordinator.metadata.keyring
         if let keys = keyring.lastRecord {
             report.addKeys(keys, own: keyring.keys.versions, layout)

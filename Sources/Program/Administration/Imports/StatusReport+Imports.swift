@@ -5,7 +5,17 @@ extension StatusReport {
     ///
     /// Only a live one whose run has failed degrades the health: its clients notice nothing while
     /// the source answers, and nothing starts another run.
-    mutating func add(_ moves: [ImportReport]) {
+    ///
+    /// - Parameter moves: nil if they cannot be read; the report then says so.
+    mutating func addImports(_ moves: [ImportReport]?) {
+        guard let moves else {
+            var warning = Warning(
+                "whether an import is open is unknown: the buckets or jobs cannot be read now",
+                cure: "triolet import status"
+            )
+            warning.isAdvice = true
+            return self.warnings.append(warning)
+        }
         for move in moves {
             let subject =
                 "the \(move.live ? "live " : "")import of \(move.source) into \(move.bucket)"
