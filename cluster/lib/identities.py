@@ -127,16 +127,17 @@ class Key:
 
 
 @contextlib.contextmanager
-def server(command, path, directory):
-    """Runs `command(port)` until `path` answers, and yields its origin."""
+def server(command, path, directory, port=None):
+    """Runs `command(port)` until `path` answers, and yields its origin. Without `port` it takes a free one."""
 
     def answers():
         with contextlib.suppress(urllib3.exceptions.HTTPError):
             return urllib3.request("GET", origin + path, retries=False).status == 200
 
     with contextlib.closing(PortBlock.reserve()) as ports, open(directory / "server.log", "a") as log:
-        origin = f"http://127.0.0.1:{ports.base}"
-        process = subprocess.Popen(command(ports.base), stdout=log, stderr=log, start_new_session=True)
+        port = port or ports.base
+        origin = f"http://127.0.0.1:{port}"
+        process = subprocess.Popen(command(port), stdout=log, stderr=log, start_new_session=True)
         try:
             wait_until(answers, "the server does not start")
             yield origin

@@ -69,12 +69,23 @@ def program():
 
 
 @pytest.fixture
-def minio(tmp_path):
-    """The endpoint of a MinIO with the key admin:password. It comes from conda-forge."""
+def start_minio():
+    """Returns a context that runs a MinIO with the key admin:password in a folder. It comes from conda-forge."""
     if not shutil.which("micromamba"):
         pytest.skip("micromamba is not installed")
-    variables = minio_variables("admin", "password") | {"HOME": tmp_path, "MINIO_KMS_SECRET_KEY": f"key:{'A' * 43}="}
-    command = ["env", *(f"{name}={value}" for name, value in variables.items())]
-    command += [from_conda(f"minio-server={MINIO_VERSION}", "minio"), "server", tmp_path / "drive", "--address"]
-    with server(lambda port: [*command, f"127.0.0.1:{port}"], "/minio/health/cluster", tmp_path) as origin:
+
+    def start(folder, port=None):
+        folder.mkdir(exist_ok=True)
+        variables = minio_variables("admin", "password") | {"HOME": folder, "MINIO_KMS_SECRET_KEY": f"key:{'A' * 43}="}
+        command = ["env", *(f"{name}={value}" for name, value in variables.items())]
+        command += [from_conda(f"minio-server={MINIO_VERSION}", "minio"), "server", folder / "drive", "--address"]
+        return server(lambda port: [*command, f"127.0.0.1:{port}"], "/minio/health/cluster", folder, port)
+
+    return start
+
+
+@pytest.fixture
+def minio(start_minio, tmp_path):
+    """The endpoint of a MinIO."""
+    with start_minio(tmp_path) as origin:
         yield origin

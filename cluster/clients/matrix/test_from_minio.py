@@ -1,13 +1,15 @@
 """The commands of docs/tutorials/from-minio.md, against the real MinIO. It comes from conda-forge, which needs `micromamba`."""
 
+import contextlib
 import os
 import re
 import subprocess
 
 import pytest
-from lib.cluster import BINARY, code
-from lib.moves import client, history
+from lib.cluster import BINARY, code, wait_until
+from lib.moves import MIB, Move, Tap, client, history
 from lib.pages import REPOSITORY
+from lib.ports import PortBlock
 from store import make_tree
 
 
@@ -62,3 +64,41 @@ def test_move_from_minio(store, program, minio, tmp_path):
     for user, refusal in ("ann", None), ("app", None), ("eve", "InvalidAccessKeyId"):
         s3 = store.s3(access_key=user, secret_key=f"secret-of-{user}")
         assert code(s3.get_object, Bucket="photos", Key="a") == refusal
+
+
+@pytest.mark.on_request
+def test_move_from_a_tiered_minio(store, program, minio, start_minio, tmp_path):
+    """An import from MinIO 2025-01-20 waits for a remote tier that is down, and keeps the expiration of its rule"""
+    store.note("mc (Debian 13)", "2025-04-03")
+    key = "admin", "password"
+
+    def mc(*arguments):
+        variables = {"MC_HOST_old": minio.replace("//", "//admin:password@"), "HOME": str(tmp_path)}
+        subprocess.run([program("minio-client"), *arguments], env=variables, check=True, stdout=subprocess.DEVNULL)
+
+    def classes():
+        return {entry["StorageClass"] for entry in move.old.list_objects_v2(Bucket=move.bucket)["Contents"]}
+
+    with Tap(minio) as tap, contextlib.closing(PortBlock.reserve()) as ports, contextlib.ExitStack() as running:
+        tier = running.enter_context(start_minio(tmp_path / "tier", ports.base))
+        client(tier, key).create_bucket(Bucket="cold")
+        mc(
+            *f"ilm tier add minio old COLD --endpoint {tier} --bucket cold".split(),
+            "--access-key=admin",
+            "--secret-key=password",
+        )
+        move = Move(store.cluster, tap, key)
+        mc(*f"ilm rule add old/{move.bucket} --transition-days 0 --transition-tier COLD --expire-days 400".split())
+        move.put("small")
+        move.upload("parts", {1: 5 * MIB, 2: 100})
+        wait_until(lambda: classes() == {"COLD"}, "MinIO moves no objects to its tier")
+
+        running.close()
+        move.run("--no-wait")
+        wait_until(lambda: move.status().state == "waiting", "the run does not wait")
+        running.enter_context(start_minio(tmp_path / "tier", ports.base))
+        assert move.status("--watch").failed_keys == 0
+        move.finish("--trust-lists")
+        move.assert_equal()
+        (rule,) = move.new.get_bucket_lifecycle_configuration(Bucket=move.bucket)["Rules"]
+        assert rule["Expiration"] == {"Days": 400} and "Transitions" not in rule
