@@ -159,8 +159,7 @@ package struct World: Sendable {
         settings.jobs.pageEntries = 5
         settings.jobs.refetchesAllContent = scenario.seed % 4 >= 2
         settings.jobs.interval = .milliseconds(200)
-        // In half of the runs nodes take jobs from runners that are merely slow.
-        settings.jobs.takeoverDelay = .milliseconds(scenario.seed.isMultiple(of: 2) ? 100 : 1_000)
+        settings.jobs.takeoverDelay = .milliseconds(scenario.hasRivalRunners ? 100 : 1_000)
         settings.partBytesMin = 0
         settings.maintenance.compaction.versions = 4
         settings.maintenance.compaction.pages = 2
@@ -656,4 +655,9 @@ package struct World: Sendable {
         let after = self.history.counts
         return after.failed == before.failed && after.unknown == before.unknown
     }
+}
+
+extension Scenario {
+    /// Whether nodes take jobs from runners that are merely slow, between two of their heartbeats.
+    var hasRivalRunners: Bool { self.seed.isMultiple(of: 2) }
 }

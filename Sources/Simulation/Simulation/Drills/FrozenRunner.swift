@@ -48,6 +48,14 @@ struct FrozenRunner: Sendable {
     private var others: [Member] { self.drill.members.filter { $0 !== self.runner } }
     private var buckets: [BucketName] { Set([self.source.bucket, self.target.bucket]).sorted() }
 
+    /// Whether the job may outlast the freeze of its former runner, without waiting for that node.
+    ///
+    /// The search of a finish for lost content waits one timeout for the frozen node. Rival runners
+    /// take the job from each other faster than that, so each of them begins the search again.
+    private var mayOutlastFreeze: Bool {
+        self.operation == .import && self.drill.scenario.hasRivalRunners
+    }
+
     /// - Precondition: there are three nodes or more, and any one of them may fail.
     func run() async {
         self.drill.cluster.log.record("\(self.runner.name) freezes in a job: \(self.operation)")
@@ -59,7 +67,7 @@ struct FrozenRunner: Sendable {
                 [.move, .delete].contains(self.operation)
                 ? try await self.objects(in: self.source) : nil
             if self.operation != .delete { try await self.deleteObjects(in: self.target) }
-            guard self.simulator.nanoseconds < thaw || !hasFrozen else {
+            guard self.simulator.nanoseconds < thaw || !hasFrozen || self.mayOutlastFreeze else {
                 throw Violation(.noProgress, "clients wait for the runner of a \(self.operation)")
             }
             if hasFrozen {
