@@ -69,21 +69,59 @@ def test_status_metrics_and_recover_name_a_live_move_whose_run_has_failed(new_mo
     assert f"live import of {move.source} into {move.bucket} was open" in plan.stdout
 
 
+def lead_to(move, cluster):
+    """Lets the address of the move's remote lead to a cluster."""
+    root = Key.root(cluster)
+    move.tap.source = cluster.host(1)
+    add_remote(move.cluster, move.tap.origin, (root.access_key, root.secret_key), name=move.remote)
+
+
 def test_no_run_takes_the_target_for_its_source(move, new):
     move.put("early")
     move.run()
     renamed = move.bucket + "-renamed"
     move.command(move.source, renamed, "--yes")
-    root = Key.root(new)
-    move.tap.source = new.host(1)
-    add_remote(new, move.tap.origin, (root.access_key, root.secret_key), name=move.remote)
+    lead_to(move, new)
     for target in move.bucket, renamed:
         for arguments in [move.source, target, "--check"], [move.source, target, "--yes"], ["finish", target]:
             assert "ImportFromItself" in move.command(*arguments, status=1)
     move.command("abandon", renamed, "--yes")
     # Another bucket of the same cluster is a source like any other, if the move begins with it.
-    assert move.report(move.source, move.bucket + "-copy", "--yes").copied_keys == 1
-    move.command("finish", move.bucket + "-copy")
+    assert "INTERNAL" in move.command(move.source, move.bucket + "-copy", "--yes")
+    assert move.report("status", move.bucket + "-copy").copied_keys == 1
+    assert "INTERNAL" in move.command("finish", move.bucket + "-copy")
+
+
+def test_an_address_that_leads_here_is_named_although_no_bucket_has_the_name_of_the_source(move, new):
+    target = move.bucket + "-renamed"
+    move.command(move.source, target, "--yes")
+    lead_to(move, new)
+    assert "ImportFromItself" in move.command("finish", target, status=1)
+
+
+def test_a_move_that_has_begun_within_the_cluster_takes_nothing_from_another_store(move, old, new):
+    """A finish with --delete would delete those keys once the address leads here again."""
+    move.put("far")
+    target = move.bucket + "-renamed"
+    move.new.create_bucket(Bucket=move.bucket)
+    lead_to(move, new)
+    assert "INTERNAL" in move.command(move.source, target, "--dry-run")
+    move.command(move.source, target, "--yes")
+    lead_to(move, old)
+    for arguments in [move.source, target, "--check"], [move.source, target, "--yes"], ["finish", target]:
+        assert "no longer leads to it" in move.command(*arguments, status=1)
+    assert move.new.list_objects_v2(Bucket=target)["KeyCount"] == 0
+    move.command("abandon", target, "--yes")
+
+
+def test_live_moves_within_the_cluster_form_no_loop(move, new):
+    target = move.bucket + "-other"
+    move.new.create_bucket(Bucket=move.bucket)
+    lead_to(move, new)
+    move.command(move.source, target, "--live", "--yes")
+    back = f"{move.remote}/{target}", move.bucket, "--live", "--yes"
+    assert "in a live move itself" in move.command(*back, status=1)
+    move.command("finish", target)
 
 
 def test_a_run_waits_for_the_tier_of_its_source(move):

@@ -151,10 +151,10 @@ final class AccessControl: StoreClient {
             throw S3Error(error, about: request.subject)
         }
         guard text == "\(ImportTarget(name, id: target.id))" else { return }
-        let isTarget = try await self.bucket(request).id == target.id
-        guard !isTarget, target.settings.upstream?.isInternal != false else {
-            throw S3Error(.importFromItself)
-        }
+        // This cluster need not have a bucket with the name of the source, so that is read last.
+        guard target.settings.upstream?.isInternal != false,
+            try await self.bucket(request).id != target.id
+        else { throw S3Error(.importFromItself) }
     }
 
     /// Throws `AccessDenied` if the request expects another bucket owner.

@@ -11,6 +11,9 @@ import Synchronization
 
 /// Finds out what a move would do, and begins it.
 struct ImportPlanner: Sendable {
+    static let internalWarning =
+        "INTERNAL: the remote's address leads to this cluster, so the source is a bucket here, and"
+        + " not one of another store."
     private static let omissionWarning =
         "MinIO's lists omit a/b while an object a exists or has versions. To finish, name the"
         + " keys of its drives with --keys FILE, or pass --trust-lists (docs/reference/import.md)."
@@ -141,6 +144,20 @@ struct ImportPlanner: Sendable {
         return plan.losses
     }
 
+    /// Refuses a run of a move that has begun with a bucket of this cluster, if its address has
+    /// come to lead elsewhere (rule UP-11).
+    ///
+    /// Such a run would import the keys of another store, and a finish against this cluster would
+    /// later delete them as vanished.
+    func checkSourceIsHere() async throws {
+        guard try await !self.isSourceHere() else { return }
+        throw AdminError(
+            .conflict,
+            "the move has begun with the bucket \(self.request.source) of this cluster, and the"
+                + " remote no longer leads to it: abandon the move, and import into a new bucket"
+        )
+    }
+
     // MARK: Settings
 
     /// The settings of the bucket once the move has begun; those that it has here stay.
@@ -208,16 +225,26 @@ struct ImportPlanner: Sendable {
         }
         if !hasBegun {
             upstream.isInternal = try await self.isSourceHere()
+            // Live moves that read from each other would pass each request on until its timeout.
+            if upstream.isInternal, upstream.isLive,
+                try await self.localSource()?.record.settings.readsThrough == true
+            {
+                plan.obstacles.append("The source is in a live move itself: finish that first.")
+            }
             settings[.upstream] = upstream.encoded
         }
         return settings
     }
 
+    /// The bucket of this cluster that has the name of the source; nil if there is none.
+    private func localSource() async throws -> (name: BucketName, record: BucketRecord)? {
+        guard let name = BucketName(self.request.source) else { return nil }
+        return try await self.access.existingBucket(name).map { (name, $0) }
+    }
+
     /// Whether the source is a bucket of this cluster: it then refuses an import into itself.
     private func isSourceHere() async throws -> Bool {
-        guard let name = BucketName(self.request.source),
-            let bucket = try await self.access.existingBucket(name)
-        else { return false }
+        guard let (name, bucket) = try await self.localSource() else { return false }
         let own = ImportTarget(name, id: bucket.id)
         let client = try await self.access.client(of: self.request.remote, importingInto: own)
         return try await RemoteBucket(self.request.source, client: client).refusesOwnImport()
@@ -277,6 +304,7 @@ struct ImportPlanner: Sendable {
 
     private func warnings(about settings: BucketSettings) async throws -> [String] {
         var warnings = settings.readsThrough ? [Self.liveWarning] : []
+        if settings.upstream?.isInternal == true { warnings.append(Self.internalWarning) }
         if self.isPublic(settings) {
             warnings.append("PUBLIC: the bucket allows requests without a key.")
         } else if settings[.policy] != nil || !settings.access.grants.isEmpty {

@@ -175,11 +175,15 @@ extension NodeAccess {
         }
         let (name, _, upstream) = try await self.move(of: bucket)
         var warnings: [String] = []
-        if upstream.state == .open, run.mode == .check || run.mode == .finish {
+        let compares = run.mode == .check || run.mode == .finish
+        if upstream.state == .open, run.mode != .abandon, compares || upstream.isInternal {
             let source = ImportRequest(remote: upstream.remote, source: upstream.bucket)
-            warnings = try await ImportPlanner(source, into: bucket, access: self).compareSettings(
-                before: request
-            )
+            let planner = try await ImportPlanner(source, into: bucket, access: self)
+            if compares { warnings = try await planner.compareSettings(before: request) }
+            if upstream.isInternal {
+                try await planner.checkSourceIsHere()
+                warnings.append(ImportPlanner.internalWarning)
+            }
         }
         let total = request.totalKeys.map { KeyCount(keys: $0, bytes: request.totalBytes ?? 0) }
         do {
