@@ -39,10 +39,11 @@ const remarks = (plan) => [
     [h("strong", null, "Not taken over"), h("ul", null, plan.losses.map((text) => h("li", null, name(text))))],
 ];
 
-/** Starts a run, and shows the settings that differ from those of the source. */
-async function start(bucket, run) {
+/** Starts a run and shows its warnings, except those that the user has just `confirmed` in a plan. */
+async function start(bucket, run, confirmed = []) {
     const { warnings } = await call("POST", `/v1/imports/${encodeURIComponent(bucket)}/run`, run);
-    if (warnings.length) dialog(`Settings of ${bucket}`, warnings.map((text) => notice("warn", name(text))));
+    const unseen = warnings.filter((text) => !confirmed.includes(text));
+    if (unseen.length) dialog(`Warnings about ${bucket}`, unseen.map((text) => notice("warn", name(text))));
 }
 
 function addRemote() {
@@ -142,7 +143,7 @@ async function confirmPlan(bucket, request) {
                 total_bytes: plan.bytes,
             };
             await call("PUT", `/v1/imports/${encodeURIComponent(bucket)}`, request);
-            await start(bucket, run);
+            await start(bucket, run, plan.warnings);
         },
     });
     reading.abort();
