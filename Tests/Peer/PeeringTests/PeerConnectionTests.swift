@@ -279,6 +279,8 @@ struct PeerConnectionTests {
         let pair = try await PeerPair(handler)
         async let reply = pair.call(message("slow"))
         #expect(try await eventually { begun.isSet })
+        let link = pair.network.link(to: PeerPair.serverNode, 0)
+        #expect(try await link.channel() != nil)
         async let shutdown: Void = pair.server.shutdown(within: .seconds(40))
         let refusesConnections = try await eventually {
             let raw = try? await RawPeer.connect(to: pair.server.address, group: pair.group)
@@ -286,6 +288,8 @@ struct PeerConnectionTests {
             return raw == nil
         }
         #expect(refusesConnections)
+        // The client sends calls on the old connection until it has read that the server leaves.
+        #expect(try await eventually { try await link.channel() == nil })
         release.fulfil(())
         await shutdown
         #expect(try await reply.kind == 1)
