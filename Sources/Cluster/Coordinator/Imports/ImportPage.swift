@@ -20,29 +20,28 @@ final class ImportPage: Sendable {
     private static let sourceTriesMax = 5
     /// Requests to the source at a time, for all imports of a node.
     private static let requestsMax = 32
-    /// The part of a limit that allows one request, in bytes per second: stores end slower ones.
-    private static let requestRateMin: UInt64 = 256 << 10
 
     let step: ImportStep
     let bucket: BucketRecord
     let source: any RemoteStore
+    let bandwidth: BandwidthLimit?
     private let requests: AsyncSemaphore
     /// Limits the downloads of more than one chunk, each of which holds several in memory.
     private let longRequests: AsyncSemaphore
-    /// The instant from which the limit of bandwidth allows the bytes that were read so far.
-    private let paidUntil: Mutex<MonotonicInstant>
 
     init(of step: ImportStep, into bucket: BucketRecord, from source: any RemoteStore) {
         self.step = step
         self.bucket = bucket
         self.source = source
-        let rate = step.run.bytesPerSecond
-        let allowed = rate == 0 ? .max : Int(rate / Self.requestRateMin)
+        self.bandwidth = BandwidthLimit(
+            bytesPerSecond: step.run.bytesPerSecond,
+            time: step.metadata.environment.time
+        )
+        let allowed = self.bandwidth?.requestsMax ?? .max
         self.requests = AsyncSemaphore(
             permits: max(1, min(allowed, Self.requestsMax / step.share.ownJobs))
         )
         self.longRequests = AsyncSemaphore(permits: step.share.longKeys)
-        self.paidUntil = Mutex(step.metadata.environment.time.now)
     }
 
     private var time: any TimeSource { self.step.metadata.environment.time }
@@ -163,17 +162,5 @@ final class ImportPage: Sendable {
         defer { self.requests.release() }
         guard !Task.isCancelled else { throw ClusterError(.cancelled) }
         return try await work(self.source)
-    }
-
-    /// Returns when the limit of bandwidth allows bytes that have just been read (token bucket).
-    func pace(bytes: Int) async {
-        guard self.step.run.bytesPerSecond > 0 else { return }
-        let now = self.time.now
-        let cost = Duration.seconds(Double(bytes) / Double(self.step.run.bytesPerSecond))
-        let end = self.paidUntil.withLock { paid in
-            paid = max(paid, now.advanced(by: .milliseconds(-100))).advanced(by: cost)
-            return paid
-        }
-        if now < end { await self.time.sleep(for: now.duration(to: end)) }
     }
 }

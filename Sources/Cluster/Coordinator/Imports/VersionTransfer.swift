@@ -301,7 +301,7 @@ actor ImportedBody: BodySource {
         guard buffer == nil ? self.bytes == size : self.bytes <= size else {
             throw RemoteError(.sourceUnavailable, "it has sent \(self.bytes) of \(size) bytes")
         }
-        await self.transfer.page?.pace(bytes: count)
+        await self.transfer.page?.bandwidth?.pace(bytes: count)
         return buffer
     }
 }
