@@ -259,6 +259,11 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
     case destructionPassedOn = "the destruction of a version counts as a deletion"
     case comparisonRestoresOldVersion = "a comparison replaces a version that was destroyed here"
     case deletionOvertakesWrites = "a deletion is sent before the earlier writes of other keys"
+    case unsentWriteLeavesNoGap = "a write that is deleted before it is sent holds no deletion"
+    case deletionOvertakesFailure = "a deletion is sent although an earlier write is refused"
+    case deletionOvertakesCopy = "a deletion is sent before its object's copy in another bucket"
+    case refusedVersionDropped = "a newer version is sent in place of one that is refused"
+    case newTargetNotCompared = "a target that has been built anew is not compared"
     case copyTrustsName = "a copy is sent as a copy although the target has other content"
 }
 

@@ -71,14 +71,7 @@ package struct PutChange: RegisterChange {
         {
             return .keep(.refused(refusal))
         }
-        var added = self.version
-        // A cache would take an earlier time for proof that the key is unchanged (rule JOB-5).
-        // Replicas that follow each other show the times that their source shows.
-        if let kept = added.keptTime, let shown = record.newest?.lastModified, kept < shown,
-            added.replica == nil || record.newest?.replica == nil
-        {
-            added.keptTime = nil
-        }
+        let added = record.withValidTime(self.version)
         switch record.makeRoom(for: added, at: ballot) {
         case .dropped: break
         case .above(let ceiling): return .retry(above: ceiling)
@@ -127,6 +120,19 @@ extension ObjectRecord {
         } else {
             self.init(versions: [], garbage: [], modified: HybridTime(microseconds: 0))
         }
+    }
+
+    /// A new version without its kept time if the newest one shows a later time (rule JOB-5).
+    ///
+    /// A cache would take an earlier time for proof that the key is unchanged. Replicas that follow
+    /// each other show the times that their source shows.
+    func withValidTime(_ version: Version) -> Version {
+        guard let kept = version.keptTime, let newest = self.newest, kept < newest.lastModified,
+            version.replica == nil || newest.replica == nil
+        else { return version }
+        var version = version
+        version.keptTime = nil
+        return version
     }
 
     /// The outcome of dropping an entry.

@@ -23,7 +23,7 @@ package struct CompleteUploadChange: RegisterChange {
     ///
     /// It is null if ``PutChange/version`` would be.
     package var version: Version
-    package let condition: WriteCondition
+    package var condition: WriteCondition
     package var attempt: RequestTry?
     /// What the key must still have if the completion has a condition.
     package var base = Upload.Base.unknown
@@ -52,10 +52,13 @@ package struct CompleteUploadChange: RegisterChange {
         guard !record.hasClosed(self.upload) else {
             return .keep(record.completion(of: self.version).map { .completed($0) } ?? .notOpen)
         }
-        if let refusal = self.condition.refusal(on: record.current) {
+        if let refusal = self.condition.refusal(in: record)
+            ?? self.condition.refusal(on: record.current)
+        {
             return .keep(.refused(refusal))
         }
         if self.condition != .none, self.base.isOutdated(by: record) { return .keep(.keyChanged) }
+        let added = record.withValidTime(self.version)
         for dropping in [
             self.close(in: &record, at: ballot),
             record.makeRoom(for: self.version, at: ballot),
@@ -66,7 +69,7 @@ package struct CompleteUploadChange: RegisterChange {
             case .refused(let refusal): return .keep(.refused(refusal))
             }
         }
-        let version = record.add(self.version, at: ballot)
+        let version = record.add(added, at: ballot)
         assert(
             record.completion(of: self.version)?.id == version.id,
             "A repeated completion finds it."

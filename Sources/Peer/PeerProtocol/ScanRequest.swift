@@ -37,7 +37,7 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
         case outboxes(BucketID?)
         /// The dead letters of one subscription or of all; their names are encoded `EventID`s.
         case deadLetters(SubscriptionID?)
-        /// Keys of a bucket whose `PendingReplication` has a problem, or has none; it is reported.
+        /// Keys of a bucket whose `PendingReplication` has failed, or has not; it is reported.
         case unreplicated(BucketID, failed: Bool)
         /// The same for all buckets; the names are the keys of rows.
         case replicating(failed: Bool)

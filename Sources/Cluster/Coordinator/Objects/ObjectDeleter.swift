@@ -44,7 +44,7 @@ final class ObjectDeleter: Sendable {
         )
         if let replica = request.replica {
             guard self.metadata.clusterFormat >= .second else { throw ClusterError(.olderRelease) }
-            _ = replica.apply(to: &marker)
+            _ = replica.apply(to: &marker, isLocked: target.bucket.settings.hasObjectLock)
         }
         let attempt = self.idempotency.attempt(
             request.token,
@@ -66,6 +66,8 @@ final class ObjectDeleter: Sendable {
         var latest = target.bucket
         func change(in bucket: BucketRecord) -> DeleteChange {
             latest = bucket
+            // The marker of a replica follows a version, so it must not be backdated (REPL-9).
+            if bucket.settings.hasObjectLock { marker.keptTime = nil }
             var change = DeleteChange(
                 Self.deletion(of: request.version, in: bucket, marker),
                 condition: request.condition,

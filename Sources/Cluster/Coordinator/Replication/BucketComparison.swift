@@ -11,6 +11,10 @@ import Synchronization
 /// cluster only, so it never deletes. Each page may be repeated, and may run on two nodes at once.
 final class BucketComparison: Sendable {
     private static let parallelKeys = 16
+    /// A sample is the oldest few among this many keys at the start of the bucket.
+    private static let sample = (listed: 100, read: 3)
+    /// An outage of this many intervals is a doubt; a sample follows a shorter one.
+    private static let outageIntervals = 1_800
 
     private let link: TargetLink
     private let hasWalkedUnsealed = Atomic(false)
@@ -19,6 +23,95 @@ final class BucketComparison: Sendable {
 
     private var metadata: MetadataClient { self.link.metadata }
     private var operations: ClientOperations { self.link.replicator.operations }
+
+    /// Whether the first copy has been at all keys, although a node is down and it cannot end.
+    var hasWalked: Bool { self.hasWalkedUnsealed.load(ordering: .relaxed) }
+
+    /// Probes the target, and starts a comparison if that may have lost objects (rule REPL-10).
+    ///
+    /// If it `readsSample`, it also looks for some old and some new objects.
+    ///
+    /// - Returns: whether the stored progress is still true.
+    /// - Throws: the error of the probe, after its consequences have been stored.
+    func verify(_ bucket: BucketRecord, readsSample: Bool) async throws -> Bool {
+        let old = bucket.settings.comparison(of: self.link.rules)
+        var progress = old
+        let witnesses = self.link.witnesses
+        let identity: UInt64
+        do { identity = try await self.link.store().profile.identity } catch let error
+            as RemoteError
+        {
+            // A store that lacks the bucket or the key, or is long away, may be built anew.
+            let isLong = self.link.outage >= self.link.interval * Self.outageIntervals
+            if error.problem == .sourceDenied || isLong && old.finished != nil,
+                old.doubted == nil || old.position != []
+            {
+                self.doubt(&progress)
+            }
+            if !witnesses.isEmpty { progress.witnesses = witnesses }
+            if progress != old { try await self.store(progress, in: bucket) }
+            throw error
+        }
+        progress.target = identity
+        if old.target ?? identity != identity {
+            self.doubt(&progress)
+        } else if readsSample, old.position == nil {
+            let recent = old.witnesses + witnesses.filter { !old.witnesses.contains($0) }
+            if try await self.hasLost(recent, in: bucket) { self.doubt(&progress) }
+            if !witnesses.isEmpty { progress.witnesses = witnesses }
+        }
+        guard progress != old else { return true }
+        try await self.store(progress, in: bucket)
+        return false
+    }
+
+    private func doubt(_ progress: inout ComparisonProgress) {
+        #if INJECTED_BUGS
+        if self.metadata.settings.injects(.newTargetNotCompared) { return }
+        #endif
+        progress.doubt(at: self.link.wallTime)
+        self.hasWalkedUnsealed.store(false, ordering: .relaxed)
+    }
+
+    /// A compare-and-swap, which does nothing if the progress is not that of `bucket` any more.
+    private func store(_ progress: ComparisonProgress, in bucket: BucketRecord) async throws {
+        try await self.operations.buckets.set(
+            .replacement(.comparison, of: bucket.settings[.comparison], by: progress.encoded),
+            of: BucketReference(self.link.name, id: bucket.id)
+        )
+    }
+
+    /// Whether the target lacks one of the witnesses, or of the oldest objects.
+    private func hasLost(_ witnesses: [ObjectKey], in bucket: BucketRecord) async throws -> Bool {
+        guard let rule = self.link.rules.rules.first(where: \.isEnabled) else { return false }
+        let listing = self.operations.lister.listing(of: bucket, name: self.link.name) {
+            $0.current?.withoutContent.encoded
+        }
+        let page = try await self.link.replicator.rows(
+            of: .objects(bucket.id, prefix: rule.prefix, delimiter: nil),
+            in: listing,
+            after: nil,
+            limit: Self.sample.listed
+        )
+        let oldest = try page.rows.map {
+            (key: $0.key, time: try Version(decoding: $0.body).modified)
+        }
+        .sorted { $0.time < $1.time }.map(\.key)
+        var found = 0
+        for key in witnesses + oldest where found < witnesses.count + Self.sample.read {
+            do {
+                guard let isLost = try await KeyReplicator(key, link: self.link).isLost() else {
+                    continue
+                }
+                if isLost { return true }
+                found += 1
+            } catch let error as RemoteError where error.problem != .sourceUnavailable {
+                // The comparison gives the key a note with the reason.
+                return true
+            }
+        }
+        return false
+    }
 
     /// Compares one page if a comparison runs or is due, and stores the progress.
     ///
@@ -29,21 +122,16 @@ final class BucketComparison: Sendable {
             let isFirst = old.finished == nil
             if isFirst, position.isEmpty { try await self.seal(bucket) }
             progress.position = try await self.page(after: position, isFirst: isFirst)
-            if progress.position == nil {
-                progress.finished = HybridTime(microseconds: self.link.time.wallMicroseconds)
-            }
+            if progress.position == nil { progress.finish(at: self.link.wallTime) }
         } else {
-            let now = HybridTime(microseconds: self.link.time.wallMicroseconds).seconds
+            let now = self.link.wallTime.seconds
             let last = old.finished?.seconds ?? 0
             // A time in the future counts alike, so that one wrong clock cannot stop comparisons.
             guard max(now, last) - min(now, last) >= max(1, self.link.rules.comparisonSeconds)
             else { return false }
             progress.restart()
         }
-        try await self.operations.buckets.set(
-            .replacement(.comparison, of: bucket.settings[.comparison], by: progress.encoded),
-            of: self.link.name
-        )
+        try await self.store(progress, in: bucket)
         return true
     }
 
@@ -62,7 +150,7 @@ final class BucketComparison: Sendable {
             ).sealEarlierGenerations()
         } catch {
             // A cluster that has lost a node needs its second site most, so the keys go ahead.
-            var position: [UInt8]? = self.hasWalkedUnsealed.load(ordering: .relaxed) ? nil : []
+            var position: [UInt8]? = self.hasWalked ? nil : []
             while let after = position {
                 position = try await self.page(after: after, isFirst: true)
             }

@@ -1,54 +1,32 @@
+import Content
 import MetadataClient
 import ObjectStore
 import PeerProtocol
 import Runtime
-package import StoreModel
+import StoreModel
 import Synchronization
-
-/// What the target of a bucket lacks.
-package struct ReplicationBacklog: Sendable {
-    /// The sum of some notes; only those that the target may still take have bytes and an age.
-    package struct Count: Sendable {
-        package private(set) var keys = 0
-        package private(set) var bytes: UInt64 = 0
-        package private(set) var oldest: HybridTime?
-
-        package init() {}
-
-        package mutating func add(_ note: PendingReplication) {
-            self.keys += 1
-            guard note.problem ?? .refused == .refused else { return }
-            self.bytes &+= note.bytes
-            self.oldest = min(self.oldest ?? note.time, note.time)
-        }
-    }
-
-    package let bucket: BucketName
-    package let rules: ReplicationSettings
-    package var waiting = Count()
-    package var failed = Count()
-    /// Nil until the sender has read it.
-    package var comparison: ComparisonProgress?
-    /// Why nothing is sent, or why the comparison stands still.
-    package var error: String?
-
-    package init(of bucket: BucketName, by rules: ReplicationSettings) {
-        self.bucket = bucket
-        self.rules = rules
-    }
-}
 
 /// The sender of one bucket: counts its notes, and passes their keys to ``KeyReplicator``.
 ///
 /// Small keys, large keys and failed keys each have a lane, so that none waits behind another sort.
 final class BucketReplicator: Sendable {
     /// The keys in flight from this node to one remote, for all its buckets together.
+    ///
+    /// A bucket with a limit of bandwidth has its own, since its keys wait in them.
     struct Slots {
         let small = AsyncSemaphore(permits: 32)
         let large = AsyncSemaphore(permits: 4)
     }
 
-    private enum Lane { case small, large, failed }
+    /// The lane `changed` has the keys that have failed before, and have no problem now.
+    fileprivate enum Lane { case small, large, failed, changed }
+
+    /// The result of a list of the notes that have never failed.
+    private struct WaitingList {
+        let began: MonotonicInstant
+        var order: DeletionOrder
+        var count = ReplicationBacklog.Count()
+    }
 
     private enum Loop: CaseIterable { case waiting, failed, comparison }
 
@@ -59,16 +37,21 @@ final class BucketReplicator: Sendable {
         /// The keys in flight; the task is nil for a moment after its start.
         var active: [ObjectKey: Task<Void, Never>?] = [:]
         var loops: [Task<Void, Never>?] = []
-        /// The time of the latest deletion that the last count has found.
-        var lastDeletion: HybridTime?
-        /// The deletions up to this time wait for no write (rule REPL-7).
-        var released: HybridTime?
+        var gate: DeletionGate
+        var waiting: WaitingList?
+        /// The result of the last list of the other notes, and when that has ended.
+        var failed: (count: ReplicationBacklog.Count, at: MonotonicInstant, notes: Int)?
+        /// As of the last decision about deletions.
+        var heldFrom = UInt64.max
+        var needsDecision = false
+        /// When the target has last been sampled; nil after an outage.
+        var sampled: MonotonicInstant?
         /// Failed keys are retried with exponential back-off.
         var retry: (at: MonotonicInstant, pause: Duration) = (.zero, .zero)
     }
 
-    /// A write counts as earlier than a deletion unless it is this much later, since clocks differ.
-    private static let skewMicroseconds: UInt64 = 1_000_000
+    /// The pause between two samples of the target, in intervals.
+    private static let sampleIntervals = 120
 
     let link: TargetLink
     let slots: Slots
@@ -79,7 +62,13 @@ final class BucketReplicator: Sendable {
         self.link = link
         self.slots = slots
         self.comparison = BucketComparison(link)
-        self.state = Mutex(State(backlog: ReplicationBacklog(of: link.name, by: link.rules)))
+        self.state = Mutex(
+            State(
+                backlog: ReplicationBacklog(of: link.name, by: link.rules),
+                gate: DeletionGate(by: link.rules),
+                sampled: link.time.now
+            )
+        )
     }
 
     private var background: any Background { self.link.metadata.environment.background }
@@ -88,6 +77,10 @@ final class BucketReplicator: Sendable {
     var backlog: ReplicationBacklog {
         self.state.withLock { state in
             var backlog = state.backlog
+            backlog.count = state.failed.flatMap { state.waiting?.count.adding($0.count) }
+            backlog.contact = self.link.contact
+            // A sender that has stopped for new rules has only the errors of its cancellation.
+            guard !self.link.isStopped else { return backlog }
             backlog.error = self.link.error ?? Loop.allCases.compactMap { state.errors[$0] }.first
             return backlog
         }
@@ -116,7 +109,9 @@ final class BucketReplicator: Sendable {
             do {
                 switch loop {
                 case .waiting: pause = try await interval * (1 + self.countWaiting() / 2_000)
-                case .failed: pause = try await interval * (4 + self.countFailed() / 200)
+                case .failed:
+                    if self.isFailedCountDue { try await self.countFailed() }
+                    pause = interval / 2
                 case .comparison: if try await self.compare() { pause = .zero }
                 }
             } catch { failure = "\(error)" }
@@ -132,74 +127,122 @@ final class BucketReplicator: Sendable {
         let progress = bucket.settings.comparison(of: self.link.rules)
         self.state.withLock { $0.backlog.comparison = progress }
         guard !self.link.rules.isPaused else { return false }
-        // An idle bucket must not keep the error of a target that works again.
-        if self.link.error != nil { _ = try? await self.link.store() }
+        let now = self.link.time.now
+        let readsSample = self.state.withLock { state in
+            if self.link.error != nil { state.sampled = nil }
+            let pause = self.link.interval * Self.sampleIntervals
+            return state.sampled.map { now.elapsed(since: $0) >= pause } ?? true
+        }
+        do {
+            guard try await self.comparison.verify(bucket, readsSample: readsSample) else {
+                return true
+            }
+            if readsSample { self.state.withLock { $0.sampled = now } }
+        } catch let error as RemoteError
+            where error.problem != .sourceDenied && progress.finished == nil
+        {
+            // The first copy needs no target, and its notes show the lag.
+        }
         if progress.position?.isEmpty == true, progress.finished != nil {
             self.state.withLock { $0.retry = (.zero, .zero) }
         }
         return try await self.comparison.advance(progress, of: bucket)
     }
 
-    /// Counts the keys that wait, releases deletions, and starts the lanes that have work.
+    /// Counts the notes that have never failed, and starts the lanes that have work.
     private func countWaiting() async throws -> Int {
-        var count = ReplicationBacklog.Count()
-        var firstWrite = UInt64.max
-        var lastDeletion: HybridTime?
-        try await self.forEachNote(failed: false) { _, note in
-            count.add(note)
-            if note.hasVersions { firstWrite = min(firstWrite, note.time.microseconds) }
-            if let time = note.deleted { lastDeletion = max(lastDeletion ?? time, time) }
-            if self.isDue(note) { self.open(note.isLarge ? .large : .small) }
+        var list = WaitingList(
+            began: self.link.time.now,
+            order: DeletionOrder(
+                by: self.link.rules,
+                hasWalked: self.comparison.hasWalked,
+                progress: try await self.link.bucket().settings.comparison(of: self.link.rules)
+            )
+        )
+        var notes = 0
+        try await self.forEachNote(failed: false) { key, note in
+            notes += 1
+            self.add(note, of: key, to: &list.count, and: &list.order)
+            if self.isDue(note, of: key) { self.open(note.lane) }
         }
-        #if INJECTED_BUGS
-        if self.link.metadata.settings.injects(.deletionOvertakesWrites) { firstWrite = .max }
-        #endif
-        self.state.withLock { state in
-            state.backlog.waiting = count
-            // Only a list that has begun after a deletion has all writes from before it.
-            let limit = HybridTime(microseconds: firstWrite.elapsed(since: Self.skewMicroseconds))
-            if self.link.unsentCopies.isKnown {
-                state.released = state.lastDeletion.map { min($0, limit) }
-            }
-            state.lastDeletion = lastDeletion
-        }
-        return count.keys
+        self.state.withLock { [list] in $0.waiting = list }
+        return notes
     }
 
-    private func countFailed() async throws -> Int {
-        var count = ReplicationBacklog.Count()
-
-        try await self.forEachNote(failed: true) { _, note in
-            count.add(note)
-            self.link.unsentCopies.add(note, of: self.link.name)
+    /// A long list is counted less often, unless deletions wait for the result.
+    private var isFailedCountDue: Bool {
+        self.state.withLock { state in
+            guard let waiting = state.waiting else { return false }
+            guard let last = state.failed else { return true }
+            let isUrgent = waiting.order.isNeeded || state.needsDecision
+            let intervals = isUrgent ? last.notes / 2_000 : 4 + last.notes / 200
+            return self.link.time.now.elapsed(since: last.at) >= self.link.interval * intervals
         }
-        self.link.unsentCopies.endCount()
+    }
+
+    /// Counts the other notes, and decides from both lists which deletions are due (rule REPL-7).
+    private func countFailed() async throws {
+        guard let waiting = self.state.withLock({ $0.waiting }) else { return }
+        var order = waiting.order
+        var count = ReplicationBacklog.Count()
+        var notes = 0
+        try await self.forEachNote(failed: true) { key, note in
+            notes += 1
+            self.add(note, of: key, to: &count, and: &order)
+            if note.problem == nil, self.isDue(note, of: key) { self.open(.changed) }
+        }
         let now = self.link.time.now
-        let isDue = self.state.withLock { state in
-            if count.oldest != state.backlog.failed.oldest || count.keys == 0 {
+        let isRetryDue = self.state.withLock { [count, notes, order] state in
+            if count.oldest != state.failed?.count.oldest || count.failed == 0 {
                 state.retry.pause = .zero
             }
-            state.backlog.failed = count
-            guard count.keys > 0, now.elapsed(since: state.retry.at) >= state.retry.pause else {
+            state.failed = (count, now, notes)
+            state.heldFrom = order.heldFrom
+            state.needsDecision = order.isNeeded
+            guard count.failed > 0, now.elapsed(since: state.retry.at) >= state.retry.pause else {
                 return false
             }
-            state.retry = (
-                now,
-                min(
-                    state.retry.pause * 2 + self.link.interval * 4,
-                    self.link.replicator.settings.retryPauseMax
-                )
-            )
+            let pause = state.retry.pause * 2 + self.link.interval * 4
+            state.retry = (now, min(pause, self.link.replicator.settings.retryPauseMax))
             return true
         }
-        if isDue { self.open(.failed) }
-        return count.keys
+        if isRetryDue { self.open(.failed) }
+        guard order.isNeeded else { return }
+        let copies = try await self.link.replicator.unsentCopies.sources(
+            for: self.link,
+            since: waiting.began
+        )
+        self.state.withLock { [order] in
+            $0.gate.update(
+                order,
+                copies: copies,
+                listed: waiting.began...now,
+                at: self.link.wallTime,
+                isTargetUp: self.link.error == nil
+            )
+        }
     }
 
-    private func isDue(_ note: PendingReplication) -> Bool {
-        guard let time = note.deleted, !note.hasVersions, note.edited == nil, note.problem == nil
-        else { return true }
-        return self.state.withLock { $0.released }.map { time <= $0 } ?? false
+    private func add(
+        _ note: PendingReplication,
+        of key: ObjectKey,
+        to count: inout ReplicationBacklog.Count,
+        and order: inout DeletionOrder
+    ) {
+        let (heldFrom, obstacle, isInFlight) = self.state.withLock {
+            ($0.heldFrom, $0.gate.obstacle(to: note, of: key), $0.active[key] != nil)
+        }
+        count.add(note, heldFrom: heldFrom, obstacle: obstacle)
+        #if INJECTED_BUGS
+        let settings = self.link.metadata.settings
+        if settings.injects(.deletionOvertakesWrites), note.hasVersions { return }
+        if settings.injects(.deletionOvertakesFailure), note.problem != nil { return }
+        #endif
+        order.add(note, isInFlight: isInFlight)
+    }
+
+    private func isDue(_ note: PendingReplication, of key: ObjectKey) -> Bool {
+        self.state.withLock { $0.gate.isDue(note, of: key) }
     }
 
     /// Starts a pass over the keys of a lane, unless one is running.
@@ -217,18 +260,19 @@ final class BucketReplicator: Sendable {
 
     private func pass(_ lane: Lane) async throws {
         try await self.link.store()
-        try await self.forEachNote(failed: lane == .failed) { key, note in
-            guard lane == .failed || note.isLarge == (lane == .large), self.isDue(note),
+        try await self.forEachNote(failed: [.failed, .changed].contains(lane)) { key, note in
+            guard note.lane == lane, self.isDue(note, of: key),
                 note.problem != .customerKey || self.link.rules.rule(for: key) == nil,
                 self.state.withLock({ $0.active[key] == nil })
             else { return }
             try await self.link.store()
-            await self.send(key, in: note.isLarge ? self.slots.large : self.slots.small)
+            await self.send(key, from: note)
         }
     }
 
     /// Waits for a slot, and then sends the key in the background.
-    private func send(_ key: ObjectKey, in slots: AsyncSemaphore) async {
+    private func send(_ key: ObjectKey, from note: PendingReplication) async {
+        let slots = note.isLarge ? self.slots.large : self.slots.small
         await slots.acquire()
         let isFree = self.state.withLock { state in
             guard state.active[key] == nil, !self.link.isStopped else { return false }
@@ -239,7 +283,9 @@ final class BucketReplicator: Sendable {
         let task = self.background.run {
             await RequestBatcher.batching {
                 // The note stays after an error, so a later pass tries again.
-                _ = try? await KeyReplicator(key, link: self.link).run(while: self.isDue)
+                _ = try? await KeyReplicator(key, link: self.link).run(from: note) {
+                    self.isDue($0, of: key)
+                }
             }
             _ = self.state.withLock { $0.active.removeValue(forKey: key) }
             slots.release()
@@ -251,20 +297,20 @@ final class BucketReplicator: Sendable {
         failed: Bool,
         visit: (ObjectKey, PendingReplication) async throws -> Void
     ) async throws {
-        var position: [UInt8]?
-        repeat {
-            let page = try await self.link.replicator.notes(
-                in: self.link.name,
-                bucket: try await self.link.bucket(),
-                failed: failed,
-                after: position
-            )
-            for (key, note) in page.notes { try await visit(key, note) }
-            position = page.next
-        } while position != nil
+        try await self.link.replicator.forEachNote(
+            in: self.link.name,
+            failed: failed,
+            bucket: { try await self.link.bucket() },
+            visit: visit
+        )
     }
 }
 
 extension PendingReplication {
     fileprivate var isLarge: Bool { self.bytes > Limit.chunkBytes }
+
+    fileprivate var lane: BucketReplicator.Lane {
+        guard self.hasFailed else { return self.isLarge ? .large : .small }
+        return self.problem == nil ? .changed : .failed
+    }
 }

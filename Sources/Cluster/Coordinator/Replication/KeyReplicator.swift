@@ -1,5 +1,4 @@
 import Content
-import Logging
 import Manifests
 import MetadataClient
 import Metrics
@@ -22,10 +21,8 @@ final class KeyReplicator {
     private let link: TargetLink
     private var failures = 0
     private var lastSent: VersionID?
-    /// The version that is on its way, if later ones wait behind it.
-    private var oldVersion: VersionName?
-    /// Set once such a version is refused, which must not keep the newest one from the target.
-    private var skipsHistory = false
+    /// The step that is being executed.
+    private var attempt: ReplicationStep?
 
     init(_ key: ObjectKey, link: TargetLink) {
         self.name = ObjectName(link.name, key)
@@ -36,9 +33,17 @@ final class KeyReplicator {
     private var manifests: ManifestStore { self.link.replicator.operations.versions.manifests }
 
     /// Works on the key's note until it is gone, has a problem, or is not due.
-    func run(while isDue: (PendingReplication) -> Bool) async throws {
+    ///
+    /// `listed` is the note as a list has shown it; it is due.
+    func run(from listed: PendingReplication, while isDue: (PendingReplication) -> Bool)
+        async throws
+    {
         guard self.link.rules.rule(for: self.name.key) != nil else {
             try await self.change { .discard(through: $0.generation) }
+            return
+        }
+        guard listed.hasWork else {
+            try await self.acknowledge(ReplicationStep(dropping: listed, closingGap: true))
             return
         }
         for _ in 0..<Self.stepsMax {
@@ -61,7 +66,7 @@ final class KeyReplicator {
     /// `stale` is a version whose replica may have got outdated tags or locks from this sender.
     @discardableResult
     func requestComparison(repairing stale: Version? = nil) async throws -> PendingReplication? {
-        let now = HybridTime(microseconds: self.link.time.wallMicroseconds)
+        let now = self.link.wallTime
         return try await self.change {
             .compare(generation: $0.generation, at: now, edited: stale?.modified)
         }.new
@@ -78,40 +83,72 @@ final class KeyReplicator {
                 at: self.link.rules.started
             )
             probe.compares = true
-            guard
-                let step = try await self.plan(
-                    for: found,
-                    in: store,
-                    note: { $0.replication == nil ? probe : nil }
-                )
-            else { return }
-            if case .update = step.action {
-                return try await self.execute(step, on: found, in: store)
+            // A key that has a note gets the request in any case: its own work may be only an edit.
+            if let step = try await self.plan(
+                for: found,
+                in: store,
+                note: { $0.replication == nil ? probe : nil }
+            ) {
+                if case .update = step.action {
+                    return try await self.execute(step, on: found, in: store)
+                }
+                guard step.action != nil || step.rest != nil else { return }
             }
-            guard step.action != nil || step.rest != nil else { return }
         } catch is RemoteError {
             try await self.link.store(after: self.link.time.now)
         }
         try await self.requestComparison()
     }
 
+    /// Whether the target lacks the key's object, or has an older one; nil unless that has arrived.
+    func isLost() async throws -> Bool? {
+        let before = try await self.metadata.record(try await self.location())
+        guard before.replication == nil, let version = before.current, version.isOriginal,
+            !version.needsCustomerKey
+        else { return nil }
+        switch try await self.find(in: try await self.link.store()).state(beside: version) {
+        case .replica(let mark) where mark.version == version.id || mark.time > version.modified:
+            return false
+        case .unmarked: return nil
+        case .replica, .empty, .deleted:
+            let after = try await self.metadata.record(try await self.location())
+            return after.replication == nil && after.modified == before.modified ? true : nil
+        }
+    }
+
+    /// Gives up what has failed at the key.
+    ///
+    /// - Returns: false, with nothing changed, unless the key has a problem and keeps it meanwhile.
+    func skip() async throws -> Bool {
+        let step = try await self.manifests.archive.read(try await self.location()) {
+            record,
+            pages in
+            record.replication.flatMap {
+                $0.problem == nil ? nil : ReplicationStep(skipping: $0, of: record, pages: &pages)
+            }
+        }
+        guard let step else { return false }
+        return try await self.acknowledge(step).old == step.note
+    }
+
     /// - Returns: the note afterwards.
     private func step(if isDue: (PendingReplication) -> Bool) async throws -> PendingReplication? {
+        self.attempt = nil
         let store = try await self.link.store()
         let found = try await self.find(in: store)
         guard let step = try await self.plan(for: found, in: store, note: { $0.replication }),
             isDue(step.note)
         else { return nil }
         await self.metadata.environment.failpoint(.job)
+        self.attempt = step
         try await self.execute(step, on: found, in: store)
-        if let rest = step.rest { self.link.unsentCopies.add(rest, of: self.link.name) }
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.acknowledgementIgnoresChange), step.rest == nil {
             return try await self.change { .discard(through: $0.generation) }.new
         }
         #endif
         if step.rest == step.note { return step.note }
-        let (old, new) = try await self.change { _ in .acknowledge(step) }
+        let (old, new) = try await self.acknowledge(step)
         // Another sender has finished the note meanwhile, and this write may have replaced its own.
         if step.action != nil, old?.created != step.note.created {
             return try await self.requestComparison(repairing: step.written)
@@ -131,30 +168,26 @@ final class KeyReplicator {
             await self.link.time.sleep(for: self.link.interval * (self.failures - 1))
             return true
         }
-        if self.oldVersion != nil, !self.skipsHistory,
-            ![.sourceUnavailable, .targetChanged, .storageFull].contains(error.problem)
-        {
-            self.skipsHistory = true
-            return true
-        }
         let record = try await self.metadata.record(try await self.location())
-        guard let note = record.replication else { return false }
+        guard let note = record.replication, note.hasWork else { return false }
         // The target may refuse even the read of a key that has nothing to send any more.
         var step = ReplicationStep(
             refusing: note,
+            in: self.attempt,
             as: error.problem == .unsupportedKey ? .unsupportedKey : .refused,
             detail: error.description
         )
         if record.versions.isEmpty, note.deleted == nil || error.problem == .unsupportedKey {
             step = ReplicationStep(dropping: note)
         }
-        if let rest = step.rest { self.link.unsentCopies.add(rest, of: self.link.name) }
-        if step.rest != note { try await self.change { _ in .acknowledge(step) } }
+        if step.rest != note { try await self.acknowledge(step) }
         return false
     }
 
     private func find(in store: any ReplicaStore) async throws -> TargetObject {
-        guard let name = ReplicaName(of: self.name, at: self.link.rules.target) else {
+        guard
+            let name = ReplicaName(of: self.name.key, in: self.link.id, at: self.link.rules.target)
+        else {
             throw RemoteError(.unsupportedKey, "the key is too long with the target's prefix")
         }
         return try await store.find(name, version: nil)
@@ -166,17 +199,24 @@ final class KeyReplicator {
         note: (ObjectRecord) -> PendingReplication?
     ) async throws -> ReplicationStep? {
         let location = try await self.location()
-        let situation = self.injectingBugs(
-            into: .init(
-                of: self.name.key,
-                by: self.link.rules,
-                versioning: location.bucket.settings.versioning,
-                target: found.state,
-                targetKeepsVersions: store.profile.keepsVersions && !self.skipsHistory
-            )
+        let situation = ReplicationStep.Situation(
+            of: self.name.key,
+            by: self.link.rules,
+            versioning: location.bucket.settings.versioning,
+            target: found.state,
+            targetKeepsVersions: store.profile.keepsVersions
         )
         return try await self.manifests.archive.read(location) { record, pages in
-            note(record).map { ReplicationStep(for: $0, of: record, in: situation, pages: &pages) }
+            var situation = situation
+            situation.target = found.state(beside: record.current)
+            return note(record).map {
+                ReplicationStep(
+                    for: $0,
+                    of: record,
+                    in: self.injectingBugs(into: situation),
+                    pages: &pages
+                )
+            }
         }
     }
 
@@ -190,6 +230,7 @@ final class KeyReplicator {
         if self.metadata.settings.injects(.comparisonRestoresOldVersion) {
             situation.hasVersions = false
         }
+        if self.metadata.settings.injects(.refusedVersionDropped) { situation.sendsHistory = false }
         #endif
         return situation
     }
@@ -208,29 +249,33 @@ final class KeyReplicator {
                     "the target confirms the object, and does not keep it"
                 )
             }
-            if step.rest?.hasVersions == true { self.oldVersion = version.name }
+            try self.checkKeepsLock(of: version, in: store)
             let origin = step.note.copy.flatMap { $0.version == version.id ? $0.origin : nil }
             try await self.send(version, origin: origin, replacing: found, in: store)
             self.lastSent = version.id
-            if let skipped = self.oldVersion.take(), self.skipsHistory {
-                self.link.replicator.logger.warning(
-                    "the target lacks old versions, since it has refused one",
-                    metadata: ["object": "\(self.name)", "version": "\(skipped)"]
-                )
-            }
+            self.link.recordArrival(of: self.name.key, isNew: found.mark == nil)
         case .update(let version, let keepsEdits):
+            try self.checkKeepsLock(of: version, in: store)
             let replica = try await self.search(
                 from: found,
                 like: (version.size, version.lastModified),
                 in: store
             ) { $0.mark?.version == version.id }
             if let replica { try await store.update(replica, to: version, keepsEdits: keepsEdits) }
-        case .delete(let time):
-            guard !self.link.unsentCopies.holds(self.name.key) else {
-                throw RemoteError(.differs, "the deletion waits for a copy that cannot be sent")
-            }
-            try await store.delete(found, at: time)
+        case .delete(let time): try await store.delete(found, at: time)
         }
+    }
+
+    /// Refuses a version whose replica would lose its lock, unless an administrator allows that.
+    private func checkKeepsLock(of version: Version, in store: any ReplicaStore) throws {
+        guard !store.profile.hasObjectLock, !self.link.rules.dropsLocks,
+            version.lock.legalHold == true
+                || version.lock.retention?.until ?? 0 > self.link.wallTime.seconds
+        else { return }
+        throw RemoteError(
+            .differs,
+            "the target has no object lock (allow that with: triolet replication add --yes)"
+        )
     }
 
     private func send(
@@ -281,12 +326,12 @@ final class KeyReplicator {
     private func twin(of origin: CopyOrigin, in store: any ReplicaStore) async throws
         -> TargetObject?
     {
-        let rules =
+        let bucket =
             origin.bucket == self.link.name
-            ? self.link.rules
-            : try? await self.metadata.bucketRecord(origin.bucket).settings.replication
-        guard let target = rules?.target, target.remote == self.link.rules.target.remote,
-            let name = ReplicaName(of: ObjectName(origin.bucket, origin.key), at: target)
+            ? try await self.link.bucket() : try? await self.metadata.bucketRecord(origin.bucket)
+        guard origin.checksum != nil, let bucket, let target = bucket.settings.replication?.target,
+            target.remote == self.link.rules.target.remote,
+            let name = ReplicaName(of: origin.key, in: bucket.id, at: target)
         else { return nil }
         let current = try await store.find(name, version: nil)
         #if INJECTED_BUGS
@@ -335,6 +380,11 @@ final class KeyReplicator {
 
     private func location() async throws -> ObjectLocation {
         ObjectLocation(name: self.name, bucket: try await self.link.bucket())
+    }
+
+    @discardableResult
+    private func acknowledge(_ step: ReplicationStep) async throws -> ReplicationChange.Outcome {
+        try await self.change { _ in .acknowledge(step, at: self.metadata.ballots.now()) }
     }
 
     /// Changes the note, in a generation in which the bucket has the link's rules.

@@ -37,7 +37,9 @@ package final class Replicator: Sendable {
     let operations: ClientOperations
     let settings: ReplicatorSettings
     let logger: Logger
+    let unsentCopies = UnsentCopies()
     private let senders = Mutex<[BucketReplicator]>([])
+    private let buckets = Mutex<[ReplicatedBucket]>([])
 
     init(operations: ClientOperations, settings: ReplicatorSettings, logger: Logger) {
         self.operations = operations
@@ -62,6 +64,17 @@ package final class Replicator: Sendable {
     /// The buckets that this node sends.
     package var backlogs: [ReplicationBacklog] { self.senders.withLock { $0 }.map(\.backlog) }
 
+    /// All buckets with rules, if this node stores the records of buckets; otherwise none.
+    var replicatedBuckets: [ReplicatedBucket] { self.buckets.withLock { $0 } }
+
+    /// Those of them that have had their rules long enough for some node to send them.
+    package var bucketsNeedingSender: [BucketName] {
+        let now = self.metadata.environment.time.now
+        return self.replicatedBuckets.filter {
+            now.elapsed(since: $0.found) >= self.settings.interval * 20
+        }.map(\.name)
+    }
+
     package func stop() {
         for sender in self.senders.withLock({ exchange(&$0, with: []) }) { sender.stop() }
     }
@@ -69,13 +82,19 @@ package final class Replicator: Sendable {
     /// Tries a target with the key that its remote has now.
     ///
     /// - Throws: `RemoteError`, or a `ClusterError`.
-    package func open(_ target: ReplicationTarget) async throws -> any ReplicaStore {
+    package func open(_ target: ReplicationTarget, throttle: UploadThrottle? = nil) async throws
+        -> any ReplicaStore
+    {
         guard let connector = self.settings.connector else { throw ClusterError(.notReady) }
         let remote = try await self.metadata.remote(target.remote)
-        return try await connector.open(target, at: remote)
+        do { return try await connector.open(target, at: remote, throttle: throttle) } catch {
+            guard error.problem == .sourceDenied else { throw error }
+            let cure = "a Triolet needs: triolet replication accept \(target.bucket)"
+            throw RemoteError(.sourceDenied, "\(error) (\(cure))")
+        }
     }
 
-    /// A page of the keys of a bucket that wait, or of those that have failed.
+    /// A page of the keys of a bucket whose notes have never failed, or of the others.
     package func notes(
         in name: BucketName,
         bucket: BucketRecord,
@@ -83,7 +102,7 @@ package final class Replicator: Sendable {
         after position: [UInt8]?
     ) async throws(ClusterError) -> NotePage {
         let listing = self.operations.lister.listing(of: bucket, name: name) { record in
-            record.replication.flatMap { ($0.problem != nil) == failed ? $0.encoded : nil }
+            record.replication.flatMap { $0.hasFailed == failed ? $0.encoded : nil }
         }
         let page = try await self.rows(
             of: .unreplicated(bucket.id, failed: failed),
@@ -98,15 +117,38 @@ package final class Replicator: Sendable {
         )
     }
 
+    /// Lists one of the two indexes of a bucket; `bucket` returns its record before each page.
+    func forEachNote(
+        in name: BucketName,
+        failed: Bool,
+        bucket: () async throws -> BucketRecord,
+        visit: (ObjectKey, PendingReplication) async throws -> Void
+    ) async throws {
+        var position: [UInt8]?
+        repeat {
+            let page = try await self.notes(
+                in: name,
+                bucket: try await bucket(),
+                failed: failed,
+                after: position
+            )
+            for (key, note) in page.notes { try await visit(key, note) }
+            position = page.next
+        } while position != nil
+    }
+
     /// A page of a listing; it skips a damaged record, which `triolet status` reports anyway.
-    func rows(of subject: ScanRequest.Subject, in listing: Listing, after position: [UInt8]?)
-        async throws(ClusterError) -> (rows: [(key: ObjectKey, body: [UInt8])], next: [UInt8]?)
-    {
+    func rows(
+        of subject: ScanRequest.Subject,
+        in listing: Listing,
+        after position: [UInt8]?,
+        limit: Int = .max
+    ) async throws(ClusterError) -> (rows: [(key: ObjectKey, body: [UInt8])], next: [UInt8]?) {
         do throws(ClusterError) {
             let page = try await listing.entries(
                 subject,
                 after: position,
-                limit: self.settings.pageEntries
+                limit: min(limit, self.settings.pageEntries)
             )
             var rows: [(key: ObjectKey, body: [UInt8])] = []
             for case .row(.object(_, let key), let body) in page.entries {
@@ -124,7 +166,8 @@ package final class Replicator: Sendable {
     /// Starts and stops the senders of this node.
     ///
     /// The replicas of the buckets' records share the buckets, and stand in for each other. So a
-    /// cluster without replication reads local rows only.
+    /// cluster without replication reads local rows only. A full node may lack the newest rows, so
+    /// it sends only if all that are up are full.
     private struct Election: Worker {
         let name = "replicate-buckets"
         let replicator: Replicator
@@ -148,28 +191,41 @@ package final class Replicator: Sendable {
                 rows += page.rows.count
                 after = page.next
             } while after != nil
+            self.replicator.remember(buckets)
             let up = buckets.isEmpty ? [] : await metadata.nodesUp()
             let replicas = metadata.layouts.layout?.replicaSet(of: .system) ?? []
+            let able = replicas.filter { up.contains($0) && metadata.local.hasRoom(on: [$0]) }
             let own = buckets.filter { _, id in
                 let first = Int(id.number % UInt64(max(1, replicas.count)))
-                return (replicas[first...] + replicas[..<first]).first(where: up.contains)
-                    == metadata.caller.own
+                return (replicas[first...] + replicas[..<first]).first {
+                    able.isEmpty ? up.contains($0) : able.contains($0)
+                } == metadata.caller.own
             }
             await self.replicator.send(own.map(\.name))
             return .after(self.replicator.settings.interval * (2 + rows / 100))
         }
     }
 
+    private func remember(_ found: [(name: BucketName, id: BucketID)]) {
+        let now = self.metadata.environment.time.now
+        self.buckets.withLock { buckets in
+            let times = Dictionary(buckets.map { ($0.id, $0.found) }) { first, _ in first }
+            buckets = found.map { ReplicatedBucket(name: $0, id: $1, found: times[$1] ?? now) }
+        }
+    }
+
     /// Makes this node the sender of exactly these buckets.
+    ///
+    /// A sender that has stopped for new rules stays listed until its successor exists.
     private func send(_ names: [BucketName]) async {
         let wanted = Set(names)
         for sender in self.senders.withLock({ $0 }) where !wanted.contains(sender.link.name) {
             sender.stop()
         }
-        let running = self.senders.withLock { senders in
-            senders.removeAll { $0.link.isStopped }
-            return Set(senders.map(\.link.name))
-        }
+        let stopped = self.senders.withLock { $0 }.filter(\.link.isStopped)
+        defer { self.senders.withLock { $0.removeAll { old in stopped.contains { $0 === old } } } }
+        let running = Set(self.senders.withLock { $0 }.map(\.link.name))
+            .subtracting(stopped.map(\.link.name))
         for name in names where !running.contains(name) {
             // The local row may be behind.
             guard let bucket = try? await self.metadata.bucketRecord(name),
@@ -178,8 +234,12 @@ package final class Replicator: Sendable {
             else { continue }
             let link = TargetLink(of: name, id: bucket.id, by: rules, replicator: self)
             let sender = self.senders.withLock { senders in
-                let other = senders.first { $0.link.rules.target.remote == rules.target.remote }
+                let other = senders.first {
+                    $0.link.rules.target.remote == rules.target.remote
+                        && $0.link.rules.bytesPerSecond == 0 && rules.bytesPerSecond == 0
+                }
                 let sender = BucketReplicator(link, slots: other?.slots ?? .init())
+                senders.removeAll { $0.link.name == name }
                 senders.append(sender)
                 return sender
             }
@@ -228,6 +288,14 @@ package final class Replicator: Sendable {
     }
 }
 
+/// A bucket that has rules, by the local row.
+struct ReplicatedBucket: Sendable {
+    let name: BucketName
+    let id: BucketID
+    /// When this node has first seen the rules.
+    let found: MonotonicInstant
+}
+
 /// Keys with their notes, in order.
 package struct NotePage: Sendable {
     package let notes: [(key: ObjectKey, note: PendingReplication)]
@@ -236,5 +304,5 @@ package struct NotePage: Sendable {
 }
 
 extension BucketSettings {
-    fileprivate var isReplicating: Bool { self.replication?.rules.isEmpty == false }
+    var isReplicating: Bool { self.replication?.rules.isEmpty == false }
 }

@@ -14,27 +14,57 @@ final class TargetLink: Sendable {
     let name: BucketName
     let rules: ReplicationSettings
     let replicator: Replicator
-    let unsentCopies = UnsentCopies()
-    private let id: BucketID
+    let id: BucketID
+    private let throttle: UploadThrottle?
+    private let logsOutages: Bool
+    private let lastContact = Mutex<HybridTime?>(nil)
+    private let downSince = Mutex<MonotonicInstant?>(nil)
+    private let sent = Mutex<(created: ObjectKey?, replaced: ObjectKey?)>((nil, nil))
     private let stopped = Atomic(false)
     private let probing = AsyncMutex()
     private let probe = Mutex<(result: Result<any ReplicaStore, any Error>, at: MonotonicInstant)?>(
         nil
     )
 
-    init(of name: BucketName, id: BucketID, by rules: ReplicationSettings, replicator: Replicator) {
+    init(
+        of name: BucketName,
+        id: BucketID,
+        by rules: ReplicationSettings,
+        replicator: Replicator,
+        logsOutages: Bool = true
+    ) {
         self.name = name
         self.id = id
         self.rules = rules
         self.replicator = replicator
+        self.logsOutages = logsOutages
+        self.throttle = BandwidthLimit(
+            bytesPerSecond: rules.bytesPerSecond,
+            time: replicator.metadata.environment.time
+        ).map(UploadThrottle.init)
     }
 
     var metadata: MetadataClient { self.replicator.metadata }
     var time: any TimeSource { self.metadata.environment.time }
     var interval: Duration { self.replicator.settings.interval }
+    var wallTime: HybridTime { HybridTime(microseconds: self.time.wallMicroseconds) }
+    /// When the target has last passed a probe.
+    var contact: HybridTime? { self.lastContact.withLock { $0 } }
     var isStopped: Bool { self.stopped.load(ordering: .relaxed) }
 
     func stop() { self.stopped.store(true, ordering: .relaxed) }
+
+    /// How long all probes have failed.
+    var outage: Duration { self.downSince.withLock { $0 }.map(self.time.now.elapsed) ?? .zero }
+
+    /// The last key that was new to the target, and the last one that was not.
+    var witnesses: [ObjectKey] {
+        self.sent.withLock { [$0.created, $0.replaced].compactMap(\.self) }
+    }
+
+    func recordArrival(of key: ObjectKey, isNew: Bool) {
+        self.sent.withLock { if isNew { $0.created = key } else { $0.replaced = key } }
+    }
 
     /// Why the last probe has failed; nil if it has not.
     var error: String? {
@@ -77,7 +107,9 @@ final class TargetLink: Sendable {
             return try result.get()
         }
         do {
-            let store = try await self.replicator.open(self.rules.target)
+            let store = try await self.replicator.open(self.rules.target, throttle: self.throttle)
+            self.lastContact.withLock { $0 = self.wallTime }
+            self.downSince.withLock { $0 = nil }
             self.probe.withLock { $0 = (.success(store), now) }
             if wasDown {
                 self.replicator.logger.info(
@@ -88,7 +120,8 @@ final class TargetLink: Sendable {
             return store
         } catch {
             self.probe.withLock { $0 = (.failure(error), self.time.now) }
-            if !wasDown, !self.isStopped {
+            self.downSince.withLock { $0 = $0 ?? now }
+            if !wasDown, !self.isStopped, self.logsOutages {
                 self.replicator.logger.warning(
                     "replication waits for its target",
                     metadata: ["bucket": "\(self.name)", "error": "\(error)"]

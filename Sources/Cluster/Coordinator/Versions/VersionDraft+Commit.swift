@@ -46,7 +46,8 @@ extension VersionDraft {
         version.hasOpaqueETag = content.hasOpaqueETag
         guard let replica else { return version }
         guard self.metadata.clusterFormat >= .second else { throw ClusterError(.olderRelease) }
-        guard replica.apply(to: &version) else {
+        guard replica.apply(to: &version, isLocked: self.target.bucket.settings.hasObjectLock)
+        else {
             throw ClusterError(.preconditionFailed, "the replica has another checksum")
         }
         #if INJECTED_BUGS
@@ -86,6 +87,8 @@ extension VersionDraft {
             return try await self.metadata.change(self.target, as: .put, terms) { bucket in
                 try self.checkStillValid(version, in: bucket)
                 try self.checkEncryption(of: version, in: bucket)
+                var version = version
+                let condition = try await self.refuseBackdating(&version, if: condition, in: bucket)
                 var put = PutChange(version, condition: condition, request: request)
                 try await self.metadata.applySettings(of: bucket, to: &put.version)
                 return put
@@ -127,10 +130,33 @@ extension VersionDraft {
             try await self.metadata.change(self.target, terms) { bucket in
                 try self.checkEncryption(of: version, in: bucket)
                 var change = change
+                change.condition = try await self.refuseBackdating(
+                    &change.version,
+                    if: condition,
+                    in: bucket
+                )
                 try await self.metadata.applySettings(of: bucket, to: &change.version)
                 return change
             }
         }
+    }
+
+    /// Under object lock only the first version of a key keeps the time of its source (REPL-9).
+    ///
+    /// Otherwise a replica could change what a restore to an earlier time finds.
+    ///
+    /// - Returns: the condition of the change; a kept time requires that the key is still empty.
+    private func refuseBackdating(
+        _ version: inout Version,
+        if condition: WriteCondition,
+        in bucket: BucketRecord
+    ) async throws(ClusterError) -> WriteCondition {
+        guard version.replica != nil, bucket.settings.hasObjectLock else { return condition }
+        if condition == .absent, try await self.metadata.record(self.target).newest == nil {
+            return .newest(nil)
+        }
+        version.keptTime = nil
+        return condition
     }
 
     /// Records the version of a rename at its target, where it has no effect until the source's

@@ -178,6 +178,11 @@ extension MetadataClient {
             context?.hasVersions = false
             return context
         }
+        if self.settings.injects(.unsentWriteLeavesNoGap) {
+            var context = ReplicationContext(of: key, in: bucket, origin: origin)
+            context?.ordersDeletions = false
+            return context
+        }
         #endif
         return ReplicationContext(of: key, in: bucket, origin: origin)
     }

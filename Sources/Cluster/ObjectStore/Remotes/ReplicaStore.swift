@@ -4,9 +4,10 @@ package import StoreModel
 package protocol ReplicaConnector: Sendable {
     /// Asks the target what it is; so this fails if its bucket or its key does not work.
     ///
-    /// The secret of `remote` is plain.
-    func open(_ target: ReplicationTarget, at remote: RemoteRecord) async throws(RemoteError)
-        -> any ReplicaStore
+    /// The secret of `remote` is plain. The problem `sourceDenied` says that the store has
+    /// answered, and lacks the bucket or refuses the key.
+    func open(_ target: ReplicationTarget, at remote: RemoteRecord, throttle: UploadThrottle?)
+        async throws(RemoteError) -> any ReplicaStore
 }
 
 /// What a target can do.
@@ -17,6 +18,8 @@ package struct TargetProfile: Hashable, Sendable {
     package var hasObjectLock = false
     /// Whether it has a schedule of snapshots.
     package var takesSnapshots = false
+    /// Changes when the bucket is replaced or restored; 0 at a store that does not tell.
+    package var identity: UInt64 = 0
 
     package init() {}
 }
@@ -29,11 +32,11 @@ package struct ReplicaName: Hashable, Sendable {
     package let source: UInt64
 
     /// Nil if the key would be too long.
-    package init?(of object: ObjectName, at target: ReplicationTarget) {
-        guard let key = target.key(for: object.key) else { return nil }
+    package init?(of source: ObjectKey, in bucket: BucketID, at target: ReplicationTarget) {
+        guard let key = target.key(for: source) else { return nil }
         self.bucket = target.bucket
         self.key = key
-        self.source = ReplicaMark.source(object.key, in: object.bucket.name)
+        self.source = ReplicaMark.source(source, in: bucket)
     }
 }
 
@@ -54,6 +57,28 @@ package struct TargetObject: Sendable {
 
     package var mark: ReplicaMark? {
         if case .replica(let mark) = self.state { mark } else { nil }
+    }
+
+    /// The state, in which an object with a version's mark and other content is an older replica.
+    package func state(beside version: Version?) -> TargetState {
+        guard let version, let object = self.object, let mark = self.mark,
+            mark.version == version.id
+        else { return self.state }
+        let hasOtherChecksum = version.checksums.contains {
+            $0.parts == 0 && object.checksum?.parts == 0
+                && $0.algorithm == object.checksum?.algorithm && $0 != object.checksum
+        }
+        // Only the ETag of a plain object that was written at once follows from its content.
+        let md5s = [version.etag, object.etag].compactMap { $0.flatMap { Hexadecimal.bytes($0) } }
+        let hasOtherMD5 =
+            md5s.count == 2 && md5s[0] != md5s[1] && !version.hasOpaqueETag
+            && object.encryption == nil
+        guard object.size != version.size || hasOtherChecksum || hasOtherMD5 else {
+            return self.state
+        }
+        return .replica(
+            ReplicaMark(source: mark.source, version: .unstored, time: version.modified)
+        )
     }
 }
 

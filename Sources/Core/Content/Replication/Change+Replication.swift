@@ -31,13 +31,14 @@ extension DeleteChange {
     package func replicationEffect(of outcome: Outcome) -> ReplicationEffect? {
         // The deletion of a replica is not passed on again (rule REPL-4).
         if case .replica = self.condition { return nil }
-        return if case .hide(let marker) = self.deletion { .addition(marker) } else { .removal }
+        if case .hide(let marker) = self.deletion { return .addition(marker) }
+        return outcome == .markerDeleted ? .markerRemoval : .removal
     }
 }
 
 extension DeleteVersionsChange {
     package func replicationEffect(of outcome: [DeleteChange.Outcome]) -> ReplicationEffect? {
-        .removal
+        outcome.contains(.markerDeleted) ? .markerRemoval : .removal
     }
 }
 
@@ -63,7 +64,7 @@ extension ImportChange {
         return switch self.step {
         case .add: newest.map { .addition($0) }
         case .update: newest.map { .edit(HybridTime(microseconds: 0)...$0.modified) }
-        case .removeNewest: .removal
+        case .removeNewest: .markerRemoval
         }
     }
 }

@@ -10,7 +10,7 @@ package enum ReplicationChange: RegisterChange {
     /// It also sends the tags and the lock of the version whose time is `edited`.
     case compare(generation: UInt64, at: HybridTime, edited: HybridTime?)
     /// Records that a step is done: a compare-and-swap on the note that it was planned for.
-    case acknowledge(ReplicationStep)
+    case acknowledge(ReplicationStep, at: HybridTime)
     /// Removes a note, since the bucket has no rule for it in this generation.
     case discard(through: UInt64)
 
@@ -21,22 +21,38 @@ package enum ReplicationChange: RegisterChange {
         let old = record.replication
         switch self {
         case .compare(let generation, let now, let edited):
-            guard let current = record.current, current.replica == nil else { break }
+            guard record.current?.isOriginal == true else { break }
             var note = old ?? PendingReplication(created: ballot, generation: generation, at: now)
             note.changes &+= 1
             note.generation = max(note.generation, generation)
-            note.compares = true
-            note.deleted = nil
-            if let edited { note.addEdits(edited...edited) }
-            note.bytes = max(note.bytes, current.size)
+            if !note.hasWork { note.time = now }
+            note.compare(record)
+            if let edited { note.edited = (edited...edited).including(note.edited) }
             record.replication = note
-        case .acknowledge(let step) where step.note == old: record.replication = step.rest
-        case .acknowledge(let step):
+        case .acknowledge(let step, let now) where step.note == old:
+            record.replication = step.rest
+            if step.rest?.hasWork == false { record.replication?.created = ballot }
+            if step.rest?.problem != nil, step.note.problem == nil {
+                record.replication?.failed = now
+            }
+        case .acknowledge(let step, _):
             // A key that changes faster than it is sent makes progress, too.
             guard let sent = step.arrived, var note = old, note.created == step.note.created,
                 note.since == step.note.since
             else { break }
             note.pass(sent)
+            // The only change has replaced or deleted the only version, which has now arrived.
+            if step.note.gap == nil, step.rest?.hasVersions != true,
+                note.changes == step.note.changes &+ 1
+            {
+                note.gap = nil
+            }
+            // A later object answers the comparison, which a hot key would keep for ever.
+            if step.note.compares, record.current?.isOriginal == true, let since = note.since,
+                record.newest?.modified ?? sent.modified >= since
+            {
+                note.compares = false
+            }
             // A rename keeps the time of its version, which may be earlier.
             if let other = record[.null], other.id != step.nullVersion, let since = note.since {
                 note.since = min(since, other.modified)
@@ -56,10 +72,15 @@ package enum ReplicationChange: RegisterChange {
 }
 
 extension PendingReplication {
-    /// Records that the versions with these times may have new tags or locks.
-    mutating func addEdits(_ times: ClosedRange<HybridTime>) {
-        let old = self.edited ?? times
-        self.edited = min(old.lowerBound, times.lowerBound)...max(old.upperBound, times.upperBound)
+    /// When the oldest version that waits was written; a comparison may find one of any age.
+    var firstWrite: HybridTime { self.compares ? HybridTime(microseconds: 0) : self.time }
+
+    /// Records that the target may lack the key's object, unless that is absent or a replica.
+    mutating func compare(_ record: ObjectRecord) {
+        guard let current = record.current, current.isOriginal else { return }
+        self.compares = true
+        self.deleted = nil
+        self.bytes = max(self.bytes, current.size)
     }
 
     /// Records that a version has arrived, while later ones still wait.
@@ -68,5 +89,14 @@ extension PendingReplication {
         self.since = version.modified.next
         self.time = max(self.time, version.modified, version.id.time)
         self.bytes -= min(self.bytes, version.size)
+    }
+}
+
+extension ClosedRange {
+    /// The smallest range that contains both.
+    func including(_ other: Self?) -> Self {
+        guard let other else { return self }
+        let first = Swift.min(self.lowerBound, other.lowerBound)
+        return first...Swift.max(self.upperBound, other.upperBound)
     }
 }

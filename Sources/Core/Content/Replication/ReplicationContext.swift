@@ -2,10 +2,12 @@ package import StoreModel
 
 /// What a change needs in order to leave a note for replication in the record of its key.
 ///
-///     generation u64 | passes deletions u8 | has versions u8 | origin?
+///     generation u64 | passes deletions u8 | orders deletions u8 | has versions u8 | origin?
 package struct ReplicationContext: Sendable, BinaryRecord {
     private let generation: UInt64
     private let passesDeletions: Bool
+    /// Whether deletions of any key of the bucket may be passed on, and so wait for this key.
+    package var ordersDeletions: Bool
     /// Whether the bucket has ever had versioning, so that a removal is a destruction.
     package var hasVersions: Bool
     private let origin: CopyOrigin?
@@ -17,6 +19,7 @@ package struct ReplicationContext: Sendable, BinaryRecord {
         }
         self.generation = bucket.generation
         self.passesDeletions = settings.passesDeletions(of: key)
+        self.ordersDeletions = settings.allowsDeletions
         self.hasVersions = bucket.settings.versioning != .never
         self.origin = origin
     }
@@ -31,6 +34,13 @@ package struct ReplicationContext: Sendable, BinaryRecord {
         var note =
             record.replication
             ?? PendingReplication(created: ballot, generation: self.generation, at: now)
+        // An earlier change that has arrived, or that a write supersedes, is no lag any more.
+        if !note.hasVersions, note.edited == nil, note.deleted == nil || effect.addsObject {
+            note.time = now
+        }
+        if note.hasVersions, !effect.isEdit, self.ordersDeletions || note.copy != nil {
+            note.gap = (min(note.firstWrite, now)...now).including(note.gap)
+        }
         switch effect {
         case .addition(let version) where version.replica != nil: break
         case .addition(let version) where !version.isMarker:
@@ -39,12 +49,18 @@ package struct ReplicationContext: Sendable, BinaryRecord {
             if let origin = self.origin { note.copy = .init(version.id, of: origin) }
             // A rename may still be cancelled, so its arrival ends the deletion.
             if record.incoming == nil { note.deleted = nil }
-        case .removal where !self.hasVersions, .addition:
+        case .removal where !self.hasVersions, .markerRemoval where !self.hasVersions, .addition:
             if self.passesDeletions { note.deleted = now }
-        case .edit(let times): note.addEdits(times)
+        // An older object becomes current, and the target may hide it behind a delete marker.
+        case .removal where note.hasVersions, .markerRemoval: note.compare(record)
+        case .edit(let times): note.edited = times.including(note.edited)
         case .removal, .expiry: break
         }
+        if record.archive == nil, !record.versions.contains(where: note.skips) {
+            note.skipped = nil
+        }
         note.changes &+= 1
+        note.changed = max(note.changed, now)
         note.generation = self.generation
         note.problem = nil
         note.detail = ""
@@ -54,6 +70,7 @@ package struct ReplicationContext: Sendable, BinaryRecord {
     package init(from reader: inout ByteReader) throws(RecordError) {
         self.generation = try reader.read()
         self.passesDeletions = try reader.readBool()
+        self.ordersDeletions = try reader.readBool()
         self.hasVersions = try reader.readBool()
         self.origin = try reader.readOptional(CopyOrigin.init(from:))
     }
@@ -61,7 +78,16 @@ package struct ReplicationContext: Sendable, BinaryRecord {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.generation)
         writer.write(self.passesDeletions)
+        writer.write(self.ordersDeletions)
         writer.write(self.hasVersions)
         writer.writeOptional(self.origin) { $1.encode(into: &$0) }
     }
+}
+
+extension ReplicationEffect {
+    fileprivate var addsObject: Bool {
+        if case .addition(let version) = self { !version.isMarker } else { false }
+    }
+
+    fileprivate var isEdit: Bool { if case .edit = self { true } else { false } }
 }

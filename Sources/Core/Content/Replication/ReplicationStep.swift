@@ -19,7 +19,7 @@ package struct ReplicationStep: Sendable {
         package var target: TargetState
         /// Whether the bucket has ever had versioning.
         package var hasVersions: Bool
-        let sendsHistory: Bool
+        package var sendsHistory: Bool
         let settings: ReplicationSettings
         let key: ObjectKey
 
@@ -64,18 +64,71 @@ package struct ReplicationStep: Sendable {
     }
 
     /// The step that only records why the key cannot be sent.
-    package init(refusing note: PendingReplication, as problem: ReplicationProblem, detail: String)
-    {
+    ///
+    /// `attempt` is the step that has failed. Its version waits from now on, even if it is older
+    /// than the replication, and later versions wait behind it (rule REPL-11).
+    package init(
+        refusing note: PendingReplication,
+        in attempt: ReplicationStep?,
+        as problem: ReplicationProblem,
+        detail: String
+    ) {
         self.note = note
         self.remaining = note
         self.remaining.problem = problem
         self.remaining.detail = detail
+        guard case .send(let version)? = attempt?.action else { return }
+        let others = attempt?.note == note ? nil : note.since
+        self.remaining.since = min(others ?? version.modified, version.modified)
     }
 
-    /// The step that only removes the note.
-    package init(dropping note: PendingReplication) {
+    /// The step that only removes all work from the note, and with `closingGap` also its gap.
+    package init(dropping note: PendingReplication, closingGap: Bool = false) {
+        self.init(clearingProblemOf: note)
+        self.remaining.since = nil
+        self.remaining.compares = false
+        self.remaining.edited = nil
+        self.remaining.deleted = nil
+        if closingGap { self.remaining.gap = nil }
+        self.forgetSentContent()
+    }
+
+    /// The step with which an operator gives up what has failed; void if `pages` lacks some.
+    ///
+    /// That is the version which the target has refused, or all versions that wait if the key
+    /// itself has a problem. Without versions it is the edit, and else the deletion.
+    package init(skipping note: PendingReplication, of record: ObjectRecord, pages: inout PageSet) {
+        self.init(clearingProblemOf: note)
+        let since = note.since ?? record.newest?.modified ?? record.modified
+        if note.hasVersions,
+            let first = pages.firstVersion(
+                of: record,
+                since: since,
+                .oldestFirst,
+                where: note.sends
+            ),
+            let last = pages.firstVersion(of: record, since: since, .newestFirst, where: note.sends)
+        {
+            let end = note.problem == .refused ? first : last
+            let times = first.modified...max(first.modified, end.modified)
+            self.remaining.skipped = times.including(note.skipped)
+            self.remaining.pass(end)
+            guard end.id == last.id else { return }
+        }
+        if note.hasVersions {
+            self.remaining.since = nil
+            self.remaining.compares = false
+        } else if self.remaining.edited.take() == nil {
+            self.remaining.deleted = nil
+        }
+        self.forgetSentContent()
+    }
+
+    private init(clearingProblemOf note: PendingReplication) {
         self.note = note
-        self.remaining = PendingReplication(created: note.created, generation: 0, at: note.time)
+        self.remaining = note
+        self.remaining.problem = nil
+        self.remaining.detail = ""
     }
 
     /// The result is void if `pages` lacks some afterwards.
@@ -85,11 +138,8 @@ package struct ReplicationStep: Sendable {
         in situation: Situation,
         pages: inout PageSet
     ) {
-        self.note = note
+        self.init(clearingProblemOf: note)
         self.nullVersion = record[.null]?.id
-        self.remaining = note
-        self.remaining.problem = nil
-        self.remaining.detail = ""
         if let since = note.since {
             self.planVersions(since: since, of: record, in: situation, pages: &pages)
         } else if note.compares {
@@ -105,17 +155,24 @@ package struct ReplicationStep: Sendable {
                     self.remaining.edited = version.modified.next...times.upperBound
                 }
             }
-        } else if let time = self.remaining.deleted.take(), record.current == nil,
-            situation.settings.passesDeletions(of: situation.key),
-            ![.empty, .deleted].contains(situation.target)
-        {
-            self.action = .delete(time)
+        } else {
+            self.remaining.gap = nil
+            if let time = self.remaining.deleted.take(), record.current == nil,
+                situation.settings.passesDeletions(of: situation.key),
+                ![.empty, .deleted].contains(situation.target)
+            {
+                self.action = .delete(time)
+            }
         }
-        if !self.remaining.hasVersions {
-            self.remaining.bytes = 0
-            self.remaining.copy = nil
-        }
+        self.forgetSentContent()
         if self.action != nil, situation.target == .unmarked { self.fail(.conflict) }
+    }
+
+    /// The origin of a copy stays with a gap, since it still holds the deletion of that origin.
+    private mutating func forgetSentContent() {
+        guard !self.remaining.hasVersions else { return }
+        self.remaining.bytes = 0
+        if self.remaining.gap == nil { self.remaining.copy = nil }
     }
 
     private mutating func planComparison(
@@ -124,7 +181,7 @@ package struct ReplicationStep: Sendable {
         pages: inout PageSet
     ) {
         self.remaining.compares = false
-        guard let current = record.current, current.isOriginal else { return }
+        guard let current = record.current, self.note.sends(current) else { return }
         if let mark = situation.mark {
             guard mark.version != current.id else {
                 self.action = .update(current, keepsEdits: true)
@@ -152,7 +209,7 @@ package struct ReplicationStep: Sendable {
                 of: record,
                 since: since,
                 .newestFirst,
-                where: { $0.isOriginal }
+                where: self.note.sends
             )
         else {
             self.remaining.since = nil
@@ -165,8 +222,8 @@ package struct ReplicationStep: Sendable {
                 situation.target == .empty
                 ? HybridTime(microseconds: 0) : min(since, situation.mark?.time.next ?? since)
             next =
-                pages.firstVersion(of: record, since: start, .oldestFirst) {
-                    $0.isOriginal && !$0.needsCustomerKey
+                pages.firstVersion(of: record, since: start, .oldestFirst) { [note] in
+                    note.sends($0) && !$0.needsCustomerKey
                 } ?? last
         }
         if next.needsCustomerKey, next.id == record.current?.id { return self.fail(.customerKey) }
@@ -188,7 +245,13 @@ package struct ReplicationStep: Sendable {
 
 extension Version {
     /// Whether it is an object, and no replica: those are not sent on (rule REPL-4).
-    fileprivate var isOriginal: Bool { !self.isMarker && self.replica == nil }
+    package var isOriginal: Bool { !self.isMarker && self.replica == nil }
 
-    fileprivate var needsCustomerKey: Bool { self.encryption?.key.kind == .customer }
+    package var needsCustomerKey: Bool { self.encryption?.key.kind == .customer }
+}
+
+extension PendingReplication {
+    fileprivate func sends(_ version: Version) -> Bool {
+        version.isOriginal && !self.skips(version)
+    }
 }

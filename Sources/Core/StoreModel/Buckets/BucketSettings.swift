@@ -34,6 +34,8 @@ package struct BucketDocument: Hashable, Sendable, BinaryRecord {
         case replication = 13
         /// A ``ComparisonProgress``.
         case comparison = 14
+        /// An ``AcceptedSource``.
+        case acceptedSource = 15
 
         /// The kinds that a backup restores; moves and comparisons depend on the records of keys.
         package static let restored = Self.allCases.filter { $0 != .upstream && $0 != .comparison }
@@ -46,7 +48,8 @@ package struct BucketDocument: Hashable, Sendable, BinaryRecord {
             case .lifecycle: Traits(format: .first, bindsWrites: true)
             case .objectLock, .encryption, .upstream, .notification, .replication:
                 Traits(format: .second, bindsWrites: true)
-            case .snapshotSchedule, .code, .comparison: Traits(format: .second, bindsWrites: false)
+            case .snapshotSchedule, .code, .comparison, .acceptedSource:
+                Traits(format: .second, bindsWrites: false)
             }
         }
     }

@@ -67,7 +67,7 @@ package struct Garbage: Hashable, Sendable, BinaryRecord {
 ///
 ///     version u8 = 6 | flags u8 | if bit 0: fence u64, pending rename? | if bit 1: archive root
 ///     | if bit 2: since u64, revisions: bytes with a list | if bit 3: origin
-///     | if bit 4: bytes with an outbox | if bit 5, or bit 6 with a problem: pending replication
+///     | if bit 4: bytes with an outbox | if bit 5, or bit 6 after a failure: pending replication
 ///     | versions: u32 count, each | garbage: u32 count, each | last modified u64
 ///
 /// In a record with an archive root each version follows its sequence number.
@@ -187,7 +187,7 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
             }
             guard flags >= replicationFlag(failed: false) else { return }
             let note = try PendingReplication(from: &reader)
-            guard flags & replicationFlag(failed: note.problem != nil) != 0 else {
+            guard flags & replicationFlag(failed: note.hasFailed) != 0 else {
                 throw .invalid("problem of a replication")
             }
             self.replicationNotes = [note]

@@ -36,6 +36,7 @@ extension BucketSettings {
             case .notification: _ = try NotificationRules(decoding: bytes)
             case .replication: _ = try ReplicationSettings(decoding: bytes)
             case .comparison: _ = try ComparisonProgress(decoding: bytes)
+            case .acceptedSource: _ = try AcceptedSource(decoding: bytes)
             case .code: _ = try BucketCode(decoding: bytes)
             case .policy, .cors, .tagging, .publicAccessBlock, .ownershipControls: break
             }

@@ -6,6 +6,8 @@ package enum ReplicationEffect: Hashable, Sendable {
     case edit(ClosedRange<HybridTime>)
     /// A client has removed versions; only in a bucket that never had versions is that a deletion.
     case removal
+    /// A client has removed versions, and one of them may have been a delete marker.
+    case markerRemoval
     case expiry
 }
 
@@ -33,9 +35,9 @@ package enum ReplicationStatus: String, Hashable, Sendable {
 
 /// The note in a key's record that says what the target may lack (rule REPL-1).
 ///
-///     created: ballot | changes u32 | generation u64 | time u64 | bytes u64 | since u64?
-///     | edited: two u64? | deleted u64? | compares u8 | copy: version id and origin?
-///     | problem u8? | detail text
+///     created: ballot | changes u32 | generation u64 | time u64 | changed u64 | bytes u64
+///     | since u64? | edited: two u64? | deleted u64? | gap: two u64? | skipped: two u64?
+///     | compares u8 | copy: version id and origin? | failed u64? | problem u8? | detail text
 ///
 /// Changes merge into the note, so its size is bounded and a dead target blocks no write.
 package struct PendingReplication: Hashable, Sendable, BinaryRecord {
@@ -49,14 +51,16 @@ package struct PendingReplication: Hashable, Sendable, BinaryRecord {
         }
     }
 
-    /// It differs between all notes that the key has ever had.
-    package let created: Ballot
+    /// It changes whenever the note has no work left, so it differs between all of a key's notes.
+    package var created: Ballot
     /// Counts the merged changes, so that an acknowledgement notices each of them.
     package var changes: UInt32 = 0
     /// The generation of the bucket at the last of them.
     package var generation: UInt64
     /// When the oldest change that waits was made.
     package var time: HybridTime
+    /// When a client has last changed the key; at first the time of the note's creation.
+    package var changed: HybridTime
     /// The size of the versions that wait.
     package var bytes: UInt64 = 0
     /// The versions from this ``Version/modified`` on wait.
@@ -65,10 +69,18 @@ package struct PendingReplication: Hashable, Sendable, BinaryRecord {
     package var edited: ClosedRange<HybridTime>?
     /// When a client has deleted the object, if that is to be passed on.
     package var deleted: HybridTime?
+    /// From a write that may never be sent to the change that has replaced or deleted it.
+    ///
+    /// The note stays until all writes up to the end have arrived (rule REPL-7).
+    package var gap: ClosedRange<HybridTime>?
+    /// An operator has given up the versions with these times; the note stays while they exist.
+    package var skipped: ClosedRange<HybridTime>?
     /// Whether the current version is to be sent if the target's is missing or stale.
     package var compares = false
     /// The last version that has come from a copy or a rename.
     package var copy: Copy?
+    /// When the note has last got a ``problem``; nil if it never has.
+    package var failed: HybridTime?
     /// The next change of the key clears it.
     package var problem: ReplicationProblem?
     /// What the target has answered; at most `ImportRun.errorBytes`.
@@ -78,16 +90,36 @@ package struct PendingReplication: Hashable, Sendable, BinaryRecord {
         self.created = created
         self.generation = generation
         self.time = time
+        self.changed = time
     }
 
     /// Whether content may have to be sent.
     package var hasVersions: Bool { self.since != nil || self.compares }
 
-    package var isEmpty: Bool { !self.hasVersions && self.edited == nil && self.deleted == nil }
+    /// It selects one of the two indexes.
+    ///
+    /// A note never returns to the first index. So a list of that one, followed by a list of the
+    /// second, misses no note.
+    package var hasFailed: Bool { self.failed != nil }
+
+    /// Whether the target may need a request.
+    package var hasWork: Bool { self.hasVersions || self.edited != nil || self.deleted != nil }
+
+    package var isEmpty: Bool { !self.hasWork && self.gap == nil && self.skipped == nil }
+
+    /// The deletion, or the end of the ``gap``, waits for all writes up to this time.
+    package var barrier: HybridTime? {
+        [self.deleted, self.gap?.upperBound].compactMap(\.self).max()
+    }
+
+    package func skips(_ version: Version) -> Bool {
+        self.skipped?.contains(version.modified) == true
+    }
 
     /// Whether the target may lack the content of a version.
     package func awaits(_ version: Version) -> Bool {
-        !version.isMarker && (self.compares || self.since.map { $0 <= version.modified } ?? false)
+        !version.isMarker && !self.skips(version)
+            && (self.compares || self.since.map { $0 <= version.modified } ?? false)
     }
 
     package init(from reader: inout ByteReader) throws(RecordError) {
@@ -95,21 +127,38 @@ package struct PendingReplication: Hashable, Sendable, BinaryRecord {
         self.changes = try reader.read()
         self.generation = try reader.read()
         self.time = try HybridTime(from: &reader)
+        self.changed = try HybridTime(from: &reader)
         self.bytes = try reader.read()
         self.since = try reader.readOptional(HybridTime.init(from:))
-        if try reader.readBool() {
-            let first = try HybridTime(from: &reader)
-            let last = try HybridTime(from: &reader)
-            guard first <= last else { throw .invalid("range of edited versions") }
-            self.edited = first...last
-        }
+        self.edited = try Self.times(from: &reader)
         self.deleted = try reader.readOptional(HybridTime.init(from:))
+        self.gap = try Self.times(from: &reader)
+        self.skipped = try Self.times(from: &reader)
         self.compares = try reader.readBool()
         if try reader.readBool() {
             self.copy = Copy(try VersionID(from: &reader), of: try CopyOrigin(from: &reader))
         }
+        self.failed = try reader.readOptional(HybridTime.init(from:))
         self.problem = try reader.readOptional(ReplicationProblem.init(from:))
         self.detail = try reader.readString(limit: ImportRun.errorBytes)
+        guard self.hasFailed || self.problem == nil else { throw .invalid("problem of a note") }
+    }
+
+    private static func times(from reader: inout ByteReader) throws(RecordError)
+        -> ClosedRange<HybridTime>?
+    {
+        guard try reader.readBool() else { return nil }
+        let first = try HybridTime(from: &reader)
+        let last = try HybridTime(from: &reader)
+        guard first <= last else { throw .invalid("range of times") }
+        return first...last
+    }
+
+    private static func write(_ times: ClosedRange<HybridTime>?, into writer: inout ByteWriter) {
+        writer.writeOptional(times) {
+            $1.lowerBound.encode(into: &$0)
+            $1.upperBound.encode(into: &$0)
+        }
     }
 
     package func encode(into writer: inout ByteWriter) {
@@ -117,18 +166,19 @@ package struct PendingReplication: Hashable, Sendable, BinaryRecord {
         writer.write(self.changes)
         writer.write(self.generation)
         self.time.encode(into: &writer)
+        self.changed.encode(into: &writer)
         writer.write(self.bytes)
         writer.writeOptional(self.since) { $1.encode(into: &$0) }
-        writer.writeOptional(self.edited) {
-            $1.lowerBound.encode(into: &$0)
-            $1.upperBound.encode(into: &$0)
-        }
+        Self.write(self.edited, into: &writer)
         writer.writeOptional(self.deleted) { $1.encode(into: &$0) }
+        Self.write(self.gap, into: &writer)
+        Self.write(self.skipped, into: &writer)
         writer.write(self.compares)
         writer.writeOptional(self.copy) {
             $1.version.encode(into: &$0)
             $1.origin.encode(into: &$0)
         }
+        writer.writeOptional(self.failed) { $1.encode(into: &$0) }
         writer.writeOptional(self.problem) { $1.encode(into: &$0) }
         writer.writeString(self.detail)
     }
@@ -144,12 +194,12 @@ extension ObjectRecord {
     /// The flag of the binary form that announces ``replication``; 0 without one.
     var replicationFlags: UInt8 {
         self.replicationNotes.isEmpty
-            ? 0 : Self.replicationFlag(failed: self.replicationNotes[0].problem != nil)
+            ? 0 : Self.replicationFlag(failed: self.replicationNotes[0].hasFailed)
     }
 
     static func replicationFlag(failed: Bool) -> UInt8 { failed ? 64 : 32 }
 
-    /// Whether an encoded record has a ``replication`` with a problem, or one without.
+    /// Whether an encoded record has a ``replication`` that has failed, or one that has not.
     package static func hasReplication(in body: [UInt8]?, failed: Bool) -> Bool {
         body.map { $0.count > 1 && $0[1] & Self.replicationFlag(failed: failed) != 0 } ?? false
     }
@@ -166,7 +216,9 @@ extension ObjectRecord {
         by settings: BucketSettings
     ) -> ReplicationStatus? {
         guard let rules = settings.replication, rules.rule(for: key) != nil else { return nil }
-        if version.encryption?.key.kind == .customer { return .failed }
+        if version.encryption?.key.kind == .customer || self.replication?.skips(version) == true {
+            return .failed
+        }
         if let note = self.replication,
             note.awaits(version) || note.edited?.contains(version.modified) == true
         {
@@ -176,6 +228,8 @@ extension ObjectRecord {
         guard version.modified >= rules.started || version.id == self.newest?.id else { return nil }
         // Writes may lack their notes until all nodes have the rules, which takes seconds.
         let isEarly = version.modified.seconds < rules.started.seconds + 60
-        return isEarly && settings.comparison(of: rules).finished == nil ? .pending : .completed
+        let progress = settings.comparison(of: rules)
+        let isUnknown = isEarly && progress.finished == nil || progress.doubted != nil
+        return isUnknown ? .pending : .completed
     }
 }

@@ -1,6 +1,6 @@
 /// Says that replication has written an object, and of which version it is the replica.
 ///
-///     hash of the source's bucket and key u64 | version id | time u64
+///     hash of the source's bucket id and key u64 | version id | time u64
 package struct ReplicaMark: Hashable, Sendable, BinaryRecord {
     /// See ``source(_:in:)``.
     package let source: UInt64
@@ -15,7 +15,9 @@ package struct ReplicaMark: Hashable, Sendable, BinaryRecord {
     }
 
     /// Binds a mark to one key of one bucket, so that it does not count on a client's copy.
-    package static func source(_ key: ObjectKey, in bucket: BucketName) -> UInt64 {
+    ///
+    /// A new bucket with the same name has another id; a recovery from disks keeps the id.
+    package static func source(_ key: ObjectKey, in bucket: BucketID) -> UInt64 {
         StableHash.value(ofWords: bucket.encoded + key.bytes)
     }
 
@@ -61,17 +63,25 @@ package struct ReplicaAttributes: Hashable, Sendable, BinaryRecord {
 
     /// Turns a new version into the replica.
     ///
+    /// It shows only checksums that this cluster has computed. If its bucket `isLocked`, the same
+    /// holds for an ETag that clients would take for an MD5 (rule REPL-9).
+    ///
     /// - Returns: false, with nothing changed, if its content has another checksum.
-    package func apply(to version: inout Version) -> Bool {
+    package func apply(to version: inout Version, isLocked: Bool) -> Bool {
         let isRefuted = self.checksums.contains { claimed in
             claimed.parts == 0
                 && version.checksums[ofContent: claimed.algorithm] ?? claimed != claimed
         }
         guard !isRefuted else { return false }
         version.replica = self.mark
-        version.keep(self.lastModified, listingMilliseconds: self.listsMilliseconds)
+        if !isLocked || self.lastModified <= version.modified {
+            version.keep(self.lastModified, listingMilliseconds: self.listsMilliseconds)
+        }
         guard !version.isMarker else { return true }
-        if !self.checksums.isEmpty { version.checksums = self.checksums }
+        if let shown = self.checksums.first, version.checksums.contains(shown) {
+            version.checksums = [shown] + version.checksums.filter { $0 != shown }
+        }
+        guard !isLocked || Hexadecimal.bytes(self.etag) == nil else { return true }
         // Only the dash in its ETag says that the manifest of a version has a list of parts.
         guard !version.isMultipart || self.etag.utf8.contains(UInt8(ascii: "-")) else {
             return true
@@ -115,24 +125,22 @@ package enum TargetState: Hashable, Sendable {
 
 /// The object of which a version is a copy, and what shows that a target has its content.
 ///
-///     bucket name | key | ETag text | size u64 | checksum | Last-Modified u64
+///     bucket name | key | ETag text | size u64 | checksum? | Last-Modified u64
 package struct CopyOrigin: Hashable, Sendable, BinaryRecord {
     package let bucket: BucketName
     package let key: ObjectKey
     package let etag: String
     package let size: UInt64
-    /// The one that clients see.
-    package let checksum: Checksum
+    /// The one that clients see; without one nothing shows the content, as an MD5 can be forged.
+    package let checksum: Checksum?
     package let lastModified: HybridTime
 
-    /// Nil if the version has no checksum: an MD5 alone can be forged.
-    package init?(_ version: Version, at key: ObjectKey, in bucket: BucketName) {
-        guard let checksum = version.checksums.first else { return nil }
+    package init(_ version: Version, at key: ObjectKey, in bucket: BucketName) {
         self.bucket = bucket
         self.key = key
         self.etag = version.etag
         self.size = version.size
-        self.checksum = checksum
+        self.checksum = version.checksums.first
         self.lastModified = version.lastModified
     }
 
@@ -153,7 +161,7 @@ package struct CopyOrigin: Hashable, Sendable, BinaryRecord {
         self.key = try ObjectKey(from: &reader)
         self.etag = try reader.readString(limit: Version.etagBytes)
         self.size = try reader.read()
-        self.checksum = try Checksum(from: &reader)
+        self.checksum = try reader.readOptional(Checksum.init(from:))
         self.lastModified = try HybridTime(from: &reader)
     }
 
@@ -162,7 +170,7 @@ package struct CopyOrigin: Hashable, Sendable, BinaryRecord {
         self.key.encode(into: &writer)
         writer.writeString(self.etag)
         writer.write(self.size)
-        self.checksum.encode(into: &writer)
+        writer.writeOptional(self.checksum) { $1.encode(into: &$0) }
         self.lastModified.encode(into: &writer)
     }
 }

@@ -67,6 +67,7 @@ package struct ReplicationRule: Hashable, Sendable, BinaryRecord {
 /// The replication of a bucket: the bytes of its document.
 ///
 ///     target | allows deletions u8 | delegated u8 | paused u8 | seconds between comparisons u32
+///     | drops locks u8 | bytes per second u64 | released u64
 ///     | role text | rules: u32 count, each | generation u64 | started u64
 ///
 /// Source: docs/protocol/replication.md.
@@ -81,6 +82,12 @@ package struct ReplicationSettings: Hashable, Sendable, BinaryRecord {
     package var isPaused = false
     /// The pause between two comparisons with the target.
     package var comparisonSeconds: UInt32 = 86_400
+    /// Whether an administrator has confirmed that replicas lose their locks at this target.
+    package var dropsLocks = false
+    /// The limit of the content that is sent; 0 for none.
+    package var bytesPerSecond: UInt64 = 0
+    /// By an operator's decision the writes that have failed up to this time hold no deletion.
+    package var released = HybridTime(microseconds: 0)
     /// It has no meaning here, and is kept so that clients read back what they have sent.
     package var role = ""
     /// At most ``rulesMax``; none until the owner of a delegated bucket has put some.
@@ -136,6 +143,9 @@ package struct ReplicationSettings: Hashable, Sendable, BinaryRecord {
         self.isDelegated = try reader.readBool()
         self.isPaused = try reader.readBool()
         self.comparisonSeconds = try reader.read()
+        self.dropsLocks = try reader.readBool()
+        self.bytesPerSecond = try reader.read()
+        self.released = try HybridTime(from: &reader)
         self.role = try reader.readText()
         self.rules = try reader.readList(limit: Self.rulesMax, ReplicationRule.init(from:))
         self.generation = try reader.read()
@@ -148,6 +158,9 @@ package struct ReplicationSettings: Hashable, Sendable, BinaryRecord {
         writer.write(self.isDelegated)
         writer.write(self.isPaused)
         writer.write(self.comparisonSeconds)
+        writer.write(self.dropsLocks)
+        writer.write(self.bytesPerSecond)
+        self.released.encode(into: &writer)
         writer.writeString(self.role)
         writer.writeList(self.rules) { $1.encode(into: &$0) }
         writer.write(self.generation)
@@ -157,8 +170,11 @@ package struct ReplicationSettings: Hashable, Sendable, BinaryRecord {
 
 /// How far the comparison of a bucket with its target has come: the bytes of a document.
 ///
-///     generation u64 | number u32 | position bytes? | finished u64?
+///     generation u64 | number u32 | position bytes? | finished u64? | target u64? | doubted u64?
+///     | witnesses: u32 count, each a key
 package struct ComparisonProgress: Hashable, Sendable, BinaryRecord {
+    package static let witnessesMax = 2
+
     /// The ``ReplicationSettings/generation`` to which it belongs.
     package let generation: UInt64
     /// Counts the starts, so that a checkpoint cannot replace the request for a new comparison.
@@ -166,7 +182,13 @@ package struct ComparisonProgress: Hashable, Sendable, BinaryRecord {
     /// The last key that is done; empty at the beginning, and nil while no comparison runs.
     package var position: [UInt8]? = []
     /// When the last comparison has ended; nil until the first copy has found all keys.
-    package var finished: HybridTime?
+    package private(set) var finished: HybridTime?
+    /// The identity that the target had at the last probe; nil before the first one.
+    package var target: UInt64?
+    /// Since when the target may lack what it once had; nil once a comparison has ended after that.
+    package private(set) var doubted: HybridTime?
+    /// Keys that have lately been sent: a target that returns with older disks lacks them.
+    package var witnesses: [ObjectKey] = []
 
     init(generation: UInt64) { self.generation = generation }
 
@@ -176,6 +198,18 @@ package struct ComparisonProgress: Hashable, Sendable, BinaryRecord {
         self.position = []
     }
 
+    /// Begins at the first key, since the target may have lost objects (rule REPL-10).
+    package mutating func doubt(at now: HybridTime) {
+        self.doubted = self.doubted ?? now
+        self.restart()
+    }
+
+    package mutating func finish(at now: HybridTime) {
+        self.position = nil
+        self.finished = now
+        self.doubted = nil
+    }
+
     package init(from reader: inout ByteReader) throws(RecordError) {
         self.generation = try reader.read()
         self.number = try reader.read()
@@ -183,6 +217,9 @@ package struct ComparisonProgress: Hashable, Sendable, BinaryRecord {
             try reader.readBytes(limit: Limit.keyBytes)
         }
         self.finished = try reader.readOptional(HybridTime.init(from:))
+        self.target = try reader.readOptional { reader throws(RecordError) in try reader.read() }
+        self.doubted = try reader.readOptional(HybridTime.init(from:))
+        self.witnesses = try reader.readList(limit: Self.witnessesMax, ObjectKey.init(from:))
     }
 
     package func encode(into writer: inout ByteWriter) {
@@ -190,6 +227,9 @@ package struct ComparisonProgress: Hashable, Sendable, BinaryRecord {
         writer.write(self.number)
         writer.writeOptional(self.position) { $0.writeBytes($1) }
         writer.writeOptional(self.finished) { $1.encode(into: &$0) }
+        writer.writeOptional(self.target) { $0.write($1) }
+        writer.writeOptional(self.doubted) { $1.encode(into: &$0) }
+        writer.writeList(self.witnesses) { $1.encode(into: &$0) }
     }
 }
 
@@ -217,7 +257,12 @@ extension BucketSettings {
     }
 
     /// Prepares settings from a backup: their target may have become the only good site.
+    ///
+    /// A bucket that is a target gets a new identity, so that its source compares it.
     package mutating func pauseReplication(at now: HybridTime) {
+        self[.acceptedSource] = self.acceptedSource.map {
+            AcceptedSource(user: $0.user, since: now).encoded
+        }
         self[.comparison] = nil
         guard var replication = self.replication else { return }
         replication.isPaused = true

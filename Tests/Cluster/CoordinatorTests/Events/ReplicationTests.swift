@@ -11,8 +11,8 @@ import Testing
 /// The notes of replication (docs/protocol/replication.md); the simulation tests the senders.
 struct ReplicationTests {
     private struct DeadTarget: ReplicaConnector {
-        func open(_ target: ReplicationTarget, at remote: RemoteRecord) throws(RemoteError)
-            -> any ReplicaStore
+        func open(_ target: ReplicationTarget, at remote: RemoteRecord, throttle: UploadThrottle?)
+            throws(RemoteError) -> any ReplicaStore
         {
             throw RemoteError(.sourceUnavailable, "down")
         }

@@ -1,0 +1,76 @@
+import Content
+import MetadataClient
+import ObjectStore
+package import StoreModel
+
+/// What an operator asks of any node, which need not be the bucket's sender.
+///
+/// Each function throws `cancelled` if the bucket's rules are not those of `bucket` any more.
+extension Replicator {
+    /// A count reads further pages of an index only while it has found no work, and at most these.
+    private static let pagesMax = 100
+
+    /// Counts the notes of a bucket now.
+    ///
+    /// - Returns: `isComplete` is false if there are further notes.
+    package func count(in name: BucketName, bucket: BucketRecord, by rules: ReplicationSettings)
+        async throws -> (count: ReplicationBacklog.Count, isComplete: Bool)
+    {
+        var notes: [PendingReplication] = []
+        var isComplete = true
+        for failed in [false, true] {
+            var position: [UInt8]?
+            for _ in 0..<Self.pagesMax {
+                let page = try await self.notes(
+                    in: name,
+                    bucket: bucket,
+                    failed: failed,
+                    after: position
+                )
+                notes += page.notes.map(\.note)
+                position = page.next
+                if position == nil || page.notes.contains(where: \.note.hasWork) { break }
+            }
+            if position != nil { isComplete = false }
+        }
+        var order = DeletionOrder(
+            by: rules,
+            hasWalked: false,
+            progress: bucket.settings.comparison(of: rules)
+        )
+        for note in notes { order.add(note) }
+        let heldFrom = order.heldFrom
+        var count = ReplicationBacklog.Count()
+        for note in notes { count.add(note, heldFrom: heldFrom) }
+        return (count, isComplete)
+    }
+
+    /// Asks the target now whether it is the one that has got the objects (rule REPL-10).
+    ///
+    /// - Returns: false if that is not known yet; a comparison may have been started.
+    /// - Throws: also `RemoteError`.
+    package func verify(_ name: BucketName, bucket: BucketRecord, by rules: ReplicationSettings)
+        async throws -> Bool
+    {
+        try await BucketComparison(self.link(name, bucket: bucket, by: rules))
+            .verify(bucket, readsSample: true)
+    }
+
+    /// Gives up what has failed at a key (rule REPL-11).
+    ///
+    /// - Returns: false, with nothing changed, if the key has no problem.
+    package func skip(
+        _ key: ObjectKey,
+        in name: BucketName,
+        bucket: BucketRecord,
+        by rules: ReplicationSettings
+    ) async throws -> Bool {
+        try await KeyReplicator(key, link: self.link(name, bucket: bucket, by: rules)).skip()
+    }
+
+    private func link(_ name: BucketName, bucket: BucketRecord, by rules: ReplicationSettings)
+        -> TargetLink
+    {
+        TargetLink(of: name, id: bucket.id, by: rules, replicator: self, logsOutages: false)
+    }
+}
