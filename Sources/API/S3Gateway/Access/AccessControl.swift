@@ -49,7 +49,8 @@ final class AccessControl: StoreClient {
         var access = await BucketAccess(
             try await self.bucket(request),
             for: user,
-            credentials: self.credentials
+            credentials: self.credentials,
+            mayReplicate: request.mayBeOfReplication(operation)
         )
         if request.snapshot != nil {
             let object = request.resource.key == nil ? nil : request.object
@@ -114,7 +115,12 @@ final class AccessControl: StoreClient {
                 throw ClusterError(.sourceBucketNotFound)
             }
         }
-        return await BucketAccess(bucket, for: request.sender.user, credentials: self.credentials)
+        return await BucketAccess(
+            bucket,
+            for: request.sender.user,
+            credentials: self.credentials,
+            mayReplicate: request.access?.isReplicating == true
+        )
     }
 
     /// Authorizes the deletion of one key: in a DeleteObjects, or as the source of a rename.

@@ -12,7 +12,8 @@ import StoreModel
 ///     2. the policy of a key or a session refuses all that it does not allow
 ///     3. a Deny of any policy refuses, except the owner's changes of its bucket's policy
 ///     4. an Allow of the user's policies permits
-///     5. an Allow of the bucket's policy permits, within the bucket's public access block
+///     5. an Allow of the bucket's policy permits, within the bucket's public access block, and
+///        so does the bucket's consent to a replication
 ///     6. otherwise the access list of the bucket or the object decides, or ownership
 ///
 /// Invariant: any identity other than root is refused unless a rule allows the action. Only this
@@ -146,7 +147,7 @@ enum Authorizer {
             isGranted =
                 authorization.isGranted(permission, by: access.bucket.settings.access)
                 && (isOwner || action.name != Self.destruction)
-        case .bucketOwner: isGranted = isOwner && action.name != ReplicaHeader.action
+        case .bucketOwner: isGranted = isOwner
         case .authenticatedUsers, .allUsers: isGranted = true
         }
         guard authorization.verdict == .allowed || isGranted else { throw S3Error(.accessDenied) }

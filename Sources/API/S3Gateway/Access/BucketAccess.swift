@@ -16,6 +16,8 @@ final class BucketAccess: Sendable {
     let snapshot: SnapshotFacts?
     let policy: BucketPolicy?
     let rules: IdentityRules
+    /// Whether the sender is the bucket's accepted source, and acts as that.
+    let isReplicating: Bool
     /// The account of the bucket's owner; nil without a policy.
     private let account: String?
     /// Whether the policy is public, and so applies only to users of the owner's account.
@@ -23,7 +25,17 @@ final class BucketAccess: Sendable {
     private let stepsLeft = Atomic(PolicyBudget.requestSteps)
 
     /// The users of `credentials` are read only if a policy applies.
-    init(_ bucket: BucketSummary, for sender: S3User?, credentials: any Credentials) async {
+    ///
+    /// Only a request that `mayReplicate` gets the rights of an accepted source.
+    init(
+        _ bucket: BucketSummary,
+        for sender: S3User?,
+        credentials: any Credentials,
+        mayReplicate: @autoclosure () -> Bool = false
+    ) async {
+        self.isReplicating =
+            bucket.settings.acceptedSource.map { $0.user == sender?.recordID && mayReplicate() }
+            ?? false
         self.bucket = bucket
         self.snapshot = nil
         let rules = sender?.rules ?? IdentityRules()
@@ -42,6 +54,7 @@ final class BucketAccess: Sendable {
 
     private init(_ other: BucketAccess, snapshot: SnapshotFacts?) {
         self.snapshot = snapshot
+        self.isReplicating = other.isReplicating && snapshot == nil
         self.bucket = other.bucket
         self.policy = other.policy
         self.rules = other.rules
@@ -91,6 +104,7 @@ final class BucketAccess: Sendable {
     /// Such objects belong to the bucket's owner, as within one account of AWS. Otherwise a user
     /// who may only write could read them, also after its policy is detached.
     func isWrittenByPolicy(of user: S3User?, context: PolicyContext) -> Bool {
+        if self.isReplicating { return !self.isOwned(by: user) }
         guard !self.rules.policies.isEmpty, !self.isOwned(by: user) else { return false }
         let request = self.request(.init(.putObject), of: user, key: nil, context: context)
         var budget = PolicyBudget()
@@ -110,7 +124,9 @@ final class BucketAccess: Sendable {
             ? self.withBudget { self.rules.decision(on: request, &$0) } : .silent
         guard own != .denied else { return .denied }
         let ofBucket = self.bucketDecision(on: request, of: user)
-        return ofBucket == .silent ? own : ofBucket
+        guard ofBucket == .silent else { return ofBucket }
+        return self.isReplicating && AcceptedSource.actions.contains(request.action)
+            ? .allowed : own
     }
 
     /// The decision of the bucket's policy, limited by its public access block.

@@ -232,7 +232,9 @@ extension GatewayRequest {
         let others = other.sender.user?.rules
         let new = self.access?.bucket.settings
         let old = other.access?.bucket.settings
-        let kinds: [BucketDocument.Kind] = [.policy, .publicAccessBlock, .ownershipControls]
+        let kinds: [BucketDocument.Kind] = [
+            .policy, .publicAccessBlock, .ownershipControls, .acceptedSource,
+        ]
         return own?.policies.map(\.stored) == others?.policies.map(\.stored)
             && own?.boundaries.map(\.stored) == others?.boundaries.map(\.stored)
             && new?.access == old?.access && kinds.allSatisfy { new?[$0] == old?[$0] }

@@ -46,8 +46,16 @@ extension ObjectOperations {
         -> GatewayResponse
     {
         let version = try request.version()
-        let edited = try await self.withS3Errors(request.subject) { () throws(ClusterError) in
-            try await self.store.edit(request.object, version, edit, ifStill: nil)
+        var opened: ObjectSummary?
+        if request.access?.isReplicating == true {
+            opened = try await self.withS3Errors(request.subject) { () throws(ClusterError) in
+                try await self.store.open(request.object, version: version).summary
+            }
+        }
+        if let opened { try request.checkMayEdit(opened) }
+        let edited = try await self.withS3Errors(request.subject) {
+            [opened] () throws(ClusterError) in
+            try await self.store.edit(request.object, version, edit, ifStill: opened?.version)
         }
         return .empty(.ok, headers: Self.headers(edited))
     }

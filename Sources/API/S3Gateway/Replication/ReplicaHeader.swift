@@ -7,7 +7,7 @@ import StoreModel
 /// The header between two Triolets, in Base64: `ReplicaAttributes` in a write, the mark in a read.
 enum ReplicaHeader {
     static let name = "x-triolet-replica"
-    /// Only a policy allows this action: it lets the sender choose times and ETags.
+    /// It lets the sender choose times and ETags, so only an `AcceptedSource` may perform it.
     static let action = "s3:ReplicateObject"
 
     static func mark(in headers: [HeaderField]) -> ReplicaMark? {
@@ -46,7 +46,7 @@ extension GatewayRequest {
     }
 
     func authorizeReplica(at key: ObjectKey?) throws(S3Error) {
-        guard self.sender.user != nil else { throw S3Error(.accessDenied) }
+        guard self.access?.isReplicating == true else { throw S3Error(.accessDenied) }
         try self.authorize(
             .init(name: ReplicaHeader.action, authority: .bucketOwner),
             key: key,

@@ -59,12 +59,17 @@ final class ReplicaUpload: Sendable {
                 + ["x-amz-metadata-directive", "x-amz-tagging-directive"].map {
                     HeaderField($0, "REPLACE")
                 }
+            // The twin may show another checksum than its copy has to.
+            if let shown = self.wholeChecksum, shown != twin.object?.checksum {
+                headers.append(Self.header(requesting: shown.algorithm))
+            }
         } else {
             let known = self.version.hasOpaqueETag ? nil : Hexadecimal.bytes(self.version.etag)
             let md5 = if let known { known } else { try await self.md5(of: whole) }
             headers +=
                 [HeaderField("content-md5", Base64.text(md5))]
                 + self.mark(etag: Hexadecimal.text(md5))
+            if let shown = self.wholeChecksum { headers.append(Self.header(of: shown)) }
         }
         try await self.target.replace(self.old, by: self.version) { conditions in
             try await self.target.write(
@@ -74,6 +79,19 @@ final class ReplicaUpload: Sendable {
                 body: self.twin == nil ? self.body(whole) : nil
             )
         }
+    }
+
+    /// The checksum that a Triolet has to compute in order to show it; nil if it is one of parts.
+    private var wholeChecksum: Checksum? {
+        self.version.checksums.first.flatMap { self.isTriolet && $0.parts == 0 ? $0 : nil }
+    }
+
+    private static func header(of checksum: Checksum) -> HeaderField {
+        HeaderField(BodyChecks.prefix + checksum.algorithm.headerSuffix, checksum.text)
+    }
+
+    private static func header(requesting algorithm: Checksum.Algorithm) -> HeaderField {
+        HeaderField("x-amz-checksum-algorithm", algorithm.headerSuffix.uppercased())
     }
 
     /// Metadata, tags, lock and storage class.
@@ -213,9 +231,10 @@ final class ReplicaUpload: Sendable {
                 etag: "\(Hexadecimal.text(Digest.md5(of: parts.flatMap(\.md5))))-\(parts.count)"
             )
         if let algorithm = parts[0].checksum?.algorithm {
-            headers.append(
-                HeaderField("x-amz-checksum-algorithm", algorithm.headerSuffix.uppercased())
-            )
+            headers.append(Self.header(requesting: algorithm))
+            if let whole = self.wholeChecksum {
+                headers.append(HeaderField(ChecksumType.header, whole.type.rawValue))
+            }
         }
         let upload = try await self.createUpload(headers: headers)
         try await self.abortingOnError(upload) {
@@ -272,11 +291,7 @@ final class ReplicaUpload: Sendable {
                     .document?["ETag"] ?? ""
             }
             var headers = [HeaderField("content-md5", Base64.text(part.md5))]
-            if let checksum = part.checksum {
-                headers.append(
-                    HeaderField(BodyChecks.prefix + checksum.algorithm.headerSuffix, checksum.text)
-                )
-            }
+            if let checksum = part.checksum { headers.append(Self.header(of: checksum)) }
             return try await self.target.write(
                 .put,
                 self.name,

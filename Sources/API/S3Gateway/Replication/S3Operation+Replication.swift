@@ -53,7 +53,7 @@ extension S3Operation {
         let isAllowed = (try? request.authorizeReplica(at: key)) != nil
         return .xml(
             TargetProfile.document(
-                of: try await gateway.buckets.bucket(request).settings,
+                of: try await gateway.buckets.bucket(request),
                 isAllowed: isAllowed
             )
         )
@@ -70,7 +70,7 @@ extension BucketOperations {
             throw S3Error(
                 .invalidRequest,
                 "An administrator has to allow a target for this bucket first: "
-                    + "triolet replicate \(request.bucket) --to REMOTE/BUCKET --delegate"
+                    + "triolet replication add \(request.bucket) --to REMOTE/BUCKET --delegate"
             )
         }
         guard old.isDelegated else {

@@ -5,13 +5,16 @@ package import StoreModel
 import Synchronization
 
 extension S3Connector: ReplicaConnector {
-    package func open(_ target: ReplicationTarget, at remote: RemoteRecord)
-        async throws(RemoteError) -> any ReplicaStore
-    {
+    package func open(
+        _ target: ReplicationTarget,
+        at remote: RemoteRecord,
+        throttle: UploadThrottle?
+    ) async throws(RemoteError) -> any ReplicaStore {
         let client = try self.client(of: remote)
         return S3Target(
             client: client,
-            profile: try await TargetProfile(of: target, asking: client)
+            profile: try await TargetProfile(of: target, asking: client),
+            throttle: throttle
         )
     }
 }
@@ -27,8 +30,10 @@ final class S3Target: ReplicaStore {
     let encryption = Mutex<[HeaderField]?>(nil)
     /// Whether the target has refused a condition that was true.
     private let refusesConditions = Atomic(false)
+    private let throttle: UploadThrottle?
 
-    init(client: RemoteClient, profile: TargetProfile) {
+    init(client: RemoteClient, profile: TargetProfile, throttle: UploadThrottle?) {
+        self.throttle = throttle
         self.client = client
         self.profile = profile
     }
@@ -176,13 +181,13 @@ final class S3Target: ReplicaStore {
         return try? TagSet.read(document: document, of: .object)
     }
 
-    /// The lock of a version's replica; a Triolet without object lock has to refuse that.
+    /// The lock of a version's replica; none at a target without object lock.
     func lock(of version: Version) -> ObjectLock {
         var lock = version.lock
         if lock.retention?.until ?? 0 <= self.client.time.calendarTime.seconds {
             lock.retention = nil
         }
-        return self.profile.hasObjectLock || self.profile.isTriolet ? lock : ObjectLock()
+        return self.profile.hasObjectLock ? lock : ObjectLock()
     }
 
     func delete(_ replica: TargetObject, at time: HybridTime) async throws {
@@ -242,13 +247,23 @@ final class S3Target: ReplicaStore {
         headers: [HeaderField] = [],
         body: RemoteRequest.Body? = nil
     ) async throws -> (headers: [HeaderField], document: XMLNode?) {
-        let response = try await self.client.send(
-            method,
-            name.path,
-            query: query,
-            headers: headers,
-            body: body
-        )
+        func send(_ body: RemoteRequest.Body?) async throws -> RemoteResponse {
+            try await self.client.send(
+                method,
+                name.path,
+                query: query,
+                headers: headers,
+                body: body
+            )
+        }
+        let response: RemoteResponse
+        if let throttle = self.throttle, case .content(let reader, let bytes) = body {
+            response = try await throttle.upload(reader, bytes: bytes) {
+                try await send(.content($0, bytes: bytes))
+            }
+        } else {
+            response = try await send(body)
+        }
         guard (200..<300).contains(response.status) else {
             throw await self.client.refusal(in: response).errorOfWrite
         }
@@ -269,7 +284,7 @@ extension RemoteClient.Refusal {
         let isRace = ["PreconditionFailed", "ConditionalRequestConflict", "NoSuchKey"].contains(
             self.code
         )
-        // A full target may need the deletions, which wait for all writes that have not failed.
+        // A full target has refused the object, so the operator has to see it as a failed key.
         let problem =
             isRace ? .targetChanged : self.status == 507 ? .storageFull : self.error.problem
         return RemoteError(problem, self.error.description)

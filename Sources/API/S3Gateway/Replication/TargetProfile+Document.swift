@@ -8,10 +8,13 @@ extension TargetProfile {
     private static let root = "ReplicaTarget"
 
     /// The answer of a Triolet; only a sender that may write replicas learns anything.
-    static func document(of settings: BucketSettings, isAllowed: Bool) -> [UInt8] {
-        XMLWriter.document(Self.root) { writer in
-            writer.element("Allowed", "\(isAllowed)")
-            guard isAllowed else { return }
+    static func document(of bucket: BucketSummary, isAllowed: Bool) -> [UInt8] {
+        let settings = bucket.settings
+        let source = isAllowed ? settings.acceptedSource : nil
+        return XMLWriter.document(Self.root) { writer in
+            writer.element("Allowed", "\(source != nil)")
+            guard let source else { return }
+            writer.element("Identity", "\(source.identity(of: bucket.id))")
             writer.element("Versioning", "\(settings.versioning == .enabled)")
             writer.element("ObjectLock", "\(settings.hasObjectLock)")
             writer.element("Snapshots", "\(settings.snapshotSchedule != nil)")
@@ -32,10 +35,11 @@ extension TargetProfile {
             guard document["Allowed"] == "true" else {
                 throw RemoteError(
                     .sourceDenied,
-                    "no policy allows \(ReplicaHeader.action) to the key"
+                    "it takes no replicas from this key"
                 )
             }
             self.isTriolet = true
+            self.identity = document["Identity"].flatMap { UInt64($0) } ?? 0
             self.keepsVersions = document["Versioning"] == "true"
             self.hasObjectLock = document["ObjectLock"] == "true"
             self.takesSnapshots = document["Snapshots"] == "true"

@@ -54,7 +54,9 @@ extension ObjectOperations {
     ) async throws(S3Error) -> ObjectSummary {
         var opened: VersionID?
         if !Authorizer.isUnrestricted(request.sender.user) {
-            opened = try await self.openedObject(request, permission: .write).summary.version
+            let object = try await self.openedObject(request, permission: .write).summary
+            try request.checkMayEdit(object)
+            opened = object.version
         }
         let version = try request.version()
         return try await self.withS3Errors(request.subject) { [opened] () throws(ClusterError) in
